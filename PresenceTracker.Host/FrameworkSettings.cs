@@ -6,12 +6,12 @@ namespace PresenceTracker.Host;
 internal static class FrameworkSettings
 {
     private const string Logging = "Logging";
-    private const string Levels = "LogLevel";
+    private const string LogLevelSection = "LogLevel";
 
     private static readonly (string? Section, string[] Names)[] Known =
     [
         (null, [Logging, "Kestrel", "AllowedHosts"]),
-        (Logging, [Levels]),
+        (Logging, [LogLevelSection]),
         ("Kestrel", ["Endpoints", "Certificates"]),
     ];
 
@@ -33,11 +33,11 @@ internal static class FrameworkSettings
         foreach (var (key, text) in configuration.GetSection(Logging).AsEnumerable().Where(setting => !string.IsNullOrEmpty(setting.Value)))
         {
             var names = key.Split(':');
-            if (IsLevels(names[^1]))
+            if (IsLogLevelSection(names[^1]))
             {
                 yield return $"{key} {text}: expected a level for each category, such as {key}:Default";
             }
-            else if (names is [.., var section, _] && IsLevels(section) && !Enum.TryParse<LogLevel>(text, ignoreCase: true, out _))
+            else if (names is [.., var section, _] && IsLogLevelSection(section) && !Enum.TryParse<LogLevel>(text, ignoreCase: true, out _))
             {
                 yield return $"{key} {text}: expected {string.Join(", ", Enum.GetNames<LogLevel>())}";
             }
@@ -58,5 +58,5 @@ internal static class FrameworkSettings
         }
     }
 
-    private static bool IsLevels(string name) => name.Equals(Levels, StringComparison.OrdinalIgnoreCase);
+    private static bool IsLogLevelSection(string name) => name.Equals(LogLevelSection, StringComparison.OrdinalIgnoreCase);
 }

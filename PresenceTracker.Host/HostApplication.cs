@@ -49,7 +49,7 @@ internal static partial class HostApplication
         builder.Services.AddPresenceTracker(settings.ApplyTo);
         builder.Services.AddPresenceApi(api =>
         {
-            // With user tokens, a missing key must close the backend's endpoints instead of opening them.
+            // Without an API key, anyone can write. With user tokens that must not happen, so use a random key that no client knows.
             api.ApiKey = settings.ApiKey ?? (settings.Tokens is null ? null : RandomNumberGenerator.GetHexString(64));
             api.PreviousApiKey = settings.PreviousApiKey;
             api.EventStreamsMax = settings.EventStreamsMax;
@@ -57,7 +57,7 @@ internal static partial class HostApplication
         builder.Services.AddSignalR(signalR => signalR.AddFilter<HubErrorLog>()).AddMessagePackProtocol().AddPresence(settings.ApplyTo);
         builder.Services.AddSingleton(settings);
 
-        // The settings have already merged Presence:Hub with the arguments and the environment.
+        // Stop the hub from reading Presence:Hub itself. HostSettings has merged that section with the arguments and the environment.
         builder.Services.AddSingleton(new HubSection(configuration: null));
         builder.Services.AddSingleton<IConnectionListenerFactory, ListenerFactory>();
 
@@ -142,7 +142,8 @@ internal static partial class HostApplication
         // The Host has its own check: by default it does not start without a credential if other machines can reach it.
         builder.Logging.AddFilter("PresenceTracker.SignalR.Http.ApiKeyNotice", LogLevel.Error);
 
-        // ASP.NET Core logs each request with its query, where browsers send their token. Only naming the category itself enables that.
+        // ASP.NET Core logs each request with its query, where browsers send their token. So keep that log off unless a level is configured
+        // for exactly this category.
         const string Requests = "Microsoft.AspNetCore.Hosting.Diagnostics";
         if (levels[Requests] is null && builder.Configuration[$"Logging:Console:LogLevel:{Requests}"] is null)
         {
@@ -164,7 +165,7 @@ internal static partial class HostApplication
             app.UseAuthentication().UseMiddleware<TokenGate>();
         app.MapPresenceApi();
 
-        // The page's files have no data, and its data needs the API key.
+        // The admin page's static files are public. The requests with which it loads its data need the API key.
         app.MapPresencePage("/rooms").WithMetadata(EndpointAccess.Anyone);
         IEndpointConventionBuilder[] connections =
         [

@@ -72,7 +72,7 @@ internal static partial class HostArguments
 
     /// <summary>
     /// Converts the environment variables that are program options to configuration. An empty variable is ignored, unless it is a secret:
-    /// then it is kept, as a secret that failed to arrive.
+    /// that is kept, so that validation can report the missing secret.
     /// </summary>
     /// <param name="errors">Receives an error for each variable that only resembles an option's name, or sets an option twice.</param>
     /// <param name="files">Receives the secrets that were read from files.</param>

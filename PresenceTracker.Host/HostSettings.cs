@@ -68,7 +68,7 @@ internal sealed class HostSettings
     public static HostSettings From(IConfigurationRoot configuration, List<string> errors)
     {
         var values = SettingsFile.Read(configuration, errors);
-        errors.AddRange(values.Where(EmptySecret.Is).Select(StartupErrors.OfEmptySecret));
+        errors.AddRange(values.Where(EmptySecret.Matches).Select(StartupErrors.OfEmptySecret));
 
         // An empty value counts as not set. Secret files usually end with a line break.
         var reader = new SettingsReader(
@@ -77,7 +77,8 @@ internal sealed class HostSettings
         );
         var defaults = new PresenceTrackerOptions();
 
-        // "urls" comes from ASPNETCORE_URLS. Without any URL, ASP.NET Core would use the ports of a base image and skip the API key check.
+        // "urls" comes from ASPNETCORE_URLS. Always set a URL. Otherwise ASP.NET Core would listen on the ports that a container image
+        // sets, and the check below that public URLs have an API key would miss them.
         var urls = new[] { reader.Text(HostOption.Urls.Name), configuration["urls"], HostOption.DefaultUrls }
             .Select(PlainText.Items)
             .First(items => items.Length > 0);

@@ -69,7 +69,8 @@ internal static class SettingsFile
     }
 
     /// <summary>
-    /// JSON is also HOCON, so a .json file that is a valid HOCON configuration, or has Akka.NET settings, is read as that.
+    /// JSON is also HOCON, so a .json file that is a valid HOCON configuration, or has Akka.NET settings, is read as HOCON and not as
+    /// appsettings.json.
     /// </summary>
     public static bool IsAppSettings(string? path) =>
         path?.EndsWith(".json", StringComparison.OrdinalIgnoreCase) == true
@@ -79,7 +80,8 @@ internal static class SettingsFile
             .Faults()
             .IsEmpty;
 
-    // .NET reads a file whole, and replaces invalid bytes silently. They do no harm in a line that is only a comment.
+    // .NET reads a file whole, and replaces invalid bytes silently. So reject both oversized files and invalid bytes, except in comment
+    // lines.
     private static void Check(FileInfo file)
     {
         if (file.Length > HoconDocument.LengthMax)

@@ -166,7 +166,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
             await Task.Delay(backoff * (0.5 + (Random.Shared.NextDouble() / 2)), _clock, cancellationToken);
         }
 
-        // The events that a retry replaces have been logged and counted.
+        // With isRetry, the batch stands in for events that were dropped earlier, and those have already been counted.
         if (!isRetry)
             CountDropped(count);
         return Outcome.Dropped;

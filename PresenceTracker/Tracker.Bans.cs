@@ -35,6 +35,7 @@ public sealed partial class Tracker
     {
         ArgumentNullException.ThrowIfNull(topic);
         ArgumentNullException.ThrowIfNull(key);
+        // Bans are also listed as leases in BansTopic. Read both, because a lease can arrive before the ban table has its ban.
         var leases = List(BansTopic);
         var listed = leases.MetaCount == 0 ? default : leases.GetByKey(PresenceBan.KeyPrefix + key);
         var (everywhere, here) = (Find(new BanKey(key, Topic: null)), Find(new BanKey(key, topic)));

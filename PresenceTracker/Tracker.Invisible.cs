@@ -66,7 +66,8 @@ public sealed partial class Tracker
         if (GetAllByKey(topic, key).Find(presence => presence.IsOwnedBy(id.Owner)) is not { } lease)
             return new TrackResult(TrackStatus.NotTracked, null);
 
-        // A renewal lets this node take the lease over if its holder does not answer, or is too old to make it invisible.
+        // A renewal lets this node take the lease over if the node that holds it does not respond, or runs a release without invisible
+        // presences.
         var renewal = TrackAsync(topic, key, owner, lease.Meta, lease.LeaveGrace, orUpdate: false, cancellationToken, isInvisible);
         var result = await renewal.ConfigureAwait(false);
         return result with { Status = result.Status == TrackStatus.AlreadyTracked ? TrackStatus.Unchanged : TrackStatus.Updated };

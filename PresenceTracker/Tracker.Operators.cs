@@ -74,7 +74,7 @@ public sealed partial class Tracker
         ArgumentNullException.ThrowIfNull(presences);
         CheckReason(reason);
         var action = disconnect ? HolderAction.Disconnect : HolderAction.Remove;
-        return await _leases.OrderAsync(action, presences, reason, cancellationToken).ConfigureAwait(false);
+        return await _leases.SendToHoldersAsync(action, presences, reason, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -132,7 +132,7 @@ public sealed partial class Tracker
     /// </summary>
     /// <exception cref="LimitExceededException">Too many calls are waiting for other nodes.</exception>
     public Task<HoldersResult> RefreshAsync(string key, CancellationToken cancellationToken = default) =>
-        _leases.OrderAsync(HolderAction.Refresh, GetByKey(key), text: "", cancellationToken);
+        _leases.SendToHoldersAsync(HolderAction.Refresh, GetByKey(key), text: "", cancellationToken);
 
     private static void CheckReason(string reason)
     {

@@ -73,7 +73,8 @@ public sealed partial class Tracker
     {
         var subscription = await SubscribeAsync(topic).ConfigureAwait(false);
 
-        // Changes that cancel out for this subscription do not for a viewer that started between them.
+        // After a queue overflow, a join and its leave merge into an empty diff. A viewer that started between the two still shows the
+        // user, so it needs the new state.
         subscription.IncludesEmptyDiffs = true;
         Background.Observe(nameof(ViewGroup), ForwardStatesAsync(subscription, observer));
         return subscription;

@@ -332,7 +332,9 @@ public sealed partial class Tracker
         WriteOperation track;
         try
         {
-            var request = _check.Complete(new TrackRequest(topic, key, owner, CreateMeta(meta), leaveGrace) { IsInvisible = isInvisible });
+            var request = _check.ValidateAndApplyDefaults(
+                new TrackRequest(topic, key, owner, CreateMeta(meta), leaveGrace) { IsInvisible = isInvisible }
+            );
             if (Settings.PresencesMax > 0)
                 CheckCapacity([request]);
             track = _shards.TrackOf(request, orUpdate);
@@ -357,7 +359,7 @@ public sealed partial class Tracker
         CancellationToken cancellationToken
     )
     {
-        var complete = requests.Select(_check.Complete).ToList();
+        var complete = requests.Select(_check.ValidateAndApplyDefaults).ToList();
         if (Settings.PresencesMax > 0)
             CheckCapacity(complete);
         var operations = complete.ConvertAll(request => _shards.TrackOf(request, orUpdate));

@@ -21,7 +21,7 @@ internal sealed class PublicKeys : BackgroundService
             Timeout = FetchTimeout,
         };
 
-        // Web application firewalls block requests without one.
+        // Web application firewalls block requests without a User-Agent header.
         _http.DefaultRequestHeaders.UserAgent.Add(new ProductInfoHeaderValue(HostProgram.Name, HostProgram.Version));
         _sources = [.. settings.KeySources.Select(source => new IssuerKeys(source, settings, _http, time, logger))];
     }

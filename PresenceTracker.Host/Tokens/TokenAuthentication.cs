@@ -55,7 +55,8 @@ internal sealed class TokenAuthentication(TokenValidator validator, IOptions<Pre
         }
         catch (TokenRejectedException rejected)
         {
-            // supabase-js must connect with some project key, and sends the user's token later. That is not worth counting.
+            // supabase-js must connect with some project key, and sends the user's token later. That key is not a valid token, so do not
+            // count its rejection.
             if (TokenGate.AccessOf(context) != EndpointAccess.Anyone)
                 _rejected.Add(1, new("node", tracker.Self.Address), new("reason", rejected.Reason));
             return AuthenticateResult.Fail(rejected);

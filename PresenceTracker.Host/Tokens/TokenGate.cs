@@ -18,13 +18,13 @@ internal enum EndpointAccess
 internal sealed class TokenGate(RequestDelegate next)
 {
     // The HTTP endpoints that ask the authorizer about one topic. /api/keys and /api/events would reveal the names of topics.
-    private static readonly string[] NamesForUsers = ["ListPresences", "CountPresences", "WatchTopic", "PublishMessage"];
+    private static readonly string[] UserEndpointNames = ["ListPresences", "CountPresences", "WatchTopic", "PublishMessage"];
 
     public static EndpointAccess AccessOf(HttpContext context) =>
         context.GetEndpoint() switch
         {
             { } endpoint when endpoint.Metadata.OfType<EndpointAccess>().ToList() is [.., var access] => access,
-            { } endpoint when NamesForUsers.Contains(endpoint.Metadata.GetMetadata<IEndpointNameMetadata>()?.EndpointName) =>
+            { } endpoint when UserEndpointNames.Contains(endpoint.Metadata.GetMetadata<IEndpointNameMetadata>()?.EndpointName) =>
                 EndpointAccess.Users,
             _ => EndpointAccess.Backends,
         };

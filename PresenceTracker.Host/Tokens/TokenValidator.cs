@@ -100,7 +100,8 @@ internal sealed class TokenValidator(TokenSettings settings, PublicKeys publicKe
         if (Symmetric.Contains(token.Alg))
             return [.. settings.Secrets.Select(KeyOf)];
 
-        // If an issuer has not loaded, it is probably misspelled, and is the one that signed this token.
+        // If the keys of a configured issuer failed to load, its URL may be a misspelling of this token's issuer, so add that error as a
+        // hint.
         var source = publicKeys.For(token.Issuer) ?? throw TokenRejectedException.WrongIssuer(settings, publicKeys.WhyNotLoaded);
         if (source.Find(token.Kid).Length == 0)
             await source.RefreshAsync().WaitAsync(KeyWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -4,6 +4,9 @@ using PresenceTracker.Protocol.Node;
 namespace PresenceTracker.Actors;
 
 /// <summary>A ban or an unban, with the task that its caller awaits.</summary>
+/// <remarks>
+/// Besides the ban table, bans are listed as leases in a reserved topic (<c>BanLease</c>). The request includes the key's current leases.
+/// </remarks>
 internal sealed class BanCall(NodeRuntime runtime, BanKey key, long until, string reason)
     : BanRequest(key, until, reason, runtime.ViewOf(BanLease.Topic).Topic(BanLease.Topic).GetByKey(BanLease.KeyPrefix + key.Key))
 {

@@ -23,9 +23,11 @@ internal sealed class DeliveryActor : PartActor
     private readonly DeliveryPart _part;
     private readonly Dictionary<ulong, TaskCompletionSource<ImmutableArray<NodeId>>> _callers = [];
 
-    // Null once the node has joined.
+    // Holds callers' requests back until this node knows its peers. Null after that.
     private JoinGate? _gate;
-    private ulong _lastNumber;
+    private ulong _lastRequestNumber;
+
+    // Received bytes that have been processed, but not yet reported to the protocol's flow control.
     private int _handledBytes;
 
     public DeliveryActor(NodeRuntime runtime)
@@ -55,7 +57,7 @@ internal sealed class DeliveryActor : PartActor
                 _gate?.Expect(members);
                 break;
             case MembershipEffect.NodeUp(var member):
-                _gate?.Meet(member.Node);
+                _gate?.OnMemberUp(member.Node);
                 Handle(message);
                 break;
             case DeliveryCommand.Synced when _gate is not null:
@@ -93,7 +95,7 @@ internal sealed class DeliveryActor : PartActor
                 // The gate is open already.
                 break;
             default:
-                if (Admit(message))
+                if (ValidateMessageType(message))
                     Handle(message);
                 break;
         }
@@ -120,10 +122,10 @@ internal sealed class DeliveryActor : PartActor
 
     private ulong RegisterCaller(TaskCompletionSource<ImmutableArray<NodeId>>? answer)
     {
-        _lastNumber++;
+        _lastRequestNumber++;
         if (answer is not null)
-            _callers[_lastNumber] = answer;
-        return _lastNumber;
+            _callers[_lastRequestNumber] = answer;
+        return _lastRequestNumber;
     }
 
     private void Handle(object message)

@@ -15,7 +15,7 @@ internal sealed class DiffPublisher : ReceiveActor
     private readonly HashSet<ShardSubscription> _shardSubscriptions = [];
     private readonly WatchedKeys _keys;
     private readonly NodeRuntime _runtime;
-    private int? _shardDown;
+    private int? _failedShard;
     private long _batchCount;
 
     public DiffPublisher(NodeRuntime runtime)
@@ -72,7 +72,7 @@ internal sealed class DiffPublisher : ReceiveActor
             return;
         }
 
-        if (_shardDown is { } shard)
+        if (_failedShard is { } shard)
         {
             subscription.Fail(new ShardUnavailableException(shard, cause: null));
             return;
@@ -147,7 +147,7 @@ internal sealed class DiffPublisher : ReceiveActor
 
     private void Fail(ShardStaysDown down)
     {
-        _shardDown = down.Shard;
+        _failedShard = down.Shard;
         foreach (
             var subscription in _byTopic
                 .Values.SelectMany(subscriptions => subscriptions)

@@ -7,8 +7,8 @@ using PresenceTracker.Wire;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// Pushes this node's deltas to its peers, and exchanges digests with random peers to repair lost ones. The decisions are in
-/// <see cref="GossipCore"/>; this actor adds the network and the metrics.
+/// Pushes this node's presence changes to its peers, and exchanges digests (hashes of the state) with random peers to repair lost changes.
+/// The decisions are in <see cref="GossipCore"/>; this actor adds the network and the metrics.
 /// </summary>
 internal sealed class HeartbeatActor : PartActor
 {
@@ -47,7 +47,7 @@ internal sealed class HeartbeatActor : PartActor
                 break;
         }
 
-        if (Admit(message))
+        if (ValidateMessageType(message))
             _part.Receive(message, this);
         Runtime.Gossip.Publish(_part.Core, Now);
     }
@@ -63,7 +63,7 @@ internal sealed class HeartbeatActor : PartActor
                     new GossipEnvelope(_part.Self, message)
                     {
                         Traffic = Runtime.Traffic.Of(to.Address),
-                        TakesBrief = _senders.TakesBrief(to) && !Runtime.LegacyNodes.Contains(to.Address),
+                        AcceptsBriefEncoding = _senders.AcceptsBriefEncoding(to) && !Runtime.LegacyNodes.Contains(to.Address),
                     }
                 );
                 break;

@@ -7,7 +7,7 @@ using PresenceTracker.Protocol.Node;
 
 namespace PresenceTracker.Reading;
 
-/// <summary>Runs the part that replicates the last-seen times.</summary>
+/// <summary>Replicates the times at which users were last online. The decisions are in <c>LastSeenPart</c>.</summary>
 internal sealed class LastSeenActor(NodeRuntime runtime) : TableActor(runtime, Part.LastSeen, Name)
 {
     public const string Name = "last-seen";

@@ -9,8 +9,8 @@ using PresenceTracker.Wire;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// Forwards lease requests to the node that holds the lease, and serves such requests from other nodes. The decisions are in
-/// <see cref="LeasesPart"/>.
+/// Forwards lease requests, kicks and refreshes to the node that holds the presence (its holder), and serves such requests from other
+/// nodes. The decisions are in <see cref="LeasesPart"/>.
 /// </summary>
 internal sealed class LeaseActor : PartActor
 {
@@ -39,7 +39,7 @@ internal sealed class LeaseActor : PartActor
             message = new LeaseInput.MessageReceived(envelope.From, envelope.Message);
         }
 
-        if (Admit(message))
+        if (ValidateMessageType(message))
             _part.Receive(message, this);
     }
 
@@ -57,8 +57,8 @@ internal sealed class LeaseActor : PartActor
                 // Use the thread pool, because the handlers that close the connections may be slow.
                 ThreadPool.UnsafeQueueUserWorkItem(Runtime.Events.RemoveConnections, call, preferLocal: false);
                 break;
-            case LeaseEffect.RequestCompleted settle:
-                Runtime.Metrics.LeaseForwarded(settle.Outcome);
+            case LeaseEffect.RequestCompleted completed:
+                Runtime.Metrics.LeaseForwarded(completed.Outcome);
                 break;
             case LeaseEffect.ReportLeaseEndsDropped(var count):
                 Runtime.Metrics.LeaseEndsForgotten(count);

@@ -36,7 +36,7 @@ internal sealed class LoginsActor(NodeRuntime runtime) : PartActor(runtime, Part
         {
             Runtime.Logins.RemoveAllOf(new Owner.ActorOwner(stopped.ActorRef));
         }
-        else if (Admit(message))
+        else if (ValidateMessageType(message))
         {
             _channel ??= OpenChannel();
             if (message is LoginInput.KeyChanged(var key))

@@ -24,7 +24,7 @@ internal sealed class NodeGauges
         _runtime = runtime;
         _meter = runtime.Metrics.Meter;
         _node = Tag("node", runtime.StartedAs.Address);
-        ObserveReadable();
+        ObservePresencesAndNodes();
         ObserveSubscriptions();
         ObservePeers();
         ObserveTraffic();
@@ -37,7 +37,7 @@ internal sealed class NodeGauges
         );
     }
 
-    /// <summary>Sets the number of overlay neighbors, which is 0 in a full mesh.</summary>
+    /// <summary>Sets the number of nodes that this one relays changes to. It is 0 if all nodes connect directly.</summary>
     public void Neighbors(int count) => Volatile.Write(ref _neighbors, count);
 
     /// <summary>Sets the number of removed nodes that membership still remembers.</summary>
@@ -57,7 +57,7 @@ internal sealed class NodeGauges
             "Malformed messages rejected at the node port."
         );
 
-    private void ObserveReadable()
+    private void ObservePresencesAndNodes()
     {
         _meter.CreateObservableGauge(
             "presence.presences",

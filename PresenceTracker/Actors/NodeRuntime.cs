@@ -48,7 +48,9 @@ internal sealed class NodeRuntime : INodeContext
 
     public PresenceSettings Settings { get; }
 
-    /// <summary>The actor that runs a part. The supervisor sets it before the shards start.</summary>
+    /// <summary>
+    /// The actor that runs a component of the node, such as the bans or a shard. The supervisor sets it before the shards start.
+    /// </summary>
     public IActorRef this[Part part]
     {
         get =>
@@ -61,8 +63,10 @@ internal sealed class NodeRuntime : INodeContext
     /// <summary>What a new subscription needs to attach to this node.</summary>
     public SubscriptionSource Subscriptions => new(this[Part.Publisher], Settings.SubscriberQueue, WhenStopped, () => Stopped.IsCompleted);
 
+    /// <summary>The node's id at startup. <c>Directory.Self</c> has the current id, which can differ.</summary>
     public NodeId StartedAs { get; }
 
+    /// <summary>Generates the unique id of each version of a presence.</summary>
     public RefSource Refs { get; }
 
     public TimeProvider Clock { get; }

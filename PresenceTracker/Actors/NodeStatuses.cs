@@ -4,7 +4,10 @@ using PresenceTracker.Wire;
 namespace PresenceTracker.Actors;
 
 /// <summary>Builds the status of each node from the published views. Runs on the caller's thread, without a lock.</summary>
-/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and epoch.</remarks>
+/// <remarks>
+/// A replica is one shard of one node. Its context is the number of its operations that this node has applied. See "Terms" in
+/// docs/internals/protocol.md.
+/// </remarks>
 internal static class NodeStatuses
 {
     private const long BytesPerMib = 1024 * 1024;
@@ -75,7 +78,7 @@ internal static class NodeStatuses
                     contexts[replica.Node] = byShard = new ulong[views.Count];
                 }
 
-                // After a shard restarts, the contexts of its old and new epoch exist side by side for a while.
+                // After a shard restarts, it counts as a new replica, and the old replica's context remains for a while.
                 byShard[shard] = Math.Max(byShard[shard], applied);
             }
         }

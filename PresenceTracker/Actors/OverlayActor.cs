@@ -39,7 +39,7 @@ internal sealed class OverlayActor : PartActor
                 break;
         }
 
-        if (Admit(message))
+        if (ValidateMessageType(message))
             _part.Receive(message, this);
     }
 

@@ -15,7 +15,7 @@ internal sealed class OwnerWatchActor(NodeRuntime runtime) : PartActor(runtime, 
     {
         if (message is Terminated stopped)
             _part.Receive(new OwnerMessage.ActorStopped(new Owner.ActorOwner(stopped.ActorRef).Id), this);
-        else if (Admit(message))
+        else if (ValidateMessageType(message))
             _part.Receive(message, this);
     }
 }

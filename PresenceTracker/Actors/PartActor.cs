@@ -78,7 +78,7 @@ internal abstract class PartActor(NodeRuntime runtime, Part part) : UntypedActor
     /// Whether the message may be passed to the part. A part throws for a message that it does not handle, which stops the node. So a
     /// message that a peer or the application addressed to the wrong actor is counted and dropped here.
     /// </summary>
-    protected bool Admit(object message)
+    protected bool ValidateMessageType(object message)
     {
         if (IsPartMessage(message) || (part == Part.Bans && message is TopicDiff))
             return true;

@@ -22,7 +22,7 @@ internal sealed class PresenceSupervisor : PartActor
     private readonly ILogger _log = Context.GetLogger().AsLogger();
     private readonly MembershipLog _membershipLog = new(Context.System);
     private IActorRef[] _shards = [];
-    private Func<TrackerStoppedException>? _createException;
+    private Func<TrackerStoppedException>? _createStopException;
 
     public PresenceSupervisor(NodeRuntime runtime, NodeOptions options)
         : base(runtime, Part.Coordinator)
@@ -53,13 +53,13 @@ internal sealed class PresenceSupervisor : PartActor
     {
         if (message is Terminated stopped)
         {
-            Stop(_createException ?? StopExceptions.ForTermination(stopped.ActorRef));
+            Stop(_createStopException ?? StopExceptions.ForTermination(stopped.ActorRef));
         }
         else if (message is Failing(var reason))
         {
             RecordFailure(() => new TrackerStoppedException(reason));
         }
-        else if (Admit(message))
+        else if (ValidateMessageType(message))
         {
             _part.Receive(message, this);
         }
@@ -67,13 +67,13 @@ internal sealed class PresenceSupervisor : PartActor
 
     protected override void PreRestart(Exception reason, object message)
     {
-        _createException = StopExceptions.ForCrash(Self, reason);
+        _createStopException = StopExceptions.ForCrash(Self, reason);
         base.PreRestart(reason, message);
     }
 
     protected override void PostRestart(Exception reason) => Context.Stop(Self);
 
-    protected override void PostStop() => Runtime.MarkStopped(_createException);
+    protected override void PostStop() => Runtime.MarkStopped(_createStopException);
 
     protected override SupervisorStrategy SupervisorStrategy() =>
         new OneForOneStrategy(exception =>
@@ -84,7 +84,7 @@ internal sealed class PresenceSupervisor : PartActor
                 return Directive.Restart;
             }
 
-            _createException = StopExceptions.ForCrash(Sender, exception);
+            _createStopException = StopExceptions.ForCrash(Sender, exception);
             return Directive.Stop;
         });
 
@@ -123,8 +123,8 @@ internal sealed class PresenceSupervisor : PartActor
         }
     }
 
-    // This is the only warning about discovered nodes that do not answer. The core does not report a node as alone if the node expects no
-    // peers.
+    // This is the only warning about discovered nodes that do not answer. A node that expects no peers gets no warning, because isAlone is
+    // false for it.
     private void LogReady(bool isAlone)
     {
         var self = Runtime.Directory.Self.Address;
@@ -171,8 +171,8 @@ internal sealed class PresenceSupervisor : PartActor
 
     private void RecordFailure(Func<TrackerStoppedException> createException)
     {
-        _createException ??= createException;
-        _log.TrackerStopping(_createException().Reason);
+        _createStopException ??= createException;
+        _log.TrackerStopping(_createStopException().Reason);
     }
 
     private IActorRef Start(Props props, string name, string? dispatcher = null) =>

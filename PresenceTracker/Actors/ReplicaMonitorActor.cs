@@ -155,7 +155,7 @@ internal sealed class ReplicaMonitorActor : PartActor
             case AliasesDue or AssociationEvent:
                 break;
             default:
-                if (Admit(message))
+                if (ValidateMessageType(message))
                     throw new InvariantViolationException(
                         $"The replica monitor received a message that it does not handle: {message.GetType()}."
                     );
@@ -196,7 +196,7 @@ internal sealed class ReplicaMonitorActor : PartActor
                     MembershipEnvelope.Of(Runtime.StartedAs.Address, message) with
                     {
                         Traffic = Runtime.Traffic.Of(address),
-                        TakesBrief = !Runtime.LegacyNodes.Contains(address),
+                        AcceptsBriefEncoding = !Runtime.LegacyNodes.Contains(address),
                     }
                 );
                 break;

@@ -7,8 +7,8 @@ using PresenceTracker.Subscriptions;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// Holds the presences of one shard's topics: applies local writes and remote deltas, and publishes the changes for readers. The
-/// decisions are in <see cref="ShardPart"/>. After a crash, the supervisor restarts the shard in a new epoch.
+/// Holds the presences of one shard's topics: applies local writes and other nodes' changes, and publishes the changes for readers. The
+/// decisions are in <see cref="ShardPart"/>. After a crash, the supervisor restarts this actor.
 /// </summary>
 internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part) : PartActor(runtime, Part.Shard0 + shard)
 {
@@ -27,7 +27,7 @@ internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part)
 
     public static Props PropsOf(NodeRuntime runtime, ShardIdentity identity)
     {
-        // All epochs share one part: each restarted actor gets the same instance.
+        // The ShardPart must survive a crash, so each restarted actor gets the same instance.
         var part = new ShardPart(identity, OptionsOf(runtime.Settings), () => runtime.ViewPairs[identity.Shard].Published);
         return Props.Create(() => new ShardActor(runtime, identity.Shard, part));
     }
@@ -36,7 +36,7 @@ internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part)
 
     protected override void OnReceive(object message)
     {
-        if (Admit(message))
+        if (ValidateMessageType(message))
             part.Receive(message, this);
     }
 
@@ -49,7 +49,7 @@ internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part)
         part.Stop(this);
     }
 
-    // The other parts stop together with this one, so messages to them would fill the application's log with dead letters.
+    // The node's other actors stop together with this one, so messages to them would fill the application's log with dead letters.
     public override void Tell(Part other, object message)
     {
         if (!_isStopping)

@@ -40,8 +40,8 @@ internal sealed class ShardCall<T>(ImmutableArray<WriteOperation> operations, Fu
         }
     }
 
-    // The thread that has read a client's update has nothing else to do, so it runs the shard itself (see LentThread). Other calls do
-    // not, because a caller that starts many calls at once wants all shards to work in parallel.
+    // A single update from a connection runs the shard actor on the caller's thread (see LentThread), which would otherwise only wait.
+    // Other calls do not, because a caller that starts many calls at once wants all shards to work in parallel.
     private void Tell(IActorRef shard)
     {
         if (Operations is [WriteOperation.Update { Id: var id }] && Owner.ConnectionOwner.IsId(id.Owner))

@@ -33,7 +33,7 @@ internal abstract class TableActor : PartActor
             message = new TableMessageReceived(envelope.From, envelope.Message);
         }
 
-        if (Admit(message))
+        if (ValidateMessageType(message))
             Handle(message);
     }
 

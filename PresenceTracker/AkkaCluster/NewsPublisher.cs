@@ -64,7 +64,7 @@ internal sealed class NewsPublisher : ReceiveActor
         var view = diff.Before;
         foreach (var events in EventChunks.Of(diff.Events))
         {
-            // Apply each part separately, so that its count matches the events published so far.
+            // Apply each chunk separately, so that its count matches the events published so far.
             view = events.Length == diff.Events.Length ? diff.After : view.After(events)!;
             var news = new PresenceNews(diff.Topic, events, new TopicCount(view.KeyCount, view.MetaCount));
             _mediator.Tell(new Publish(PresenceNews.NameOf(diff.Topic), news), ActorRefs.NoSender);

@@ -15,7 +15,7 @@ internal abstract record ClientCall
     /// <summary>An upper bound of the bytes that this call takes in a message.</summary>
     public abstract int Bytes { get; }
 
-    /// <summary>Whether the request has been abandoned.</summary>
+    /// <summary>Whether the request need not be sent, because all calls for its lease were canceled or rejected.</summary>
     public virtual bool IsAbandoned => false;
 
     public static LimitExceededException TooManyWaiting(int max) =>

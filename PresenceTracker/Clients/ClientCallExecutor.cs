@@ -20,7 +20,7 @@ internal sealed class ClientCallExecutor(Tracker tracker)
             try
             {
                 var call = calls.Leases[index];
-                var request = _check.Complete(RequestOf(call));
+                var request = _check.ValidateAndApplyDefaults(RequestOf(call));
                 if (!call.IsEnd && tracker.FindBan(request.Topic, request.Key) is { } ban)
                 {
                     results[index] = new ClientResult(new TrackResult(TrackStatus.NotTracked, null), $"{ban}");
@@ -49,7 +49,7 @@ internal sealed class ClientCallExecutor(Tracker tracker)
         await ExpireOrphanedAsync([
             .. ends.Zip(await ended).Where(end => end.Second.Status == TrackStatus.Unanswered).Select(end => end.First.Request),
         ]);
-        ClientResult.Fit(results);
+        ClientResult.ShortenRefusals(results);
         return new ClientMessage.ClientResults(calls.Token, [.. results], [.. calls.Topics.Select(tracker.Count)]);
     }
 
@@ -73,8 +73,8 @@ internal sealed class ClientCallExecutor(Tracker tracker)
     }
 
     /// <summary>
-    /// Ends leases whose holder is gone; otherwise every node would list them until they expire. It takes them over with the minimum lease
-    /// duration, so they expire after that time.
+    /// Ends leases that are held by a node that did not respond. This node takes them over with the minimum lease duration, so that they
+    /// expire soon instead of staying listed for their full duration.
     /// </summary>
     private Task ExpireOrphanedAsync(IReadOnlyCollection<TrackRequest> ends) =>
         tracker.TrackOrUpdateManyAsync([

@@ -76,7 +76,8 @@ internal sealed class ClientGatewayActor : ReceiveActor
             return;
         }
 
-        // Other messages only affect a session that this client has started with a valid proof.
+        // Calls and new subscriptions must prove that the client has the cluster's token. Acknowledgements and unsubscribes need no proof,
+        // because they only affect a session that was started with one.
         if (
             _tracker.Settings is { ClusterGatewayRequiresToken: true, Token: { } token }
             && !GatewayToken.IsProven(token, proof)
@@ -110,8 +111,8 @@ internal sealed class ClientGatewayActor : ReceiveActor
     }
 
     /// <summary>
-    /// Stops the receptionist, which makes its clients connect to another node. Otherwise, calls to a shard that is down would block
-    /// their clients forever. If the tracker has stopped, every message would take an extra hop.
+    /// Stops the receptionist, which makes its clients connect to another node. Otherwise, calls to a shard that is down would block their
+    /// clients forever. If the whole tracker has stopped, the receptionist would have to relay every message to another node.
     /// </summary>
     private void RedirectClients()
     {

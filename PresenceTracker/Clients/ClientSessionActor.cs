@@ -17,7 +17,7 @@ internal sealed class ClientSessionActor : ReceiveActor
     private static readonly TimeSpan SilenceMax = TimeSpan.FromSeconds(10);
 
     private readonly Dictionary<ulong, CancellationTokenSource> _subscriptions = [];
-    private readonly Queue<Next> _waiting = [];
+    private readonly Queue<PendingChunk> _waiting = [];
     private readonly Tracker _tracker;
     private readonly IActorRef _client;
     private readonly ulong _session;
@@ -35,7 +35,7 @@ internal sealed class ClientSessionActor : ReceiveActor
         Receive<ClientMessage.Follow>(Begin);
         Receive<ClientMessage.Unfollow>(unfollow => End(unfollow.SubscriptionId));
         Receive<ClientMessage.Heard>(OnAcknowledged);
-        Receive<Next>(next =>
+        Receive<PendingChunk>(next =>
         {
             if (_sent - _acknowledged < Window)
             {
@@ -112,13 +112,14 @@ internal sealed class ClientSessionActor : ReceiveActor
             Send(next);
         }
 
+        // There is nothing to send, so reply with an empty message as a heartbeat.
         if (_sent == before && _sent == _acknowledged)
         {
             Tell(subscriptionId: 0, NewsKind.Change, []);
         }
     }
 
-    private void Send(Next next)
+    private void Send(PendingChunk next)
     {
         if (_subscriptions.ContainsKey(next.SubscriptionId))
         {
@@ -130,7 +131,9 @@ internal sealed class ClientSessionActor : ReceiveActor
     private void Tell(ulong subscriptionId, NewsKind kind, ImmutableArray<PresenceEvent> events, string? refusal = null) =>
         _client.Tell(new ClientEnvelope(new ClientMessage.News(_session, ++_sent, subscriptionId, kind, events, refusal)));
 
-    /// <summary>Reads a subscription until it is cancelled, and waits until each part has been sent before it reads the next.</summary>
+    /// <summary>
+    /// Reads a subscription until it is cancelled, and waits until each chunk of events has been sent before it reads the next.
+    /// </summary>
     private async Task ReadAsync(ClientMessage.Follow follow, IActorRef self, CancellationToken cancellation)
     {
         try
@@ -165,12 +168,12 @@ internal sealed class ClientSessionActor : ReceiveActor
         Task SendAsync(NewsKind kind, ImmutableArray<PresenceEvent> events)
         {
             var sent = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            self.Tell(new Next(follow.SubscriptionId, kind, events, sent), ActorRefs.NoSender);
+            self.Tell(new PendingChunk(follow.SubscriptionId, kind, events, sent), ActorRefs.NoSender);
             return sent.Task.WaitAsync(cancellation);
         }
     }
 
-    /// <summary>The next part to send. It does not come from the client, so it must not keep the session alive.</summary>
-    private sealed record Next(ulong SubscriptionId, NewsKind Kind, ImmutableArray<PresenceEvent> Events, TaskCompletionSource Sent)
+    /// <summary>The next chunk of events to send. It does not come from the client, so it must not keep the session alive.</summary>
+    private sealed record PendingChunk(ulong SubscriptionId, NewsKind Kind, ImmutableArray<PresenceEvent> Events, TaskCompletionSource Sent)
         : INotInfluenceReceiveTimeout;
 }

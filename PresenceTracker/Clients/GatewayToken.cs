@@ -20,7 +20,7 @@ internal static class GatewayToken
         {
             case ClientMessage.ClientCalls calls:
                 var results = calls.Leases.Select(_ => new ClientResult(default, RefusedByClusterException.TokenRequired)).ToArray();
-                ClientResult.Fit(results);
+                ClientResult.ShortenRefusals(results);
                 return new ClientMessage.ClientResults(calls.Token, [.. results], Topics: []);
             case ClientMessage.Follow follow:
                 return new ClientMessage.News(

@@ -53,7 +53,7 @@ internal sealed class KeptLeases(TimeSpan duration)
 
     /// <summary>Records the cluster's response to a call.</summary>
     /// <param name="refusal">The reason for a rejection, or null if the call succeeded.</param>
-    public void Settle(ClientCall.WriteLease call, string? refusal)
+    public void RecordResponse(ClientCall.WriteLease call, string? refusal)
     {
         if (call.Lease is not { } lease)
             return;

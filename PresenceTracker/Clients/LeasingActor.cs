@@ -28,17 +28,17 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
     private readonly Queue<ClientCall> _waiting = [];
     private readonly List<ClientCall> _inFlight = [];
     private readonly IActorRef _cluster;
-    private readonly SharedToken? _token;
+    private readonly SharedToken? _clusterToken;
     private ClientMessage.ClientCalls? _sentBatch;
     private TimeSpan _sentAt;
     private bool _isEnding;
-    private ulong _lastToken = (ulong)Random.Shared.NextInt64();
+    private ulong _lastBatchId = (ulong)Random.Shared.NextInt64();
 
     /// <param name="cluster">The cluster client.</param>
     /// <param name="duration">The duration of each lease.</param>
     public LeasingActor(IActorRef cluster, TimeSpan duration, SharedToken? token)
     {
-        (_cluster, _token) = (cluster, token);
+        (_cluster, _clusterToken) = (cluster, token);
         _leases = new KeptLeases(duration);
         Receive<ClientCall>(OnCall);
         Receive<Abandon>(abandoned =>
@@ -59,7 +59,7 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
                 .Select(end => end.Completion.Task);
             Task.WhenAll(ends).PipeTo(Sender, success: _ => Done.Instance);
         });
-        Receive<ClientEnvelope>(envelope => Settle((ClientMessage.ClientResults)envelope.Message));
+        Receive<ClientEnvelope>(envelope => OnResults((ClientMessage.ClientResults)envelope.Message));
         Receive<Tick>(_ =>
         {
             if (_sentBatch is null)
@@ -163,7 +163,7 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
                 call.Lease?.IsInFlight = true;
             Send(
                 _sentBatch = new ClientMessage.ClientCalls(
-                    ++_lastToken,
+                    ++_lastBatchId,
                     [.. _inFlight.OfType<ClientCall.WriteLease>().Select(call => call.Call)],
                     [.. _inFlight.OfType<ClientCall.CountTopic>().Select(call => call.Topic)]
                 )
@@ -174,10 +174,10 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
     private void Send(ClientMessage.ClientCalls calls)
     {
         _sentAt = Now();
-        _cluster.Tell(ClientGatewayActor.Wrap(calls, _token));
+        _cluster.Tell(ClientGatewayActor.Wrap(calls, _clusterToken));
     }
 
-    private void Settle(ClientMessage.ClientResults results)
+    private void OnResults(ClientMessage.ClientResults results)
     {
         _silence.Answered();
 
@@ -196,7 +196,7 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
                 Context.GetLogger().AsLogger().LeaseRenewalRejected(failure);
             }
 
-            _leases.Settle(call, result.Refusal);
+            _leases.RecordResponse(call, result.Refusal);
             EndIfUnwanted(call);
             if (result.Refusal is { } refusal)
                 call.Fail(new RefusedByClusterException(refusal));

@@ -5,7 +5,7 @@ namespace PresenceTracker;
 /// <summary>What the layers below the actors need from a running node: its clock, its actors and its lifetime. Thread-safe.</summary>
 internal interface INodeContext
 {
-    /// <summary>The node's id at startup. The handshake may raise its incarnation later.</summary>
+    /// <summary>The node's id at startup. The node takes a new id later if its peers know a newer one for its address.</summary>
     NodeId StartedAs { get; }
 
     TimeProvider Clock { get; }
@@ -16,7 +16,9 @@ internal interface INodeContext
     /// <summary>Completes with the reason when the node has stopped.</summary>
     Task<string> Stopped { get; }
 
-    /// <summary>The actor that runs a part, or <see cref="ActorRefs.Nobody"/> until the supervisor has started it.</summary>
+    /// <summary>
+    /// The actor that runs a component of the node, or <see cref="ActorRefs.Nobody"/> until the supervisor has started it.
+    /// </summary>
     IActorRef this[Part part] { get; }
 
     /// <summary>

@@ -7,7 +7,7 @@ namespace PresenceTracker;
 /// value is at most one second old.
 /// </param>
 /// <param name="PresenceCount">
-/// The number of the node's presences that are listed here, including any still listed from an earlier incarnation at its address.
+/// The number of the node's presences that are listed here, including any still listed from an earlier process at its address.
 /// </param>
 /// <param name="Sent">The traffic sent to the node; zero for this node.</param>
 /// <param name="Received">The traffic received from the node; zero for this node.</param>

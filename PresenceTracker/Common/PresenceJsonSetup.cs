@@ -36,6 +36,7 @@ public sealed class PresenceJsonSetup : Setup
         foreach (var diff in diffs)
         {
             ApplyTo(diff.Events);
+            // These replaced equal presences without an event, as after a shard restart.
             foreach (var presence in diff.Exchanged)
                 ApplyTo(presence);
         }

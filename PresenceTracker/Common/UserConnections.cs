@@ -6,7 +6,7 @@ namespace PresenceTracker;
 /// </summary>
 internal static class UserConnections
 {
-    // Every real owner contains a colon.
+    // These cannot collide with a real owner id, which always contains a colon.
     private const string DisconnectOwner = "user";
     private const string ReauthorizeOwner = "rights";
 
@@ -20,6 +20,7 @@ internal static class UserConnections
 
     public static bool IsReauthorize(PresenceId id) => id.Owner == ReauthorizeOwner;
 
+    // Only the node, the key and the owner matter. The topic, the restart count (epoch) and the sequence number (dot) are filler.
     private static Presence Placeholder(NodeId node, string userId, string owner) =>
         new(
             new ReplicaId(node, Shard: 0, Epoch: 0),

@@ -36,7 +36,9 @@ internal static class WireLimits
     /// <summary>The number of application messages, or parts of them, in one frame.</summary>
     public const int MessagePartsMax = 4_096;
 
-    /// <summary>The size of the key and of the certificate hash in a LinkOffer.</summary>
+    /// <summary>
+    /// The size of the key and of the certificate hash in a LinkOffer, the message with which release 0.2 offers a direct connection.
+    /// </summary>
     public const int LinkKeyBytes = 32;
 
     public const int AddressBytesMax = NodeAddress.BytesMax;
@@ -57,7 +59,7 @@ internal static class WireLimits
     /// <summary>A leave grace bridges a reconnect. For periods as long as a day, use a lease.</summary>
     public static readonly TimeSpan LeaveGraceMax = TimeSpan.FromDays(1);
 
-    /// <summary>A sender budgets 48 bytes for each entry, plus its texts.</summary>
+    /// <summary>The number of presences in one message. A sender budgets 48 bytes for each, plus its texts.</summary>
     public const int EntriesMax = MessageBytesMax / 48;
 
     public const int RemovalsMax = MessageBytesMax / Removal.EncodedBytesMax;
@@ -69,22 +71,24 @@ internal static class WireLimits
 
     public const int BucketsPerShardMax = 1024;
 
-    /// <summary>The number of digest hashes that fit in one message.</summary>
+    /// <summary>The number of hashes that fit in one digest, the message with which nodes compare their states bucket by bucket.</summary>
     public const int BucketsMax = MessageBytesMax / sizeof(ulong);
 
-    /// <summary>A sender budgets 48 bytes for each digest context, plus its address.</summary>
+    /// <summary>
+    /// The number of replication progress counters (contexts) in one digest. A sender budgets 48 bytes for each, plus its address.
+    /// </summary>
     public const int ContextsMax = MessageBytesMax / 48;
 
     /// <summary>The number of membership updates in one message.</summary>
     public const int UpdatesMax = MembershipOptions.UpdatesPerMessageMax;
 
-    /// <summary>The number of overlay neighbors listed in one ack.</summary>
+    /// <summary>The number of neighbors, the nodes that relay changes in a large cluster, listed in one reply to a ping.</summary>
     public const int NeighborsMax = MembershipOptions.NeighborsMax;
 
-    /// <summary>The number of nodes in one overlay shuffle, with the largest allowed views.</summary>
+    /// <summary>The number of nodes in one exchange of known peers (a HyParView shuffle), with the largest allowed settings.</summary>
     public const int ShuffledNodesMax = 201;
 
-    /// <summary>The number of broadcast ids in one IHave message.</summary>
+    /// <summary>The number of broadcast ids in one IHave message, which lists the broadcasts that a node has received.</summary>
     public const int AnnouncementsMax = BroadcastOptions.AnnouncementsMax;
 
     /// <summary>More hops than any random walk or broadcast needs.</summary>
@@ -93,6 +97,8 @@ internal static class WireLimits
     /// <summary>The number of addresses that membership can track.</summary>
     public const int NodesMax = 1000;
 
-    /// <summary>The member list in a Welcome. A sender budgets 32 bytes for each member, plus its address.</summary>
+    /// <summary>
+    /// The member list in a Welcome, the response to a handshake. A sender budgets 32 bytes for each member, plus its address.
+    /// </summary>
     public const int MembersBytesMax = 56 * 1024;
 }

@@ -9,10 +9,10 @@ internal static class EmptySecret
     /// <summary>Whether the rule applies to this option. The previous secrets of a rotation are normally empty.</summary>
     public static bool AppliesTo(string key) => key is "token" or "api-key" or "webhook-secret" or "jwt-secret";
 
-    public static bool Is(SettingValue value) => AppliesTo(value.Key) && value.IsBlank;
+    public static bool Matches(SettingValue value) => AppliesTo(value.Key) && value.IsBlank;
 
     public static IEnumerable<ConfigurationFault> FaultsIn(IEnumerable<SettingValue> values) =>
-        values.Where(Is).Select(value => Fault(value.Origin, "empty"));
+        values.Where(Matches).Select(value => Fault(value.Origin, "empty"));
 
     public static ConfigurationFault Fault(string origin, string shown) => new(origin, shown, "a secret; to use none, remove the setting");
 }

@@ -5,8 +5,8 @@ using Akka.Configuration;
 namespace PresenceTracker.Configuration;
 
 /// <summary>
-/// Fits a node's transport to the address that it advertises. Akka.Remote resolves names in one address family only, IPv4 by default,
-/// and <c>0.0.0.0</c> accepts no IPv6 connection. So a node that is reached over IPv6 needs other settings for both.
+/// Adapts a node's transport to the address that it advertises. Akka.Remote resolves names in one address family only, IPv4 by default, and
+/// <c>0.0.0.0</c> accepts no IPv6 connection. So a node that is reached over IPv6 needs other settings for both.
 /// </summary>
 /// <param name="resolve">Returns the addresses of a name, or none if it does not resolve.</param>
 /// <param name="machine">Returns <see cref="MachineAddress.All"/>.</param>

@@ -37,7 +37,7 @@ internal static class PlainText
     /// <summary>
     /// Normalizes the case of a size's unit for HOCON: <c>2 KB</c> becomes <c>2 kB</c>, and <c>2 kib</c> becomes <c>2 KiB</c>.
     /// </summary>
-    public static string Unit(string size) =>
+    public static string NormalizeSizeUnit(string size) =>
         size.ToUpperInvariant().Replace("KB", "kB", StringComparison.Ordinal).Replace("IB", "iB", StringComparison.Ordinal);
 
     /// <summary>Splits text into items at commas, semicolons and line breaks.</summary>

@@ -76,7 +76,7 @@ public static class PresenceConfig
             computed.Set(setting.Key, setting.Value);
         }
 
-        // Ours come first, because they replace the executor that is recommended for other actor systems.
+        // OwnedSystemHocon takes priority, because it replaces the fork-join executor that RemotingSetting.All sets for Akka.Remote.
         var config = ConfigurationFactory
             .ParseString(OwnedSystemHocon)
             .WithFallback(computed.Build())

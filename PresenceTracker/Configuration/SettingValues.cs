@@ -15,7 +15,7 @@ internal sealed class SettingValues : IEnumerable<SettingValue>
     /// </summary>
     public SettingValues Override(IEnumerable<SettingValue> source)
     {
-        foreach (var value in source.Where(value => !value.IsBlank || EmptySecret.Is(value) || !_values.ContainsKey(value.Key)))
+        foreach (var value in source.Where(value => !value.IsBlank || EmptySecret.Matches(value) || !_values.ContainsKey(value.Key)))
         {
             _values[value.Key] = value;
         }

@@ -120,7 +120,9 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
     public int Bytes(string key, int min, int max)
     {
         var bytes = Read(key, $"{min} b to {max} b, such as 512 b or 4 KiB", text =>
-            (PlainText.Whole(text) ?? SizeOf(text) ?? SizeOf(PlainText.Unit(text))) is { } given ? Within(given, min, max) : null
+            (PlainText.Whole(text) ?? SizeOf(text) ?? SizeOf(PlainText.NormalizeSizeUnit(text))) is { } given
+                ? Within(given, min, max)
+                : null
         );
         return (int)(bytes ?? min);
     }

@@ -9,8 +9,8 @@ internal sealed class MembershipLog(ActorSystem system)
     // A sender can claim any address, so the number of remembered addresses is limited.
     private const int OutsidersMax = 1_000;
 
-    // A legitimate node can be rejected for this long: members learn of it at different times, and a restarted node is admitted only
-    // after its previous incarnation has been removed.
+    // A legitimate node can be rejected for this long: members learn of it at different times, and a restarted node is admitted only after
+    // its previous process has been removed.
     private static readonly TimeSpan WarningDelay = TimeSpan.FromSeconds(30);
 
     private readonly ILogger _log = Logging.GetLogger(system, typeof(MembershipLog)).AsLogger();

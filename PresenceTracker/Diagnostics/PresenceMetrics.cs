@@ -23,12 +23,12 @@ internal sealed class PresenceMetrics : IDisposable
     private readonly Counter<long> _membershipReceived;
     private readonly Counter<long> _overlaySent;
     private readonly Counter<long> _overlayReceived;
-    private readonly Counter<long> _dots;
-    private readonly Counter<long> _entries;
+    private readonly Counter<long> _replicationMessages;
+    private readonly Counter<long> _replicatedPresences;
     private readonly Counter<long> _violations;
     private readonly Counter<long> _leases;
     private readonly Counter<long> _discoveryFaults;
-    private readonly Counter<long> _endsForgotten;
+    private readonly Counter<long> _leaseEndsForgotten;
     private readonly Counter<long> _lagged;
     private readonly Counter<long> _shardsDown;
     private readonly Counter<long> _backgroundFailures;
@@ -74,12 +74,12 @@ internal sealed class PresenceMetrics : IDisposable
             "{message}",
             "Messages received on the overlay network that relays changes in a large cluster, by kind."
         );
-        _dots = Meter.CreateCounter<long>(
+        _replicationMessages = Meter.CreateCounter<long>(
             "presence.dots.messages",
             "{message}",
             "Number of replication messages received from other nodes, by outcome (such as Applied or Stale)."
         );
-        _entries = Meter.CreateCounter<long>(
+        _replicatedPresences = Meter.CreateCounter<long>(
             "presence.dots.entries",
             "{presence}",
             "Presences received in replication messages from other nodes."
@@ -99,7 +99,7 @@ internal sealed class PresenceMetrics : IDisposable
             "{fault}",
             "DNS names, file lines and multicast datagrams that node discovery could not use."
         );
-        _endsForgotten = Meter.CreateCounter<long>(
+        _leaseEndsForgotten = Meter.CreateCounter<long>(
             "presence.leases.ends.forgotten",
             "{lease}",
             "Records of ended leases that this node discarded early because there were too many. "
@@ -157,8 +157,8 @@ internal sealed class PresenceMetrics : IDisposable
 
     public void ChangesDelivered(ApplyVerdict verdict, int entryCount)
     {
-        _dots.Add(1, _node, Tag("verdict", verdict.ToString()));
-        _entries.Add(entryCount, _node);
+        _replicationMessages.Add(1, _node, Tag("verdict", verdict.ToString()));
+        _replicatedPresences.Add(entryCount, _node);
     }
 
     public void GossipViolated(GossipViolation violation, NodeId from) =>
@@ -172,7 +172,7 @@ internal sealed class PresenceMetrics : IDisposable
 
     public void BackgroundTaskFailed(string task) => _backgroundFailures.Add(1, _node, new("task", task));
 
-    public void LeaseEndsForgotten(int count) => _endsForgotten.Add(count, _node);
+    public void LeaseEndsForgotten(int count) => _leaseEndsForgotten.Add(count, _node);
 
     public void MembershipViolated(MembershipViolation violation) =>
         _violations.Add(

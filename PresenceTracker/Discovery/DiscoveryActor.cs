@@ -50,7 +50,7 @@ internal sealed class DiscoveryActor : ReceiveActor, IWithTimers
             // Coalesce the notifications, so that at most one is in the mailbox.
             method.Discovery.Begin(() =>
             {
-                if (method.TryClaimHint())
+                if (method.TryMarkChangePending())
                 {
                     self.Tell(new PollDue(index));
                 }
@@ -71,7 +71,7 @@ internal sealed class DiscoveryActor : ReceiveActor, IWithTimers
 
     private void Poll(DiscoveryState method)
     {
-        method.ForgetHint();
+        method.ClearPendingChange();
         if (method.IsPolling)
         {
             method.MustPollAgain = true;
@@ -139,10 +139,10 @@ internal sealed class DiscoveryActor : ReceiveActor, IWithTimers
 /// <param name="AwaitsMore">Whether no other node has been found yet and some source has not yet been polled successfully.</param>
 internal sealed record Discovered(ImmutableArray<string> Addresses, bool AwaitsMore);
 
-/// <summary>The polling state of one discovery method. Only <see cref="TryClaimHint"/> may be called outside the actor.</summary>
+/// <summary>The polling state of one discovery method. Only <see cref="TryMarkChangePending"/> may be called outside the actor.</summary>
 internal sealed class DiscoveryState(IDiscovery discovery)
 {
-    private int _hasHint;
+    private int _isChangePending;
     private string _faults = "";
 
     public IDiscovery Discovery { get; } = discovery;
@@ -157,10 +157,10 @@ internal sealed class DiscoveryState(IDiscovery discovery)
 
     public long PollCount { get; set; }
 
-    /// <summary>Returns true only for the first change hint since the last poll began. Thread-safe.</summary>
-    public bool TryClaimHint() => Interlocked.Exchange(ref _hasHint, 1) == 0;
+    /// <summary>Returns true only for the first change notification since the last poll began. Thread-safe.</summary>
+    public bool TryMarkChangePending() => Interlocked.Exchange(ref _isChangePending, 1) == 0;
 
-    public void ForgetHint() => Volatile.Write(ref _hasHint, 0);
+    public void ClearPendingChange() => Volatile.Write(ref _isChangePending, 0);
 
     /// <summary>Records a poll's errors. Returns the status to log, or null if it has not changed since the last poll.</summary>
     public string? UpdateStatus(ImmutableArray<DiscoveryFault> faults)

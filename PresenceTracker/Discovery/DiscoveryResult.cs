@@ -57,7 +57,7 @@ internal enum DiscoveryFaultKind
     /// <summary>A datagram of another cluster, or of another version.</summary>
     Foreign,
 
-    /// <summary>A datagram that is not a valid beacon.</summary>
+    /// <summary>A datagram that is not a valid beacon, the multicast announcement of a node.</summary>
     Malformed,
 
     /// <summary>A beacon with this cluster's name, but with a missing, wrong or unexpected token proof.</summary>

@@ -6,7 +6,7 @@ namespace PresenceTracker.Errors;
 /// </summary>
 public sealed class RefusedByClusterException(string reason) : PresenceException($"The cluster rejected the call: {reason}")
 {
-    /// <summary>The gateway's answer to a missing or wrong proof. Clients compare it, so it must not change.</summary>
+    /// <summary>The gateway's answer to a missing or wrong cluster token. Clients compare it, so it must not change.</summary>
     internal const string TokenRequired =
         "The gateway requires the cluster's token. Set PresenceClientOptions.Token to the nodes' presence.token.";
 

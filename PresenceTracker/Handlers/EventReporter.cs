@@ -68,7 +68,7 @@ internal sealed class EventReporter : IDisposable
                 if (_stopping.Task.IsCompleted)
                     return;
 
-                // A failure to start completes Failed.
+                // The start need not be awaited: if it fails, _run.Failed completes and this loop tries again.
                 _run = _createRun(restarts + 1);
                 _ = _run.StartAsync();
             }

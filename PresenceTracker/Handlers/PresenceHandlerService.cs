@@ -103,7 +103,7 @@ internal sealed class PresenceHandlerService(
             // A handler that blocks must not delay the start of the host.
             await Task.Yield();
 
-            // Nodes are compared by address, because a running node may take a higher incarnation.
+            // Nodes are compared by address, because the id of a running node can change.
             var self = tracker.Self.Address;
             foreach (var joined in HandlerEvent.Joins(subscription.TakeSnapshot(), self))
                 await calls.HandleAsync(joined, _end.Token);

@@ -11,6 +11,10 @@ namespace PresenceTracker.Handlers;
 /// Sends this node's share of the cluster's events to a webhook or handler. Passes every presence change to a <see cref="ReportingCore"/>,
 /// and executes its effects. Thread-safe.
 /// </summary>
+/// <remarks>
+/// Each node that sends events to the same receiver is a reporter. Reporters find each other through their presences in a reserved topic,
+/// the registry. A run lasts until it is stopped or fails.
+/// </remarks>
 internal sealed class ReporterRun : IDisposable
 {
     private readonly Tracker _tracker;
@@ -31,7 +35,7 @@ internal sealed class ReporterRun : IDisposable
     private readonly TaskCompletionSource _stopAcknowledged = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    // One for each shard, and the last one for a reset.
+    // The delivery in progress for each shard. The last element is for a reset, which tells the receiver to rebuild its state.
     private readonly Task[] _deliveries;
     private Task _started = Task.CompletedTask;
     private Task _read = Task.CompletedTask;
@@ -62,6 +66,7 @@ internal sealed class ReporterRun : IDisposable
     /// <summary>Completes after an unexpected exception. The core may then be inconsistent, so it receives no further input.</summary>
     public Task Failed => _failed.Task;
 
+    /// <summary>The memory of the undelivered events, and of the recent events and keys that are kept for recovery.</summary>
     public (long Backlog, long Remembered) Bytes
     {
         get
@@ -338,7 +343,7 @@ internal sealed class ReporterRun : IDisposable
             }
             catch (Exception error)
             {
-                // The core is intact, and retries the keys as after any dropped batch.
+                // The core is intact, and retries the keys of this batch later, as after any failed delivery.
                 _tracker.Background.ReportFailure("event-delivery", error, _logger);
                 Handle(completed(false));
             }

@@ -27,7 +27,7 @@ internal static partial class DefaultSection
         List<ConfigurationFault> unknown = [];
         var values = new SectionSource(NodeSection.Names, merged.SectionFaults, unknown) { Skips = options.IsSetInCode }
             .Read(configuration.GetSection(Name))
-            .FindAll(value => !value.IsBlank || EmptySecret.Is(value));
+            .FindAll(value => !value.IsBlank || EmptySecret.Matches(value));
         NodeSection.Apply(values, merged);
 
         // Many services have a "Token", so that key alone does not show who the section is for.
@@ -50,7 +50,9 @@ internal static partial class DefaultSection
         bool Has(string[] prefixes) => values.Exists(value => prefixes.Any(key => value.Key.StartsWith(key, StringComparison.Ordinal)));
     }
 
-    /// <summary>For an application with a section of its own, so that tests can use the same switch in every application.</summary>
+    /// <summary>
+    /// Applies only <c>Presence:InMemory</c>, so that tests can set it even if the application reads its options from another section.
+    /// </summary>
     public static PresenceTrackerOptions ApplyInMemory(PresenceTrackerOptions options, IConfiguration configuration)
     {
         var merged = options.Copy();

@@ -95,7 +95,12 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
         }
 
         var configuration = nodeOptions.Read();
-        return new PresenceClient(PresenceNode.Listen(nodeOptions, configuration, loggers: null), configuration.Settings, options, owner);
+        return new PresenceClient(
+            PresenceNode.StartActorSystem(nodeOptions, configuration, loggers: null),
+            configuration.Settings,
+            options,
+            owner
+        );
     }
 
     /// <summary>Tracks a key in a topic for as long as this program runs, or updates the meta if the program already tracks it.</summary>

@@ -107,7 +107,7 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
             configuration = configuration with { Config = adjusted };
         }
 
-        var system = Listen(options, configuration, loggers);
+        var system = StartActorSystem(options, configuration, loggers);
         try
         {
             var tracker = PresenceTrackerExtension.For(system).Tracker;
@@ -126,7 +126,7 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
     /// <summary>Wraps the tracker in an application's actor system. Disposing the node leaves that system running.</summary>
     internal static PresenceNode In(ActorSystem system) => new(system, PresenceTrackerExtension.For(system).Tracker, hasOwnSystem: false);
 
-    internal static ActorSystem Listen(PresenceTrackerOptions options, NodeConfiguration configuration, ILoggerFactory? loggers)
+    internal static ActorSystem StartActorSystem(PresenceTrackerOptions options, NodeConfiguration configuration, ILoggerFactory? loggers)
     {
         var config = configuration.Config;
         try

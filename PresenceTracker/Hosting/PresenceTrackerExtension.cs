@@ -213,8 +213,9 @@ public sealed class PresenceTrackerExtension : IExtension
         system.Provider.DefaultAddress is { Host: { } host, Port: { } port } ? $"{host}:{port}" : "local:1";
 
     /// <summary>
-    /// The counter must grow with each restart. It starts at the Unix time, and the handshake raises it if the clock went back. In an
-    /// Akka.Cluster, the low 32 bits of the process id are the member's UID, so that cluster events can be matched to an incarnation.
+    /// Creates the incarnation, which tells this process from others at the same address: a counter and a random process id. The counter
+    /// must grow with each restart. It starts at the Unix time, and the handshake raises it if the clock went back. In an Akka.Cluster, the
+    /// low 32 bits of the process id are the member's UID, so that cluster events can be matched to an incarnation.
     /// </summary>
     private static Incarnation NewIncarnation(ExtendedActorSystem system, PresenceSettings settings)
     {

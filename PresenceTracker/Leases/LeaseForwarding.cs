@@ -7,7 +7,8 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Leases;
 
 /// <summary>
-/// Runs the steps of requests about presences that other nodes may hold. Each lease costs a lookup in the topic's view. Thread-safe.
+/// Executes writes to presences that other nodes may hold. <c>WriteSteps</c> splits a request into steps, each of which runs on the local
+/// shards or on the nodes that hold the presences (their holders). Finding a lease's holder costs one lookup in its topic. Thread-safe.
 /// </summary>
 internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
 {
@@ -25,7 +26,7 @@ internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
     }
 
     /// <summary>Asks the nodes that hold the presences to end or refresh them, regardless of their owners.</summary>
-    public async Task<HoldersResult> OrderAsync(
+    public async Task<HoldersResult> SendToHoldersAsync(
         HolderAction action,
         IEnumerable<Presence> presences,
         string text,
@@ -43,7 +44,7 @@ internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
         );
     }
 
-    public static LimitExceededException TooManyWait(int waitingMax) =>
+    public static LimitExceededException TooManyPendingRequests(int waitingMax) =>
         new(
             "lease-requests",
             $"more than {waitingMax.ToString(CultureInfo.InvariantCulture)} at one time",
@@ -91,6 +92,6 @@ internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
 
         public override void Complete() => Answered.TrySetResult();
 
-        public override void Reject(int waitingMax) => Answered.TrySetException(TooManyWait(waitingMax));
+        public override void Reject(int waitingMax) => Answered.TrySetException(TooManyPendingRequests(waitingMax));
     }
 }

@@ -25,8 +25,11 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
         foreach (var node in nodesByIsDown[true])
             KeepForRetry(node.Address, userId);
 
+        // The request travels as a disconnect of a placeholder presence. The receiver recognizes that, and closes no connection.
         var requests = nodesByIsDown[false].Append(runtime.Directory.Self).Select(node => UserConnections.ToReauthorize(node, userId));
-        var result = await forwarding.OrderAsync(HolderAction.Disconnect, requests, text: "", cancellationToken).ConfigureAwait(false);
+        var result = await forwarding
+            .SendToHoldersAsync(HolderAction.Disconnect, requests, text: "", cancellationToken)
+            .ConfigureAwait(false);
         foreach (var node in result.Unanswered)
             KeepForRetry(node.Address, userId);
         return result;
@@ -92,7 +95,8 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
         try
         {
             var requests = userIds.Select(userId => UserConnections.ToReauthorize(node, userId));
-            return await forwarding.OrderAsync(HolderAction.Disconnect, requests, text: "", CancellationToken.None) is { Unanswered: [] };
+            return await forwarding.SendToHoldersAsync(HolderAction.Disconnect, requests, text: "", CancellationToken.None)
+                is { Unanswered: [] };
         }
         catch (PresenceException)
         {

@@ -10,6 +10,7 @@ namespace PresenceTracker.Logins;
 /// The logins of this node, by key and by owner. Callers add and remove them, and <see cref="LoginsPart"/> decides which are replaced.
 /// Thread-safe.
 /// </summary>
+/// <remarks>Each login has a stamp, a logical time that orders the logins of a key across nodes. Its presences carry that stamp.</remarks>
 /// <param name="presencesOf">Implements <see cref="ILoginSource.PresencesOf"/>.</param>
 internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<Presence>> presencesOf) : ILoginSource
 {

@@ -1,6 +1,9 @@
 namespace PresenceTracker.Messages;
 
-/// <summary>A request to the delivery actor.</summary>
+/// <summary>
+/// A request to the actor that delivers application messages between nodes. A group is a topic, or a named set of recipients on a channel,
+/// and is identified by a hash.
+/// </summary>
 internal abstract record DeliveryCommand
 {
     private DeliveryCommand() { }

@@ -1,8 +1,9 @@
 namespace PresenceTracker.Messages;
 
 /// <summary>
-/// Holds callers' requests until a new node knows its peers, because an earlier message would miss some recipients. A node can be synced
-/// before it has met all the members that its seed has named, so the gate waits for both. Not thread-safe.
+/// Holds callers' requests until a new node knows its peers, because an earlier message would miss some recipients. A node can have loaded
+/// the cluster's presences (be synced) before it has connected to all the members that its seed has listed, so the gate waits for both. Not
+/// thread-safe.
 /// </summary>
 /// <param name="self">The address of this node.</param>
 internal sealed class JoinGate(string self)
@@ -11,17 +12,17 @@ internal sealed class JoinGate(string self)
     public static readonly TimeSpan MembersTimeout = TimeSpan.FromSeconds(3);
 
     private readonly HashSet<string> _expected = new(StringComparer.Ordinal);
-    private readonly HashSet<string> _met = new(StringComparer.Ordinal) { self };
+    private readonly HashSet<string> _up = new(StringComparer.Ordinal) { self };
 
     public List<object> Held { get; } = [];
 
     public bool IsSynced { get; set; }
 
-    public bool CanOpen => IsSynced && _expected.IsSubsetOf(_met);
+    public bool CanOpen => IsSynced && _expected.IsSubsetOf(_up);
 
     // The addresses come from the wire, so their number is limited.
     public void Expect(IEnumerable<NodeId> members) =>
         _expected.UnionWith(members.Select(member => member.Address).Take(WireLimits.NodesMax - _expected.Count));
 
-    public void Meet(NodeId member) => _met.Add(member.Address);
+    public void OnMemberUp(NodeId member) => _up.Add(member.Address);
 }

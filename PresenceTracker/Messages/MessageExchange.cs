@@ -78,7 +78,7 @@ internal sealed class MessageExchange
     }
 
     /// <summary>Fails when the node stops, so that no caller waits for a dead actor.</summary>
-    /// <returns>The requested nodes, if any were requested.</returns>
+    /// <returns>The nodes that a <c>Find</c> command found; empty for other commands.</returns>
     public async Task<ImmutableArray<NodeId>> TellAsync(Func<TaskCompletionSource<ImmutableArray<NodeId>>, object> command)
     {
         var answer = new TaskCompletionSource<ImmutableArray<NodeId>>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -92,7 +92,7 @@ internal sealed class MessageExchange
     /// <summary>Completes when the other nodes have acknowledged all accepted messages, or when the time for that is over.</summary>
     public async Task DrainAsync()
     {
-        // The core has its own deadline, but the actor system's clock may be one that a test has stopped.
+        // DeliveryCore has its own deadline, but the actor system's clock may be one that a test has stopped.
         var timeout = Options.DrainWaitMax + (2 * Options.TickInterval);
         Task drained = TellAsync(answer => new DeliveryCommand.Drain(answer)).WaitAsync(timeout);
         await drained.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -25,7 +25,11 @@ public sealed class NodeChannel : IAsyncDisposable
     private readonly Dictionary<string, int> _groups = new(StringComparer.Ordinal);
     private readonly Lock _countersLock = new();
     private int _unreadBytes;
+
+    // Read, but not yet reported to the delivery actor, which then lets senders send more.
     private int _handledBytes;
+
+    // Still queued, but already reported as handled because the reader stalled.
     private int _releasedBytes;
     private bool _isStalled;
     private long _dropped;

@@ -11,7 +11,7 @@ internal sealed class NodeRequests<TReply>
     private static readonly TimeSpan RemindInterval = TimeSpan.FromSeconds(5);
 
     private readonly Dictionary<ulong, Request> _open = [];
-    private ulong _last;
+    private ulong _lastNumber;
 
     /// <summary>Sends a request to one node.</summary>
     /// <param name="send">Sends the request with the given number.</param>
@@ -56,7 +56,7 @@ internal sealed class NodeRequests<TReply>
         var request = new Request();
         lock (_open)
         {
-            number = ++_last;
+            number = ++_lastNumber;
             _open.Add(number, request);
         }
 
@@ -101,7 +101,7 @@ internal sealed class NodeRequests<TReply>
     public void Replied(NodeId node, ulong number, TReply? result)
     {
         lock (_open)
-            _open.GetValueOrDefault(number)?.Settle(node, result);
+            _open.GetValueOrDefault(number)?.RecordReply(node, result);
     }
 
     /// <summary>Completes every request that waits for the node. This is for a format whose replies carry no number.</summary>
@@ -110,7 +110,7 @@ internal sealed class NodeRequests<TReply>
         lock (_open)
         {
             foreach (var request in _open.Values.Where(request => request.PendingNodes.Contains(node)))
-                request.Settle(node, result);
+                request.RecordReply(node, result);
         }
     }
 
@@ -120,7 +120,7 @@ internal sealed class NodeRequests<TReply>
         lock (_open)
         {
             foreach (var request in _open.Values)
-                request.Settle(node, null);
+                request.RecordReply(node, null);
         }
     }
 
@@ -156,32 +156,32 @@ internal sealed class NodeRequests<TReply>
     private sealed class Request
     {
         private readonly TaskCompletionSource<TReply?> _result = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        private readonly HashSet<NodeId> _settled = [];
+        private readonly HashSet<NodeId> _repliedOrLost = [];
         private ImmutableArray<NodeId>? _awaited;
 
         public Task<TReply?> Result => _result.Task;
 
         /// <summary>The nodes whose reply is outstanding.</summary>
-        public IEnumerable<NodeId> PendingNodes => (_awaited ?? []).Where(node => !_settled.Contains(node));
+        public IEnumerable<NodeId> PendingNodes => (_awaited ?? []).Where(node => !_repliedOrLost.Contains(node));
 
         public void Await(ImmutableArray<NodeId> nodes)
         {
             _awaited = nodes;
-            EndIfSettled();
+            EndIfNonePending();
         }
 
-        public void Settle(NodeId node, TReply? result)
+        public void RecordReply(NodeId node, TReply? result)
         {
             if (result is not null)
                 _result.TrySetResult(result);
 
-            _settled.Add(node);
-            EndIfSettled();
+            _repliedOrLost.Add(node);
+            EndIfNonePending();
         }
 
         public void End() => _result.TrySetResult(null);
 
-        private void EndIfSettled()
+        private void EndIfNonePending()
         {
             if (_awaited is not null && !PendingNodes.Any())
                 End();

@@ -3,7 +3,7 @@ using PresenceTracker.Protocol.Node;
 
 namespace PresenceTracker.Moderation;
 
-/// <summary>Passes every change of the bans topic to <see cref="BansActor"/>.</summary>
+/// <summary>Passes every change of the reserved topic that lists bans as leases to <see cref="BansActor"/>.</summary>
 internal sealed class BanLeaseFeed(Tracker tracker, NodeRuntime runtime)
 {
     // Gives a crashed shard time to restart.

@@ -6,7 +6,10 @@ namespace PresenceTracker.Owners;
 /// <summary>Determines the lifetime of a presence. An owner is an actor, a connection or a lease. Immutable.</summary>
 public abstract record Owner
 {
-    /// <summary>The owner of the presences with which event reporters register in <see cref="ReservedTopics.Handlers"/>.</summary>
+    /// <summary>
+    /// The owner of the presences with which the nodes that send events to a webhook or handler register in
+    /// <see cref="ReservedTopics.Handlers"/>.
+    /// </summary>
     internal static readonly Owner Reporter = new ConnectionOwner("presence handler");
 
     private Owner() { }

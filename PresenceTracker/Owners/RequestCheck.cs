@@ -16,11 +16,12 @@ internal sealed class RequestCheck(PresenceSettings settings)
     }
 
     /// <summary>Validates the request, and returns it with the default leave grace filled in if it has none.</summary>
-    public TrackRequest Complete(TrackRequest request)
+    public TrackRequest ValidateAndApplyDefaults(TrackRequest request)
     {
         _ = Id(request.Topic, request.Key, request.Owner);
 
-        // The size limit is meant for the application's metas. A low limit must not keep an event reporter from registering.
+        // The size limit is meant for the application's metas. A low limit must not reject the presence with which a node registers to send
+        // events to a webhook or handler.
         if (!ReferenceEquals(request.Owner, Owner.Reporter))
             settings.CheckMeta(request.Meta);
         if (request.Owner is Owner.ActorIdOwner or Owner.LeaseOwner { IsFromPresence: true })

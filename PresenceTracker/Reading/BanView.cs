@@ -24,7 +24,7 @@ internal sealed class BanView
 
     public BanValue this[BanKey key] => _values.GetValueOrDefault(key, BanValue.None);
 
-    /// <returns>Null if the decision is an unban, or the ban has expired.</returns>
+    /// <returns>Null if the value records an unban, or the ban has expired.</returns>
     public static PresenceBan? InForce(BanKey key, BanValue value, TimeProvider clock) =>
         value.Until > 0 && value.Until > clock.GetUtcNow().UtcTicks
             ? new PresenceBan(new DateTimeOffset(value.Until, TimeSpan.Zero), value.Reason, key.Topic)

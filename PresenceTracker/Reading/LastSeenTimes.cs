@@ -4,8 +4,9 @@ using PresenceTracker.Protocol.Node;
 namespace PresenceTracker.Reading;
 
 /// <summary>
-/// Shares the last-seen part between the shards, its actor and readers. Shards record a leave before they publish it, so a reader never
-/// finds a key offline without its time. Thread-safe; the lock is never held across a wait.
+/// The times at which keys were last online. Shards write them, <c>LastSeenActor</c> replicates them, and any thread reads them. Shards
+/// record a leave before they publish it, so a reader never finds a key offline without its time. Thread-safe; the lock is never held
+/// across a wait.
 /// </summary>
 internal sealed class LastSeenTimes(INodeContext runtime)
 {
@@ -63,6 +64,7 @@ internal sealed class LastSeenTimes(INodeContext runtime)
             _part.Receive(message, context);
     }
 
+    // Asks the actor to send the new times to the other nodes.
     private void RequestFlush()
     {
         if (!runtime.Stopped.IsCompleted)

@@ -7,7 +7,7 @@ namespace PresenceTracker.Reading;
 /// The state of one shard as readers see it. Only the shard writes it; any thread can read it without a lock. It survives a crash of
 /// the shard, so readers see no gap.
 /// </summary>
-/// <remarks>See "Terms" in docs/internals/protocol.md for replica, context and epoch.</remarks>
+/// <remarks>A replica is this shard on one node, until it restarts. See "Terms" in docs/internals/protocol.md.</remarks>
 /// <param name="lastSeen">Records the leaves; null if last-seen times are not needed.</param>
 internal sealed class ShardView(LastSeenTimes? lastSeen = null)
 {
@@ -33,7 +33,9 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
     /// <summary>For each replica, how many of its operations this view reflects (its causal context).</summary>
     public IReadOnlyDictionary<ReplicaId, ulong> Contexts => _contexts;
 
-    /// <summary>The complete published state, for a new epoch. Read it only while nothing is being published.</summary>
+    /// <summary>
+    /// The complete published state, from which the shard recovers after a crash. Read it only while nothing is being published.
+    /// </summary>
     public PublishedState Published => new(Version, Topics, _contexts);
 
     /// <summary>All non-empty topics. Each view is consistent, but the sequence is not a snapshot of the whole shard.</summary>
@@ -105,7 +107,7 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
         {
             Changes.Count(change);
 
-            // Count by address, because a node that changes its incarnation replaces its presences without an event.
+            // Count by address, because a node that takes a new id replaces its presences without an event.
             Count(change.Presence.Node.Address, change.Kind == PresenceEventKind.Left ? -1 : 1);
             if (change.Previous is { } previous)
             {
@@ -132,17 +134,18 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
                 if (diff.Events.Length == 1 && change.Kind != PresenceEventKind.Left)
                 {
                     // This is the only event, so the presence is known to be listed without a lookup.
-                    Put(change.Presence, changed);
+                    AddToKeyIndex(change.Presence, changed);
                 }
-                else if (!Put(change.Presence, diff.After, changed) && change.Kind == PresenceEventKind.Left)
+                else if (!AddToKeyIndex(change.Presence, diff.After, changed) && change.Kind == PresenceEventKind.Left)
                 {
                     gone.Add(change.Presence);
                 }
             }
 
+            // These replaced equal presences without an event, as after a shard restart.
             foreach (var presence in diff.Exchanged)
             {
-                Put(presence, diff.After, changed);
+                AddToKeyIndex(presence, diff.After, changed);
             }
         }
 
@@ -159,16 +162,16 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
     }
 
     /// <returns>Whether the key is in the topic.</returns>
-    private bool Put(Presence presence, TopicView topic, List<(string Key, bool IsPresent)> changed)
+    private bool AddToKeyIndex(Presence presence, TopicView topic, List<(string Key, bool IsPresent)> changed)
     {
         if (topic.GetByKey(presence.Key) is not { Count: > 0 } listed)
             return false;
 
-        Put(listed[0], changed);
+        AddToKeyIndex(listed[0], changed);
         return true;
     }
 
-    private void Put(Presence listed, List<(string Key, bool IsPresent)> changed)
+    private void AddToKeyIndex(Presence listed, List<(string Key, bool IsPresent)> changed)
     {
         if (_keys.Put(listed))
             changed.Add((listed.Key, true));

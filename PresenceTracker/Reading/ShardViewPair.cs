@@ -44,6 +44,7 @@ internal sealed class ShardViewPair(ShardView visible)
             AddPresences(found, Invisible, topic, key);
             if (_mixedBatch is { } batch)
                 ApplyBatch(found, batch, topic, key);
+            // Retry if a batch that changes both views was completed during the reads.
             if (Volatile.Read(ref _mixedBatchCount) == countBefore)
                 return found;
         }

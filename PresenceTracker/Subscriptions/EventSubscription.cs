@@ -63,7 +63,7 @@ public sealed class EventSubscription : IAsyncDisposable
         foreach (var shard in _shards)
             shard.ReserveWith(ReserveAll);
 
-        // The queue holds the diffs of other topics too.
+        // A shard's queue also holds the diffs of topics outside the prefix, so reserve memory for all of them.
         IDisposable[]? ReserveAll(ShardDiff diff)
         {
             IDisposable[] reservations = [.. diff.Topics.Select(reserve).TakeWhile(held => held is not null).OfType<IDisposable>()];

@@ -6,6 +6,7 @@ namespace PresenceTracker.Subscriptions;
 /// <summary>The arguments of one call of a handler.</summary>
 internal readonly record struct HandlerEvent(PresenceEvent Change, KeyChange Key)
 {
+    // KeyEvent's own time is left at 0, here and in Joins, because the private overload sets the real time.
     public static IEnumerable<HandlerEvent> Of(TopicDiff diff, DateTimeOffset at) =>
         IsInternal(diff.Topic) ? [] : KeyEvent.Of(diff, at: 0).Select(seen => Of(seen, at));
 

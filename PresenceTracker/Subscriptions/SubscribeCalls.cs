@@ -4,6 +4,9 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Subscriptions;
 
 /// <summary>Starts or restarts sending the diffs of a topic.</summary>
+/// <remarks>
+/// It is a request without writes. When the shard reaches it, the shard actor takes the snapshot, in order with its diffs.
+/// </remarks>
 internal sealed class SubscribeCall(Subscription subscription) : ShardRequest([])
 {
     public Subscription Subscription { get; } = subscription;

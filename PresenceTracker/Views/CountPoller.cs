@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace PresenceTracker.Views;
 
 /// <summary>
-/// Keeps counts views and the totals of pages up to date. One timer reads the size of each watched topic once per interval, so a change
-/// costs nothing here, and a counted topic needs no subscription. Thread-safe.
+/// Sends viewers (the subscribers of views) the sizes of topics: those in a counts view, and the total of a paged list. One timer reads the
+/// size of each watched topic once per interval, so a change costs nothing here, and a counted topic needs no subscription. Thread-safe.
 /// </summary>
 internal sealed class CountPoller(ViewSource source)
 {

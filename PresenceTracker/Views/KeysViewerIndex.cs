@@ -2,7 +2,10 @@ using System.Runtime.InteropServices;
 
 namespace PresenceTracker.Views;
 
-/// <summary>The keys views of one topic, indexed by key, so that a change visits only the viewers of that key.</summary>
+/// <summary>
+/// The viewers that watch selected keys of one topic, such as a friends list. They are indexed by key, so that a change visits only the
+/// viewers of that key.
+/// </summary>
 internal sealed class KeysViewerIndex : IViewerIndex
 {
     private readonly Dictionary<string, (string Key, HashSet<Viewer> Viewers)> _byKey = [];
@@ -38,6 +41,7 @@ internal sealed class KeysViewerIndex : IViewerIndex
 
             foreach (var viewer in _byKey[key].Viewers)
             {
+                // A viewer with a StateAhead already shows a newer state than the others, and is updated by RefreshAsync.
                 if (viewer.StateAhead is null && !viewer.AppliedHiddenKeys!.Contains(key))
                     (CollectionsMarshal.GetValueRefOrAddDefault(affected, viewer, out _) ??= new(capacity: 1)).Add(row);
             }

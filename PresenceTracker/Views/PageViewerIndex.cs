@@ -21,6 +21,7 @@ internal sealed class PageViewerIndex(SortIndexCache sortIndexes, string? sortBy
         var affected = _withoutHiddenKeys
             .Overlapping(changed)
             .Concat(_withHiddenKeys.Overlapping([.. changed, new(firstMove, int.MaxValue)]));
+        // A viewer with a StateAhead already shows a newer state than the others, and is updated by RefreshAsync.
         Update([.. affected.Where(viewer => viewer.StateAhead is null)], _order, viewer => viewer.AppliedHiddenKeys!, deliveries);
     }
 

@@ -60,10 +60,10 @@ internal sealed class ViewChange
 }
 
 /// <summary>A key's presences before and after a change. They are empty while the key is not in the view.</summary>
-/// <param name="Fields">The enricher's fields for the key.</param>
+/// <param name="Fields">Extra fields that the application's enricher looked up for the key, such as a display name.</param>
 internal readonly record struct RowChange(string Key, KeyPresences Before, KeyPresences After, Meta? Fields = null)
 {
-    // A restarted shard replaces its presences with copies that have the same refs.
+    // A restarted shard replaces its presences with copies that have the same refs (version ids). That is not a change.
     private static readonly EqualityComparer<Presence> ByRef = EqualityComparer<Presence>.Create(
         (one, other) => one!.RefUtf8.Span.SequenceEqual(other!.RefUtf8.Span)
     );

@@ -30,7 +30,9 @@ internal sealed class ViewDeliveries
             All.Add((viewer, change));
     }
 
-    /// <summary>Attaches the enricher's fields to the rows. Call it after the last <see cref="Intern"/>.</summary>
+    /// <summary>
+    /// Attaches the extra fields that the application looked up for each key. Call it after the last <see cref="Intern"/>.
+    /// </summary>
     public void SetFields(IReadOnlyDictionary<string, Meta> fields)
     {
         if (fields.Count == 0)

@@ -3,9 +3,13 @@ using System.Threading.Channels;
 namespace PresenceTracker.Views;
 
 /// <summary>
-/// Serves all keys views of a topic, or all its pages with one order, from one loop. The loop reads only the topic's latest state, so
-/// nothing queues up or waits while it sorts. Thread-safe.
+/// Serves a topic's viewers from one loop: either all that watch selected keys, or all that watch pages with the same sort order. The loop
+/// reads only the topic's latest state, so nothing queues up or waits while it sorts. Thread-safe.
 /// </summary>
+/// <remarks>
+/// A new or refreshed viewer gets the newest state, which the others may not have received yet. It is then ahead
+/// (<c>Viewer.StateAhead</c>), and gets no changes until the group has reached that state.
+/// </remarks>
 internal sealed class ViewGroup : ITopicObserver
 {
     // About the resolution of the system timer.
@@ -57,7 +61,10 @@ internal sealed class ViewGroup : ITopicObserver
 
     public void Stop() => _signals.Writer.TryComplete();
 
-    /// <summary>Call it when a viewer has started or closed, or its hidden keys have changed. This does not wait for a batch.</summary>
+    /// <summary>
+    /// Call it when a viewer has started or closed, or its hidden keys have changed. The viewer is served even during the pause between two
+    /// deliveries.
+    /// </summary>
     public void Refresh(Viewer viewer)
     {
         lock (_gate)

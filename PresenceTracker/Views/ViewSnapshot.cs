@@ -3,6 +3,7 @@ using PresenceTracker.Views;
 namespace PresenceTracker;
 
 /// <summary>The result of a <see cref="ViewQuery"/> at one moment. Immutable.</summary>
+/// <remarks>A query selects a page of a topic, some keys of a topic (a keys view), or the sizes of topics (a counts view).</remarks>
 public sealed class ViewSnapshot
 {
     internal ViewSnapshot() { }

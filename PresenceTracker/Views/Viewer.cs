@@ -21,7 +21,7 @@ internal abstract class Viewer(ViewEngine engine, ViewQuery query, HiddenKeysSou
 
     public HiddenKeys CurrentHiddenKeys => hidden.Current;
 
-    /// <summary>The topics that a counts view shows. See <see cref="SetCountedTopics"/>.</summary>
+    /// <summary>The topics of a counts view, which shows only their sizes. See <see cref="SetCountedTopics"/>.</summary>
     public string[] CountedTopics => _countedTopics;
 
     /// <summary>The hidden keys that its rows reflect; null until it has rows. Only its <see cref="ViewGroup"/> uses this.</summary>

@@ -6,6 +6,10 @@ using static PresenceTracker.Protocol.Broadcast.BroadcastMessage;
 namespace PresenceTracker.Wire;
 
 /// <summary>Encodes and decodes broadcast (Plumtree) messages. Their payloads are opaque here: see <see cref="PayloadCodec"/>.</summary>
+/// <remarks>
+/// <c>Gossip</c> carries a payload along the broadcast tree, and <c>IHave</c> announces only its id. <c>Graft</c> adds a link to the tree,
+/// and <c>Prune</c> removes one.
+/// </remarks>
 internal static class BroadcastCodec
 {
     public static IMessage Encode(BroadcastEnvelope envelope)

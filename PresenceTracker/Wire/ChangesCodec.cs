@@ -8,6 +8,11 @@ namespace PresenceTracker.Wire;
 /// <summary>
 /// Encodes and decodes <see cref="ReplicaChanges"/>, a range of one replica's operations. The enclosing message identifies the replica.
 /// </summary>
+/// <remarks>
+/// A replica is one shard of one node. It numbers its operations, and a presence's dot is the number of the one that last wrote it. A delta
+/// has the presences and removals of a range. A chunk is part of a snapshot taken at the version <c>AsOf</c>, and has no removals. The wire
+/// format calls the replica's latest version its horizon, and the difference from an earlier number a step.
+/// </remarks>
 internal static class ChangesCodec
 {
     // The same delta goes to every peer, on different threads. Its encoding is cached for as long as the delta lives.
@@ -16,7 +21,9 @@ internal static class ChangesCodec
 
     private static ReadOnlySpan<byte> ConnectionPrefix => "connection:"u8;
 
-    /// <param name="isBrief">Whether the receiver accepts the brief encoding, which abbreviates refs and connection ids.</param>
+    /// <param name="isBrief">
+    /// Whether the receiver accepts the brief encoding, which abbreviates refs (version ids) and connection ids.
+    /// </param>
     public static ByteString Encode(ReplicaChanges changes, bool isBrief) =>
         isBrief
             ? BriefChanges.GetValue(changes, static changes => EncodeUncached(changes, isBrief: true))
@@ -121,6 +128,7 @@ internal static class ChangesCodec
         };
         if (removal.Cause == RemovalCause.Removed)
         {
+            // Older nodes do not know the cause Removed. Newer ones recognize it by the reason in RemovedFor.
             encoded.Cause = (uint)RemovalCause.Untracked;
             encoded.RemovedFor = removal.Text ?? "";
         }
@@ -139,9 +147,11 @@ internal static class ChangesCodec
             Key = entry.Key,
             Meta = UnsafeByteOperations.UnsafeWrap(entry.Meta.Utf8),
             LeaveGraceMs = (uint)entry.LeaveGrace.TotalMilliseconds,
+            // The term grows each time another node takes a lease over. The login stamp orders the logins of a key.
             Term = (uint)entry.Term,
             LoginStamp = (ulong)entry.LoginStamp,
         };
+        // The first join time is relative to the node's incarnation counter, which is about its start time in Unix seconds.
         var sinceStep = unchecked((int)(entry.SinceUnixSeconds - (sinceBefore ?? (long)entry.Node.Incarnation.Counter)));
         if (sinceBefore is null ? entry.SinceUnixSeconds > 0 : sinceStep != 0)
             encoded.SinceStep = sinceStep;

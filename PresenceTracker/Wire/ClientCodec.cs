@@ -4,6 +4,10 @@ using static PresenceTracker.Wire.ClientMessage;
 namespace PresenceTracker.Wire;
 
 /// <summary>Encodes the messages to and from programs outside the cluster, except topic events: see <see cref="NewsCodec"/>.</summary>
+/// <remarks>
+/// <c>Follow</c> subscribes to a topic, <c>News</c> carries its events, and <c>Heard</c> acknowledges them. A token is a request id. A
+/// proof shows that the client has the cluster's secret.
+/// </remarks>
 internal static class ClientCodec
 {
     public static IMessage Encode(ClientEnvelope envelope) =>

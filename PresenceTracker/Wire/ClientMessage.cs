@@ -66,7 +66,7 @@ internal readonly record struct ClientResult(TrackResult Result, string? Refusal
     private const int FullTextsBytesMax = WireLimits.RefusalsBytesMax / 2;
 
     /// <summary>Replaces the rejection reasons that exceed the size budget with <see cref="LimitExceeded"/>.</summary>
-    public static void Fit(Span<ClientResult> results)
+    public static void ShortenRefusals(Span<ClientResult> results)
     {
         var bytes = 0;
         foreach (ref var result in results)

@@ -5,6 +5,11 @@ using static PresenceTracker.Protocol.Messages.DeliveryMessage;
 namespace PresenceTracker.Wire;
 
 /// <summary>Encodes and decodes the frames and acknowledgements that deliver application messages between nodes.</summary>
+/// <remarks>
+/// <c>Received</c> acknowledges frames, and <c>Ask</c> requests that acknowledgement. Group news lists the topics and groups whose messages
+/// a node wants, and <c>GroupsKnown</c> acknowledges it. <c>LinkRequest</c> and <c>LinkOffer</c> negotiate the direct connections of
+/// release 0.2.
+/// </remarks>
 internal static class DeliveryCodec
 {
     public static IMessage Encode(DeliveryEnvelope envelope)

@@ -9,9 +9,14 @@ namespace PresenceTracker.Wire;
 /// <summary>
 /// Encodes and decodes the gossip digests that contain lists. Each node is written once, and its replicas refer to it by index.
 /// </summary>
+/// <remarks>
+/// Nodes compare digests to find missed changes. A replica is one shard of one node in one epoch (between two restarts), and its context is
+/// the number of its operations that the sender has applied. Replicas are grouped into buckets: nodes first compare a hash per bucket, and
+/// then the contexts in the buckets that differ. <c>Question</c> is a request id, which the response returns in <c>AnswerTo</c>.
+/// </remarks>
 internal static class DigestCodec
 {
-    // The size estimates that a sender uses to fill a page.
+    // The size estimates that a sender uses to fill a page: the part of a digest that fits in one message.
     private const int ContextBytes = 48;
     private const int BucketBytes = 3;
 
@@ -148,6 +153,7 @@ internal static class DigestCodec
 
     private static ImmutableArray<int> DecodeBucketSteps(ReadOnlySpan<byte> steps, int bucketsPerShard, int bytesBefore)
     {
+        // Each step is a varint with the difference from the previous bucket. Only the last byte of a varint is below 0x80.
         var count = 0;
         foreach (var octet in steps)
         {

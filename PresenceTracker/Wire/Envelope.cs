@@ -30,7 +30,7 @@ internal abstract record Envelope : IDeadLetterSuppression, INoSerializationVeri
     /// When sending, whether to use the brief (abbreviated) encoding. When receiving, whether the sender has announced that it accepts
     /// that encoding.
     /// </summary>
-    internal bool TakesBrief { get; init; }
+    internal bool AcceptsBriefEncoding { get; init; }
 
     /// <summary>
     /// For a received handshake message, whether the sender sends it to both paths: the current one and that of an earlier release.

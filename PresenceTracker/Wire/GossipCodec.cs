@@ -5,6 +5,11 @@ using static PresenceTracker.Protocol.Gossip.GossipMessage;
 namespace PresenceTracker.Wire;
 
 /// <summary>Encodes and decodes gossip messages. Digests that contain lists are in <see cref="DigestCodec"/>.</summary>
+/// <remarks>
+/// A push sends new changes of a replica (one shard of one node), and a pull requests missed ones. The wire format calls the changes
+/// <c>Dots</c>. A pull's context is the number of operations already applied. A digest's root is a hash of a node's whole replication
+/// progress. <c>TakesBrief</c> announces that a node accepts the abbreviated encoding.
+/// </remarks>
 internal static class GossipCodec
 {
     public static IMessage Encode(GossipEnvelope envelope)
@@ -17,7 +22,7 @@ internal static class GossipCodec
                 From = from,
                 Number = push.Number,
                 Replica = NamesCodec.Encode(push.Changes.Replica, envelope.From),
-                Dots = ChangesCodec.Encode(push.Changes, envelope.TakesBrief),
+                Dots = ChangesCodec.Encode(push.Changes, envelope.AcceptsBriefEncoding),
             },
             PushAck ack => new Schema.PushAck { From = from, Number = ack.Number },
             DigestRoot root => new Schema.DigestRoot
@@ -74,7 +79,7 @@ internal static class GossipCodec
             fields.Number(Schema.DigestRoot.LastPushFieldNumber),
             fields.Flag(Schema.DigestRoot.SyncedFieldNumber)
         );
-        return new GossipEnvelope(from, root) { TakesBrief = fields.Flag(Schema.DigestRoot.TakesBriefFieldNumber) };
+        return new GossipEnvelope(from, root) { AcceptsBriefEncoding = fields.Flag(Schema.DigestRoot.TakesBriefFieldNumber) };
     }
 
     public static GossipEnvelope DecodeDigestEqual(in FieldIndex fields, NodeId from)
@@ -84,7 +89,7 @@ internal static class GossipCodec
             fields.Flag(Schema.DigestEqual.ToSyncedFieldNumber),
             fields.Fixed64(Schema.DigestEqual.RootFieldNumber)
         );
-        return new GossipEnvelope(from, equal) { TakesBrief = fields.Flag(Schema.DigestEqual.TakesBriefFieldNumber) };
+        return new GossipEnvelope(from, equal) { AcceptsBriefEncoding = fields.Flag(Schema.DigestEqual.TakesBriefFieldNumber) };
     }
 
     public static GossipEnvelope DecodePull(in FieldIndex fields, NodeId from) =>
@@ -135,7 +140,7 @@ internal static class GossipCodec
         };
         if (reply.Changes is { } changes)
         {
-            encoded.Dots = ChangesCodec.Encode(changes, envelope.TakesBrief);
+            encoded.Dots = ChangesCodec.Encode(changes, envelope.AcceptsBriefEncoding);
         }
 
         return encoded;

@@ -4,6 +4,10 @@ using static PresenceTracker.Protocol.Membership.MembershipMessage;
 namespace PresenceTracker.Wire;
 
 /// <summary>Encodes and decodes the handshake between two nodes.</summary>
+/// <remarks>
+/// A node sends <c>Hello</c>, and gets <c>Welcome</c> or <c>Refused</c>. A proof shows that the sender has the cluster's token. During a
+/// token rotation, there are two proofs.
+/// </remarks>
 internal static class HandshakeCodec
 {
     // The size that a sender estimates for each member, excluding its address.
@@ -91,6 +95,7 @@ internal static class HandshakeCodec
             ProtocolVersion = hello.Versions.Newest,
             ClusterName = hello.ClusterName,
             ShardCount = (uint)hello.ShardCount,
+            // Each Hello goes to both the current actor path and that of release 0.1.
             SentTwice = true,
         };
         if (hello.Versions.Oldest != hello.Versions.Newest)
@@ -130,6 +135,7 @@ internal static class HandshakeCodec
             From = from,
             Self = MembershipCodec.Encode(welcome.Self),
             Target = welcome.Target,
+            // Nonzero if the sender knows a newer id for the joining node's address. The counter in that node's id must then exceed it.
             KnownCounter = welcome.KnownCounter,
             Members = { welcome.Members.Select(NamesCodec.Encode) },
         };

@@ -28,11 +28,11 @@ internal sealed class KnownSenders
     /// <summary>Records that a known peer accepts the brief encoding, if its message announces that.</summary>
     public void OnReceived(GossipEnvelope envelope)
     {
-        if (envelope.TakesBrief && _byHash.GetValueOrDefault(HashOf(envelope.From)) == envelope.From)
+        if (envelope.AcceptsBriefEncoding && _byHash.GetValueOrDefault(HashOf(envelope.From)) == envelope.From)
             _briefPeers[envelope.From] = true;
     }
 
-    public bool TakesBrief(NodeId peer) => _briefPeers.ContainsKey(peer);
+    public bool AcceptsBriefEncoding(NodeId peer) => _briefPeers.ContainsKey(peer);
 
     /// <summary>Goes back to the full encoding, because peers do not know the hash of this node's new id yet.</summary>
     public void OnSelfIdChanged() => _briefPeers.Clear();

@@ -63,10 +63,12 @@ internal static class LeaseCodec
             DurationMs = (uint)Math.Ceiling(call.Duration.TotalMilliseconds),
             UpdateOnly = call.IsUpdate,
             MakeVisible = call.IsInvisible == false,
+            // The new join time in Unix seconds, if the visibility changes.
             Since = (uint)Math.Clamp(call.Since, 0, uint.MaxValue),
         };
         if (call.IsInvisible == true)
         {
+            // Older nodes cannot make a presence invisible. They read a duration of 0, and end the lease instead of showing it.
             (encoded.InvisibleDurationMs, encoded.DurationMs) = (encoded.DurationMs, 0);
         }
 
@@ -75,11 +77,13 @@ internal static class LeaseCodec
             encoded.Meta = UnsafeByteOperations.UnsafeWrap(meta.Utf8);
         }
 
+        // A retried end applies only if the lease was not renewed after this time.
         if (call.UnrenewedSince is { } since)
         {
             encoded.UnrenewedSince = (ulong)since.Ticks;
         }
 
+        // A renewal that arrives after this time is ignored.
         if (call.RenewUntil is { } until)
         {
             encoded.RenewUntil = (ulong)until.Ticks;

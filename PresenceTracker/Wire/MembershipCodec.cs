@@ -4,6 +4,10 @@ using static PresenceTracker.Protocol.Membership.MembershipMessage;
 namespace PresenceTracker.Wire;
 
 /// <summary>Encodes and decodes membership messages, with <see cref="HandshakeCodec"/> and <see cref="ProbeCodec"/>.</summary>
+/// <remarks>
+/// A node raises its refutation number to prove that it is alive when it is suspected. A shard's epoch counts its restarts, and
+/// <c>CompleteAt</c> is the operation number at which the restarted shard had restored its presences.
+/// </remarks>
 internal static class MembershipCodec
 {
     public static IMessage Encode(MembershipEnvelope envelope)
@@ -21,7 +25,7 @@ internal static class MembershipCodec
             },
             Ping or PingRequest or Ack or Nack or Announcement => ProbeCodec.Encode(
                 envelope.Message,
-                envelope.TakesBrief ? "" : from,
+                envelope.AcceptsBriefEncoding ? "" : from,
                 envelope.MemoryMib
             ),
             var unknown => throw new WireFormatException($"{unknown.GetType()} is not part of the wire format"),

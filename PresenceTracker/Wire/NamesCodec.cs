@@ -1,6 +1,10 @@
 namespace PresenceTracker.Wire;
 
 /// <summary>Encodes and decodes the ids of nodes, replicas and presences.</summary>
+/// <remarks>
+/// A node's incarnation identifies one process at its address. A replica is one shard of one node, and its epoch counts the restarts of
+/// that shard.
+/// </remarks>
 internal static class NamesCodec
 {
     public static Schema.Node Encode(NodeId node) =>
@@ -13,7 +17,7 @@ internal static class NamesCodec
 
     /// <summary>Encodes the sender of a gossip message, as a hash if the receiver accepts that.</summary>
     public static Schema.Node EncodeSender(GossipEnvelope envelope) =>
-        envelope.TakesBrief ? new() { Hash = KnownSenders.HashOf(envelope.From) } : Encode(envelope.From);
+        envelope.AcceptsBriefEncoding ? new() { Hash = KnownSenders.HashOf(envelope.From) } : Encode(envelope.From);
 
     /// <param name="sender">The node that the receiver can infer, and that is therefore omitted. Null to always write the node.</param>
     public static Schema.Replica Encode(ReplicaId replica, NodeId? sender) =>

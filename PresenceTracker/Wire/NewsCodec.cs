@@ -65,6 +65,7 @@ internal static class NewsCodec
             };
             if (change.Reason == LeaveReason.Removed)
             {
+                // Older receivers do not know the reason Removed. Newer ones recognize it by the text in RemovedFor.
                 entry.Reason = (uint)LeaveReason.Untracked;
                 entry.RemovedFor = change.ReasonText ?? "";
             }
@@ -75,6 +76,7 @@ internal static class NewsCodec
         return encoded;
     }
 
+    // The replica is the node and shard that wrote the presence, and the dot is the sequence number of that write.
     private static Schema.Listed Encode(Presence presence, ref NodeId? previousNode)
     {
         var replica = NamesCodec.Encode(presence.Replica, previousNode);

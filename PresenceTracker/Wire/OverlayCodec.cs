@@ -5,6 +5,10 @@ using static PresenceTracker.Protocol.Overlay.OverlayMessage;
 namespace PresenceTracker.Wire;
 
 /// <summary>Encodes and decodes the messages that maintain the overlay network (HyParView).</summary>
+/// <remarks>
+/// In a large cluster, each node relays changes to only a few neighbors. <c>ForwardJoin</c> introduces a new node, and <c>Shuffle</c>
+/// exchanges known nodes. Both travel from neighbor to neighbor on a random walk. A token matches a reply to its request.
+/// </remarks>
 internal static class OverlayCodec
 {
     public static IMessage Encode(OverlayEnvelope envelope)

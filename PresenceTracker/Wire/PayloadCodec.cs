@@ -5,6 +5,9 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Wire;
 
 /// <summary>Encodes and decodes broadcast payloads. The origin encodes a payload once, and relays forward its bytes unchanged.</summary>
+/// <remarks>
+/// A payload is a membership announcement, or the presence changes (<c>Dots</c> on the wire) of a replica: one shard of one node.
+/// </remarks>
 internal static class PayloadCodec
 {
     /// <param name="origin">The node that starts the broadcast.</param>

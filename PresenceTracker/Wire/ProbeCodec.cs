@@ -4,6 +4,10 @@ using static PresenceTracker.Protocol.Membership.MembershipMessage;
 namespace PresenceTracker.Wire;
 
 /// <summary>Encodes and decodes the failure detector's messages. Fields that they share have the same number in all of them.</summary>
+/// <remarks>
+/// A token matches a reply to its ping. <c>Root</c> is a hash of the sender's replication progress. An accuser is the node whose ping went
+/// unanswered, and the suspected node raises its refutation number to prove that it is alive.
+/// </remarks>
 internal static class ProbeCodec
 {
     /// <param name="from">The sender's address; empty if the receiver can take it from the sender's record.</param>

@@ -5,7 +5,7 @@ using PresenceTracker.Protocol.Tables;
 
 namespace PresenceTracker.Wire;
 
-/// <summary>Encodes and decodes the messages of the replicated tables.</summary>
+/// <summary>Encodes and decodes the messages of the replicated tables: bans and last-seen times.</summary>
 internal static class TableCodec
 {
     public static IMessage Encode(TableEnvelope envelope)
@@ -55,6 +55,8 @@ internal static class TableCodec
             fields.Flag(Schema.BanPage.LastFieldNumber)
         );
 
+    // The stamp orders the bans and unbans of a key, and KeepUntil is when the bans that this row replaced would have ended. UnstampedUntil
+    // is for bans from release 0.2, which have no stamp.
     private static Schema.BanRow Encode(KeyValuePair<BanKey, BanValue> row)
     {
         var (key, value) = row;
@@ -73,7 +75,8 @@ internal static class TableCodec
         return encoded;
     }
 
-    // A ban from the bans topic can have any topic and reason that fit in a meta. Its key must leave room for the key prefix.
+    // A ban is also listed as a presence in a reserved topic, with a prefixed key, and with its topic and reason in the meta. So the limits
+    // of a presence apply.
     private static KeyValuePair<BanKey, BanValue> DecodeBan(in FieldIndex fields) =>
         new(
             new BanKey(
@@ -91,6 +94,7 @@ internal static class TableCodec
             )
         );
 
+    // The rank is a time that decides between two rows of one key. It is written as its difference from the last-seen time.
     private static Schema.LastSeenRow Encode(KeyValuePair<string, LastSeenValue> row) =>
         new()
         {

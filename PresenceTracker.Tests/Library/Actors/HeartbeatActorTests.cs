@@ -5,7 +5,8 @@ namespace PresenceTracker.Tests.Library.Actors;
 
 /// <summary>
 /// Tests when the actor sends changes (pushes) in the brief encoding, which abbreviates the sender's id. A peer announces that it accepts
-/// this encoding with <c>TakesBrief</c>. The system has no remoting, so the test observes messages to other nodes as dead letters.
+/// this encoding with <c>AcceptsBriefEncoding</c>. The system has no remoting, so the test observes messages to other nodes as dead
+/// letters.
 /// </summary>
 public sealed class HeartbeatActorTests : VirtualTimeTest
 {
@@ -40,7 +41,7 @@ public sealed class HeartbeatActorTests : VirtualTimeTest
     }
 
     private static GossipEnvelope MessageFromPeer(bool takesBrief) =>
-        new(Peer, new GossipMessage.DigestEqual(Synced: true)) { TakesBrief = takesBrief };
+        new(Peer, new GossipMessage.DigestEqual(Synced: true)) { AcceptsBriefEncoding = takesBrief };
 
     private async Task<bool> IsPushBriefAsync(Recorder sent)
     {
@@ -51,6 +52,6 @@ public sealed class HeartbeatActorTests : VirtualTimeTest
             .Single(sent.Take<SuppressedDeadLetter>().Select(letter => letter.Message).OfType<GossipEnvelope>(), envelope =>
                 envelope.Message is GossipMessage.Push
             )
-            .TakesBrief;
+            .AcceptsBriefEncoding;
     }
 }

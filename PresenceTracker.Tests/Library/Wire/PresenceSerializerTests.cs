@@ -164,13 +164,13 @@ public sealed class PresenceSerializerTests : IDisposable
 
         var texts = 8 + 11 + 27 + meta.Utf8.Length;
         Assert.InRange(_serializer.ToBinary(push).Length, texts + 50, texts + 90);
-        Assert.InRange(_serializer.ToBinary(push with { TakesBrief = true }).Length, texts, texts + 40);
+        Assert.InRange(_serializer.ToBinary(push with { AcceptsBriefEncoding = true }).Length, texts, texts + 40);
     }
 
     [Fact]
     public void A_brief_message_resolves_its_sender_only_while_that_peer_is_known()
     {
-        var bytes = _serializer.ToBinary(new GossipEnvelope(Alpha, new GossipMessage.PushAck(7)) { TakesBrief = true });
+        var bytes = _serializer.ToBinary(new GossipEnvelope(Alpha, new GossipMessage.PushAck(7)) { AcceptsBriefEncoding = true });
 
         Assert.Equal(KnownSenders.Unknown, SenderOf(bytes));
         _serializer.Senders.Add(Alpha);
@@ -195,7 +195,7 @@ public sealed class PresenceSerializerTests : IDisposable
         Assert.All(messages, message =>
         {
             var probe = new MembershipEnvelope(Alpha.Address, message);
-            var brief = _serializer.ToBinary(probe with { TakesBrief = true });
+            var brief = _serializer.ToBinary(probe with { AcceptsBriefEncoding = true });
             Assert.Equal(_serializer.ToBinary(probe).Length - 2 - Alpha.Address.Length, brief.Length);
             Assert.Equal(Alpha.Address, ((MembershipEnvelope)_serializer.FromBinary(brief, _serializer.Manifest(probe))).FromAddress);
         });

@@ -73,7 +73,7 @@ internal static class WireGen
         from sender in Node
         from message in MessageOf(sender)
         from brief in Gen.Bool
-        select new GossipEnvelope(sender, message) { TakesBrief = brief };
+        select new GossipEnvelope(sender, message) { AcceptsBriefEncoding = brief };
 
     private static readonly Gen<ulong?> Root = Gen.OneOf(Number.Select(root => (ulong?)root), Gen.Const((ulong?)null));
 
