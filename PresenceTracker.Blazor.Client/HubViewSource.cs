@@ -25,7 +25,7 @@ internal sealed class HubViewSource(PageConnection connection) : PresenceViewSou
             _room = OpenRoom();
         }
 
-        _room.Declare(
+        _room.SetDesiredState(
             string.IsNullOrEmpty(View.Key) ? null : View.Key,
             View.Meta,
             View.WatchOnly,

@@ -15,7 +15,7 @@ namespace PresenceTracker;
 /// </remarks>
 public sealed class PresenceView : ComponentBase
 {
-    // A longer list needs a template.
+    // The default list shows at most this many keys. To show more, the application supplies ChildContent.
     private const int NamesMax = 100;
 
     /// <summary>The topic, such as <c>room:1</c>.</summary>

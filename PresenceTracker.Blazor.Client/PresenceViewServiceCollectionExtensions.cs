@@ -26,7 +26,7 @@ public static class PresenceViewServiceCollectionExtensions
     {
         ArgumentNullException.ThrowIfNull(hubUrl);
 
-        // If shared code calls this on the server too, the server's own source wins in either order.
+        // If shared code calls this on the server too, the registrations of AddPresence win, whichever is called first.
         services.TryAddSingleton(new PresenceViewSource.Registration(typeof(HubViewSource)));
         services.TryAddScoped(provider => new PageConnection(() => CreateClient(provider)));
         return services;

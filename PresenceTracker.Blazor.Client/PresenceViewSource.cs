@@ -21,7 +21,7 @@ internal abstract class PresenceViewSource : ComponentBase
         if (string.IsNullOrEmpty(parameters.Topic))
             throw new InvalidOperationException($"{name} requires a Topic, as in <{name} Topic=\"room:1\" />.");
 
-        // A server that only prerenders WebAssembly pages has no source, and renders nothing.
+        // A server that only prerenders WebAssembly pages registers no implementation, and renders nothing.
         if (services.GetService<Registration>() is not { } source)
             return renderer.IsInteractive ? throw ComponentErrors.NotSetUp(component) : null;
 

@@ -4,7 +4,8 @@ using PresenceTracker.SignalR.Sessions;
 
 namespace PresenceTracker.Blazor;
 
-// The page's keys, page and counts views. They share its session, so that every check and every kick reaches them.
+// The views of a Blazor page: live queries for selected keys, a range of users, or counts. They share the page's session, so that every
+// access check and every kick reaches them.
 internal sealed partial class CircuitClient
 {
     // Usually one. A connection that is being abandoned can overlap the next.
@@ -16,7 +17,7 @@ internal sealed partial class CircuitClient
         await ReadUserAsync().ConfigureAwait(false);
         lock (_gate)
         {
-            var connection = create(Open() ?? throw Refusal.ConnectionClosed.ToException());
+            var connection = create(GetOrStartSession() ?? throw Refusal.ConnectionClosed.ToException());
             _viewConnections = [.. _viewConnections.Where(other => !other.Closed.IsCompleted), connection];
             return connection;
         }

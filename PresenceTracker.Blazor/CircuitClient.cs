@@ -39,7 +39,10 @@ internal sealed partial class CircuitClient(SessionRegistry sessions, CircuitPol
 
     public bool IsDisposed => Volatile.Read(ref _isDisposed);
 
-    /// <summary>Authorizes a subscription, and stores it as a grant. It replaces the previous grant of the same <c>holder</c>.</summary>
+    /// <summary>
+    /// Authorizes a subscription, and records it as a <see cref="Grant"/>, which the session can later recheck and revoke.
+    /// </summary>
+    /// <param name="holder">The component or <see cref="CircuitTopic"/> that subscribes. Its previous grant is replaced.</param>
     /// <param name="key">The key that joins; null to only read.</param>
     /// <param name="updateVisibility">See <see cref="Grant.UpdateVisibilityAsync"/>.</param>
     /// <returns>Null if the subscription is allowed.</returns>
@@ -52,7 +55,7 @@ internal sealed partial class CircuitClient(SessionRegistry sessions, CircuitPol
     )
     {
         await ReadUserAsync().ConfigureAwait(false);
-        if (Open() is not { } session)
+        if (GetOrStartSession() is not { } session)
             return Refusal.ConnectionClosed;
 
         var grant = new Grant(revoke)
@@ -62,8 +65,8 @@ internal sealed partial class CircuitClient(SessionRegistry sessions, CircuitPol
             UpdateVisibilityAsync = updateVisibility,
         };
         if (key is not null)
-            session.FollowKey(key);
-        var epoch = session.Epoch;
+            session.RegisterForBansAndKicks(key);
+        var authorizationVersion = session.AuthorizationVersion;
         _grants[holder] = grant;
         var refusal = await session.CheckAsync(grant).ConfigureAwait(false);
         if (IsReader(holder))
@@ -74,7 +77,7 @@ internal sealed partial class CircuitClient(SessionRegistry sessions, CircuitPol
             return refusal;
         }
 
-        session.CheckAgainIfChanged(epoch);
+        session.RecheckAccessIfChangedSince(authorizationVersion);
         return null;
     }
 
@@ -85,7 +88,7 @@ internal sealed partial class CircuitClient(SessionRegistry sessions, CircuitPol
         {
             IsInvisible = await IsInvisibleAsync(joined, CancellationToken.None).ConfigureAwait(false),
         };
-        var session = Open() ?? throw Refusal.ConnectionClosed.ToException();
+        var session = GetOrStartSession() ?? throw Refusal.ConnectionClosed.ToException();
 
         // An update that was in progress must not log in again. It would replace the newer session just before this page is removed.
         if (joined.IsReplaced)
@@ -97,7 +100,7 @@ internal sealed partial class CircuitClient(SessionRegistry sessions, CircuitPol
     /// <exception cref="PresenceRefusedException">The authorizer failed, or the page has closed.</exception>
     public async ValueTask<bool> IsInvisibleAsync(CircuitTopic joined, CancellationToken cancellationToken)
     {
-        var session = Open() ?? throw Refusal.ConnectionClosed.ToException();
+        var session = GetOrStartSession() ?? throw Refusal.ConnectionClosed.ToException();
         var asking = session.IsInvisibleAsync(() => _caller, joined.Topic, joined.Key, joined.IsInvisible, cancellationToken);
         return joined.IsInvisible = await asking.ConfigureAwait(false);
     }
@@ -153,7 +156,7 @@ internal sealed partial class CircuitClient(SessionRegistry sessions, CircuitPol
         }
     }
 
-    private ClientSession? Open()
+    private ClientSession? GetOrStartSession()
     {
         lock (_gate)
         {

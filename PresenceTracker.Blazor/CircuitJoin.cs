@@ -5,7 +5,10 @@ using PresenceTracker.SignalR.Client.Connections;
 
 namespace PresenceTracker.Blazor;
 
-/// <summary>Implements <see cref="TrackPresence"/> on the server: keeps the page in a topic, and retries a rejected join.</summary>
+/// <summary>
+/// Implements <see cref="TrackPresence"/> on the server: keeps the page in a topic, and retries a rejected join. Several components
+/// (holders) can share the page's presence, which ends when the last of them is removed.
+/// </summary>
 internal sealed class CircuitJoin(CircuitPresence circuit, Tracker tracker) : ComponentBase, IAsyncDisposable
 {
     private (string Topic, string? Key)? _joined;
@@ -81,7 +84,7 @@ internal sealed class CircuitJoin(CircuitPresence circuit, Tracker tracker) : Co
     {
         var generation = ++_retryGeneration;
 
-        // Rejoined is raised from within a call of the circuit, which has to return before the next call is queued.
+        // Rejoined is raised from within a CircuitPresence call, which has to return before the next call is queued.
         await Task.Yield();
         for (var failures = 0; await circuit.GetRemovalAsync(topic) is var removal && IsCurrent(); failures++)
         {

@@ -12,7 +12,7 @@ internal sealed class CircuitTopic(string topic, string key)
 
     public Meta Meta { get; set; } = Meta.Empty;
 
-    /// <summary>The holder that set the meta; null if none has.</summary>
+    /// <summary>The member of <see cref="Holders"/> that set the meta; null if none has.</summary>
     public object? MetaSetBy { get; set; }
 
     /// <summary>The components and application code that have joined the topic. The presence ends when the last of them leaves.</summary>

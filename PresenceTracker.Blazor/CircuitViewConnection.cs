@@ -22,7 +22,7 @@ internal sealed partial class CircuitViewConnection : IViewClient
     private readonly CancellationTokenSource _end = new();
     private readonly TaskCompletionSource<Exception?> _closed = new();
     private readonly ConcurrentDictionary<string, bool> _viewsWithData = new(concurrencyLevel: 1, capacity: 3);
-    private Refusal? _closedFor;
+    private Refusal? _closeReason;
 
     /// <param name="raise">Passes a hub event, with its name and arguments, to the client.</param>
     public CircuitViewConnection(ClientSession session, TopicFeeds feeds, Action<string, JsonElement[]> raise, ILogger logger) =>
@@ -30,9 +30,9 @@ internal sealed partial class CircuitViewConnection : IViewClient
 
     public Task<Exception?> Closed => _closed.Task;
 
-    private Refusal? ClosedFor => Volatile.Read(ref _closedFor);
+    private Refusal? CloseReason => Volatile.Read(ref _closeReason);
 
-    public IEnumerable<Grant> Grants() => ClosedFor is null ? _views.Grants() : [];
+    public IEnumerable<Grant> Grants() => CloseReason is null ? _views.Grants() : [];
 
     /// <exception cref="HubException">The call was rejected.</exception>
     public async Task<JsonElement> InvokeAsync(string method, object?[] arguments)
@@ -53,7 +53,7 @@ internal sealed partial class CircuitViewConnection : IViewClient
         }
         catch (Exception failure)
         {
-            var refusal = ClosedFor ?? Refusal.Of(failure);
+            var refusal = CloseReason ?? Refusal.Of(failure);
             if (refusal is null)
                 LogViewFailed(failure);
             refusal ??= Refusal.Internal;
@@ -63,7 +63,7 @@ internal sealed partial class CircuitViewConnection : IViewClient
 
     public ValueTask SendAsync(FeedMessage message)
     {
-        if (ClosedFor is not null)
+        if (CloseReason is not null)
             return default;
 
         _viewsWithData[message.ViewId!] = true;
@@ -83,7 +83,7 @@ internal sealed partial class CircuitViewConnection : IViewClient
     /// <summary>Stops all delivery, and then empties the views. The client reconnects unless the reason forbids it.</summary>
     public void Close(Refusal reason)
     {
-        if (Interlocked.CompareExchange(ref _closedFor, reason, null) is null)
+        if (Interlocked.CompareExchange(ref _closeReason, reason, null) is null)
             _session.Registry.Background.Observe(nameof(CircuitViewConnection), Task.Run(() => EndViewsAsync(reason)));
     }
 
@@ -91,10 +91,10 @@ internal sealed partial class CircuitViewConnection : IViewClient
 
     private async Task WatchAsync(string id, JsonElement query)
     {
-        var epoch = _session.Epoch;
+        var authorizationVersion = _session.AuthorizationVersion;
         _session.ThrowIfClosed();
         await _views.WatchAsync(id, ViewQueryJson.Parse(query), _end.Token);
-        _session.CheckAgainIfChanged(epoch);
+        _session.RecheckAccessIfChangedSince(authorizationVersion);
     }
 
     private async Task UnwatchAsync(string id)

@@ -48,7 +48,7 @@ internal sealed class CircuitViewTransport(CircuitClient page, TopicFeeds feeds,
         return RunOnThreadPool(() => connection.InvokeAsync(method, arguments));
     }
 
-    // The client only uses this to enable notices, which are always on here.
+    // The client only uses this to opt in to events such as presence_closing, which a circuit always sends.
     public Task SendAsync(string method) => Task.CompletedTask;
 
     public ValueTask DisposeAsync()

@@ -11,7 +11,7 @@ internal sealed class PageSubscriber(TopicFeed feed) : FeedSubscriber(feed), IAs
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest }
     );
 
-    /// <summary>Completes when the feed fails.</summary>
+    /// <summary>Completes when the feed (this node's shared subscription to the topic) fails.</summary>
     public ChannelReader<TopicView> States => _latest.Reader;
 
     // The component limits its own rate of rendering.

@@ -19,7 +19,7 @@ namespace PresenceTracker.Blazor;
 /// </remarks>
 public sealed class PresenceList : ComponentBase, IAsyncDisposable
 {
-    // A longer list needs a template.
+    // The default list shows at most this many keys. To show more, the application supplies ChildContent.
     private const int DisplayedKeysMax = 100;
 
     // Cached, because all pages on a server show the same list, and sorting a large one takes milliseconds.
@@ -65,8 +65,9 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     [Parameter]
     public RenderFragment<TopicView>? ChildContent { get; set; }
 
+    // Set if a PresenceView renders this component, which is then allowed in every render mode.
     [CascadingParameter]
-    private CircuitViewSource? View { get; set; }
+    private CircuitViewSource? EnclosingPresenceView { get; set; }
 
     [Inject]
     private Tracker Tracker { get; set; } = null!;
@@ -81,7 +82,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     {
         Circuit.Removed -= ShowRemoval;
         Circuit.Rejoined -= HideRemoval;
-        Unfollow();
+        StopLiveUpdates();
         _watched = null;
         Circuit.Client.Unsubscribe(this);
         var joined = _joined;
@@ -154,7 +155,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
 
     private async Task WatchAsync((string Topic, string? Key) watched)
     {
-        Unfollow();
+        StopLiveUpdates();
         (_watched, _room, _removalReason) = (watched, null, null);
         var end = (_end = new CancellationTokenSource()).Token;
         var refusal = await Circuit.Client.SubscribeAsync(this, watched.Topic, watched.Key, revoked => InvokeAsync(() =>
@@ -162,7 +163,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
                 if (end.IsCancellationRequested)
                     return;
 
-                Unfollow();
+                StopLiveUpdates();
                 Circuit.Client.Unsubscribe(this);
                 (_room, _removalReason) = (null, TextOf(Circuit.TextOf(revoked, watched.Topic, watched.Key)));
                 RetryIfTemporary(revoked, watched);
@@ -180,7 +181,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
 
         _room = ListVisible(watched.Topic);
         if (RendererInfo.IsInteractive)
-            Circuit.Background.Observe(nameof(PresenceList), FollowAsync(watched.Topic, end));
+            Circuit.Background.Observe(nameof(PresenceList), ShowLiveUpdatesAsync(watched.Topic, end));
     }
 
     private TopicView ListVisible(string topic) => Circuit.Client.HiddenKeys.Current.Filter(Tracker.List(topic));
@@ -254,7 +255,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
             );
         }
 
-        if (View is null && AssignedRenderMode is InteractiveWebAssemblyRenderMode or InteractiveAutoRenderMode)
+        if (EnclosingPresenceView is null && AssignedRenderMode is InteractiveWebAssemblyRenderMode or InteractiveAutoRenderMode)
         {
             throw new InvalidOperationException(
                 $"{nameof(PresenceList)} requires the render mode InteractiveServer. In WebAssembly and Auto, use {nameof(PresenceView)}."
@@ -262,7 +263,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
         }
     }
 
-    private async Task FollowAsync(string topic, CancellationToken end)
+    private async Task ShowLiveUpdatesAsync(string topic, CancellationToken end)
     {
         try
         {
@@ -322,7 +323,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
         return shown;
     }
 
-    // Even an identical render sends the browser a message, which would reveal that a hidden user is active.
+    // Even an identical render sends the browser a message, which would reveal that a user who must appear offline to this page is active.
     private bool IsDisplayed(TopicView room) =>
         room == _room
         || (
@@ -358,7 +359,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
             })
         );
 
-    private void Unfollow()
+    private void StopLiveUpdates()
     {
         _end?.Cancel();
         _end?.Dispose();

@@ -103,7 +103,10 @@ internal sealed class ClientJson
         return copy;
     }
 
-    /// <summary>Whether the type, or a type within it, needs the rules of <see cref="ApplicationJson"/>, which SignalR lacks.</summary>
+    /// <summary>
+    /// Whether the type, or a type within it, has fields to serialize or a property that would recurse forever.
+    /// <see cref="ApplicationJson"/> handles both, and SignalR's default options do not.
+    /// </summary>
     private static bool HasFields(Type type, HashSet<Type> seen)
     {
         if (!JsonSerializer.IsReflectionEnabledByDefault || !seen.Add(type))

@@ -101,7 +101,7 @@ public abstract class HubView : IDisposable
         });
     }
 
-    /// <summary>Takes over the data and the status of the view's subscriptions. Called under the client's lock.</summary>
+    /// <summary>Copies the data and the status of the view's subscriptions. Called under the client's lock.</summary>
     internal void Refresh()
     {
         var (isEmpty, isActive, hasAnyData, hasAnyResult) = (true, true, false, false);

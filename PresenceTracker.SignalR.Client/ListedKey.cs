@@ -13,7 +13,8 @@ namespace PresenceTracker.SignalR.Client;
 /// has left.
 /// </param>
 /// <param name="Json">
-/// The key's entry as the server last sent it, for reading fields that an enricher adds. Its metas can be a subset of <see cref="Metas"/>.
+/// The key's entry as the server last sent it, for reading fields that the server's <c>IPresenceEnricher</c> adds. Its metas can be a
+/// subset of <see cref="Metas"/>.
 /// </param>
 public sealed record ListedKey(string Key, ImmutableArray<ListedMeta> Metas, JsonElement Json);
 

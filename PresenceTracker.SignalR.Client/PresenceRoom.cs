@@ -73,8 +73,8 @@ public sealed partial class PresenceRoom
     /// The call was cancelled, the room was left or the client was disposed before the server responded.
     /// </exception>
     public Task JoinAsync(string? key = null, object? meta = null, bool countOnly = false, CancellationToken cancellationToken = default) =>
-        EnterAsync(
-            () => CreateRequest(key, Json.WriteMeta(meta), countOnly ? Feed.Count : Feed.List, isDeclarative: false),
+        SubscribeAsync(
+            () => CreateRequest(key, Json.WriteMeta(meta), countOnly ? Feed.Count : Feed.List, isFromComponent: false),
             cancellationToken
         );
 
@@ -85,12 +85,15 @@ public sealed partial class PresenceRoom
     /// </summary>
     /// <inheritdoc cref="JoinAsync"/>
     public Task TrackAsync(string? key = null, object? meta = null, CancellationToken cancellationToken = default) =>
-        EnterAsync(() => CreateRequest(key, Json.WriteMeta(meta), Feed.None, isDeclarative: false), cancellationToken);
+        SubscribeAsync(() => CreateRequest(key, Json.WriteMeta(meta), Feed.None, isFromComponent: false), cancellationToken);
 
     /// <summary>Subscribes to the topic's list of users without appearing in it. Otherwise the same as <see cref="JoinAsync"/>.</summary>
     /// <inheritdoc cref="JoinAsync"/>
     public Task WatchAsync(bool countOnly = false, CancellationToken cancellationToken = default) =>
-        EnterAsync(() => CreateRequest(key: null, meta: null, countOnly ? Feed.Count : Feed.List, isDeclarative: false), cancellationToken);
+        SubscribeAsync(
+            () => CreateRequest(key: null, meta: null, countOnly ? Feed.Count : Feed.List, isFromComponent: false),
+            cancellationToken
+        );
 
     /// <summary>
     /// Replaces this client's meta. If the client is disconnected, waits and rejoins with the new meta. Of several updates made while one
@@ -139,7 +142,7 @@ public sealed partial class PresenceRoom
     /// Sets what a UI component wants from the topic, and can be called on every render. Several components can share a presence. Errors
     /// are retried, and appear only in <see cref="Status"/> and <see cref="Error"/>.
     /// </summary>
-    internal void Declare(string? key, object? meta, bool watchOnly, Feed feed = Feed.List)
+    internal void SetDesiredState(string? key, object? meta, bool watchOnly, Feed feed = Feed.List)
     {
         JsonElement? json = watchOnly ? null : Json.WriteMeta(meta);
         Loop.Post(() =>
@@ -147,7 +150,7 @@ public sealed partial class PresenceRoom
             if (_request is not { } request || request.Key != key || request.Feed != feed || request.Meta is null != watchOnly)
             {
                 Leave(_request);
-                Enter(CreateRequest(key, json, feed, isDeclarative: true));
+                AddRequest(CreateRequest(key, json, feed, isFromComponent: true));
             }
             else if (json is { } latest && !JsonElement.DeepEquals(latest, request.Meta!.Latest.Json))
             {
@@ -157,22 +160,22 @@ public sealed partial class PresenceRoom
         });
     }
 
-    private RoomRequest CreateRequest(string? key, JsonElement? meta, Feed feed, bool isDeclarative) =>
+    private RoomRequest CreateRequest(string? key, JsonElement? meta, Feed feed, bool isFromComponent) =>
         new(_reconciler, this)
         {
             Feed = feed,
             Key = key,
             Meta = meta is { } json ? new DesiredMeta(json) : null,
-            IsDeclarative = isDeclarative,
+            IsFromComponent = isFromComponent,
         };
 
-    private async Task EnterAsync(Func<RoomRequest> createRequest, CancellationToken cancellationToken)
+    private async Task SubscribeAsync(Func<RoomRequest> createRequest, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         var request = createRequest();
         try
         {
-            await Loop.Run(() => Enter(request)).WaitAsync(cancellationToken).ConfigureAwait(false);
+            await Loop.Run(() => AddRequest(request)).WaitAsync(cancellationToken).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
@@ -181,7 +184,7 @@ public sealed partial class PresenceRoom
         }
     }
 
-    private Task Enter(RoomRequest request)
+    private Task AddRequest(RoomRequest request)
     {
         if (_reconciler.Connector.IsDisposed)
             throw new ObjectDisposedException(nameof(PresenceHubClient));

@@ -158,7 +158,7 @@ internal sealed class TokenRenewal
         CancelRenewal();
         if (!_isSupported)
         {
-            FallBack();
+            ReconnectIfRequired();
             return;
         }
 
@@ -208,7 +208,7 @@ internal sealed class TokenRenewal
         {
             case Recovery.None:
                 (_isRenewing, _isSupported, _prefetched) = (false, false, token);
-                FallBack();
+                ReconnectIfRequired();
                 break;
             case Recovery.NewCredentials when token is not null && _expiresAt is null:
                 // Retry only if the connection expires. The callback may return something that is never accepted here, such as an API key.
@@ -222,8 +222,9 @@ internal sealed class TokenRenewal
         }
     }
 
-    // A routine renewal waits until the server closes the connection at the token's expiry.
-    private void FallBack()
+    // For a connection that cannot renew its token. A routine renewal instead waits until the server closes the connection at the token's
+    // expiry.
+    private void ReconnectIfRequired()
     {
         if (_urgency == Urgency.Required)
             _connector.Reconnect(cause: null);

@@ -5,8 +5,9 @@ using PresenceTracker.SignalR.Client.Connections;
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>
-/// One view on the server. Frames do not name their query: only the first frame of a query is marked, with <c>reset</c>. The next query is
-/// therefore held back until that frame has arrived, and the changes made in the meantime are merged.
+/// One view (a live query) on the server. Its frames, the <c>presence_view</c> events, do not name their query: only the first frame of a
+/// query is marked, with <c>reset</c>. The next query is therefore held back until that frame has arrived, and the changes made in the
+/// meantime are merged.
 /// </summary>
 /// <param name="changed">Called when the data or the error has changed.</param>
 internal sealed class HubViewSubscription(Reconciler reconciler, string id, Action changed) : Subscription
@@ -21,7 +22,8 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
     // Set when the server closes the view.
     private bool _mustResend;
 
-    // A notice that arrives during a call may concern the old or the new query, so even an accepted call is then repeated.
+    // A presence_view_closed event that arrives during a call may concern the old or the new query, so even an accepted call is then
+    // repeated.
     private bool _wasClosedDuringCall;
     private bool _hasFirstFrame;
     private IDisposable? _firstFrameTimer;

@@ -18,15 +18,17 @@ internal sealed class KeysSubscription : Subscription
     private readonly List<string> _omitted = [];
     private ImmutableSortedSet<string> _desired = NoKeys;
     private bool _mustSend;
+
+    // A list that is being sent in several calls, and the index at which the next call continues.
     private (string[] Keys, int Offset)? _upload;
     private bool _awaitsState;
 
-    // Whether the server is reporting changes for some list. It continues to if it rejects a new one.
+    // Whether the server is reporting changes for some list. If it rejects a new list, the previous one stays in effect.
     private bool _isSubscribed;
 
     // Whether the hub does not support WatchPresenceKeys: it is older than 0.4, or a custom hub.
     private bool _usesSubscribeKeys;
-    private bool _hasAccess;
+    private bool _hasAccessToAnyKey;
     private bool _hadAccessOnEarlierConnection;
 
     public KeysSubscription(Reconciler reconciler)
@@ -80,9 +82,9 @@ internal sealed class KeysSubscription : Subscription
 
     public override void Reset()
     {
-        _hadAccessOnEarlierConnection |= _hasAccess;
+        _hadAccessOnEarlierConnection |= _hasAccessToAnyKey;
         (_mustSend, _upload) = (!_desired.IsEmpty, null);
-        _awaitsState = _isSubscribed = _usesSubscribeKeys = _hasAccess = false;
+        _awaitsState = _isSubscribed = _usesSubscribeKeys = _hasAccessToAnyKey = false;
     }
 
     public override void RetryNow()
@@ -94,7 +96,7 @@ internal sealed class KeysSubscription : Subscription
     public void OnState(JsonElement online)
     {
         (_awaitsState, _isSubscribed) = (false, true);
-        _hasAccess |= Rejected.Count < _desired.Count;
+        _hasAccessToAnyKey |= Rejected.Count < _desired.Count;
         Friends.SetOnline(_desired.Intersect(KeysIn(online)));
     }
 
@@ -121,7 +123,7 @@ internal sealed class KeysSubscription : Subscription
     // No key goes offline yet: the reply to the resent list shows which keys are affected.
     public void OnEnded(HubException error)
     {
-        _isSubscribed = _hasAccess = _hadAccessOnEarlierConnection = false;
+        _isSubscribed = _hasAccessToAnyKey = _hadAccessOnEarlierConnection = false;
         _retry.Restart();
         Fail(error, affectsAllKeys: true);
     }
@@ -205,7 +207,7 @@ internal sealed class KeysSubscription : Subscription
     {
         var hasUnsentChange = _mustSend && !_retry.IsBlocked;
         _mustSend = true;
-        _retry.Fail(error, mayReconnect: affectsAllKeys && _hadAccessOnEarlierConnection && !_hasAccess);
+        _retry.Fail(error, mayReconnect: affectsAllKeys && _hadAccessOnEarlierConnection && !_hasAccessToAnyKey);
         if (hasUnsentChange)
             _retry.SkipBackoff();
         Friends.RaiseRefused(error);

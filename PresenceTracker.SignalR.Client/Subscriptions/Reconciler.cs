@@ -64,7 +64,7 @@ internal sealed class Reconciler
     private void EndRooms(HubException error)
     {
         foreach (var topic in _topics.Values)
-            topic.EndAwaitedRequests(error);
+            topic.EndNonComponentRequests(error);
     }
 
     private Step? NextStepOf(Subscription subscription) => Connector.Session is null ? null : subscription.InFlight ?? subscription.Plan();
@@ -75,7 +75,8 @@ internal sealed class Reconciler
         if (!plans.Exists(plan => plan.Step?.Kind == StepKind.Removal))
             _subscriptions.ForEach(subscription => subscription.WaitsForRemovals = false);
 
-        // Additions go first, so that a user who switches rooms is never in none, which friends would see as going offline.
+        // Joins and other additions go before removals. Otherwise a user who switches rooms would briefly be in no room, and friends would
+        // see them go offline.
         var isAdding = plans.Exists(plan => plan is { Step.Kind: StepKind.Addition, Subscription.WaitsForRemovals: false });
         foreach (var (subscription, step) in plans)
         {

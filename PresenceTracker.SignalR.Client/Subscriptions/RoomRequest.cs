@@ -16,6 +16,7 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room)
 
     public PresenceRoom Room => room;
 
+    /// <summary>Whether the room wants the topic's list, only its count, or neither.</summary>
     public required Feed Feed { get; init; }
 
     /// <summary>Null for the id of the authenticated user.</summary>
@@ -27,7 +28,7 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room)
     /// <summary>
     /// True for a UI component. It has no caller to report a rejection to, so its request is retried, and is never ended or rolled back.
     /// </summary>
-    public bool IsDeclarative { get; init; }
+    public bool IsFromComponent { get; init; }
 
     /// <summary>Whether a component only watches on this connection, because it has no key and the user is anonymous.</summary>
     public bool IsAnonymous { get; set; }
@@ -55,7 +56,7 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room)
     public void Confirm()
     {
         if (!WasEverConfirmed)
-            _firstSnapshotTimer = reconciler.Loop.After(FirstSnapshotTimeout, CompleteEntry);
+            _firstSnapshotTimer = reconciler.Loop.After(FirstSnapshotTimeout, CompleteJoinOrWatch);
         (IsConfirmed, WasEverConfirmed, _wasRevoked) = (true, true, false);
         Retry.Clear();
     }
@@ -79,7 +80,7 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room)
             failure.ReportedError
         );
         if (IsUpToDate)
-            CompleteEntry();
+            CompleteJoinOrWatch();
     }
 
     /// <summary>Reports the error, and withdraws the request until its next retry.</summary>
@@ -105,7 +106,7 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room)
         void Complete(TaskCompletionSource call) => _ = error is null ? call.TrySetCanceled() : call.TrySetException(error);
     }
 
-    private void CompleteEntry()
+    private void CompleteJoinOrWatch()
     {
         _firstSnapshotTimer?.Dispose();
         _firstSnapshotTimer = null;

@@ -143,7 +143,7 @@ internal sealed record RoomState(ImmutableSortedDictionary<string, ListedKey> Ke
 
     private static bool HasSameContent(ListedMeta one, ListedMeta other) => ContentOf(one) == ContentOf(other);
 
-    /// <summary>Whether the fields that an enricher added to the two entries are equal.</summary>
+    /// <summary>Whether the fields that the server's <c>IPresenceEnricher</c> added to the two entries are equal.</summary>
     private static bool HasSameContent(ListedKey one, ListedKey other) =>
         TextOf(one.Json, name => name != "metas") == TextOf(other.Json, name => name != "metas");
 

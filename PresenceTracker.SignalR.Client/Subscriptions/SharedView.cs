@@ -5,7 +5,8 @@ namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>
 /// Serves all keys views of one topic, or all counts views, so that each row of a list can have a view of its own. Their names (keys or
-/// topics) are spread over as many server views as the size of a hub call requires. A name never moves, so adding one resends one part.
+/// topics) are spread over as many server views (parts) as the size of a hub call requires. A name never moves to another part, so adding a
+/// name resends only one part's query.
 /// </summary>
 /// <param name="topic">Null for counts.</param>
 internal sealed class SharedView(ViewRegistry registry, string? topic)
@@ -39,7 +40,7 @@ internal sealed class SharedView(ViewRegistry registry, string? topic)
         _parts.RemoveAll(part => part.Names.IsEmpty);
     }
 
-    // Includes the comma.
+    // Includes the comma that follows the name in a JSON array.
     private static int BytesOf(string name) => WireValues.CountJsonBytes(name) + 1;
 
     private Part AddToPart(string name)

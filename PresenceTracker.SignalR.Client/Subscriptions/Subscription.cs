@@ -27,6 +27,7 @@ internal abstract class Subscription
     public abstract void RetryNow();
 }
 
+/// <summary>Whether a call adds, changes or removes something on the server. Additions are sent before removals.</summary>
 internal enum StepKind
 {
     Addition,

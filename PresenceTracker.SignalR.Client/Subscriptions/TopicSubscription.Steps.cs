@@ -3,7 +3,7 @@ using PresenceTracker.SignalR.Client.Connections;
 
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
-// The confirmed state of a topic, and the hub calls that change it:
+// What the server has confirmed for a topic (the presence, and the feed: its list, its count or neither), and the calls that change it:
 //   Watch          selects the list, and removes the presence.
 //   WatchCount     selects the count, and keeps the presence.
 //   Join           adds the presence, and selects the list unless the count is selected. It cannot change the key.
@@ -28,7 +28,8 @@ internal sealed partial class TopicSubscription
     // Set when listening before the join was rejected, as it is in topics that only members may read.
     private bool _listensAfterJoin;
 
-    // Set when the server ends the subscription. Its notice may have crossed one of our calls, so a Leave restores a known state.
+    // Set when the server ends the subscription. It may have done so before or after a call that was in flight, so a Leave restores a known
+    // state.
     private bool _isServerStateUnknown;
 
     private IEnumerable<RoomRequest> ActiveRequests => _requests.Where(request => !request.Retry.IsBlocked);
@@ -44,12 +45,12 @@ internal sealed partial class TopicSubscription
             return _removalRetry.IsBlocked ? null : Leave();
 
         // The listener goes first, so that no message is missed after the join.
-        var entry = PlanEntry(feed, presence);
+        var joinOrWatch = PlanJoinOrWatch(feed, presence);
         var wantsMessages = ActiveRequests.Any(request => request.WantsMessages);
-        if (wantsMessages && _isListening != true && !_listenRetry.IsBlocked && (entry is null || !_listensAfterJoin))
-            return Listen(isBeforeJoin: entry is not null);
-        if (entry is not null)
-            return entry;
+        if (wantsMessages && _isListening != true && !_listenRetry.IsBlocked && (joinOrWatch is null || !_listensAfterJoin))
+            return Listen(isBeforeJoin: joinOrWatch is not null);
+        if (joinOrWatch is not null)
+            return joinOrWatch;
         if (!wantsMessages && _isListening != false && !_removalRetry.IsBlocked)
             return Unlisten();
         if (feed == Feed.Count && _feed == Feed.List && !_reduceFeedRetry.IsBlocked)
@@ -59,7 +60,7 @@ internal sealed partial class TopicSubscription
         return presence is { Owner: var owner } && owner.Meta!.Latest != _presence?.Meta && !_updateRetry.IsBlocked ? Update(owner) : null;
     }
 
-    private Step? PlanEntry(Feed feed, (string? Key, RoomRequest Owner)? presence)
+    private Step? PlanJoinOrWatch(Feed feed, (string? Key, RoomRequest Owner)? presence)
     {
         if (feed == Feed.List && _presence is not null && (_feed == Feed.None || (_feed == Feed.Count && _canTrack)))
         {
@@ -73,7 +74,7 @@ internal sealed partial class TopicSubscription
         var joinSelectsFeed = presence is not null && feed == Feed.List && _feed == Feed.None;
         if (_feed < feed && !joinSelectsFeed)
             return Watch(StepKind.Addition, feed);
-        return presence is var (key, owner) && (_presence is null || owner is { IsDeclarative: false, Meta.Accepted: null })
+        return presence is var (key, owner) && (_presence is null || owner is { IsFromComponent: false, Meta.Accepted: null })
             ? Join(key, owner, hasFeed: feed != Feed.None || !_canTrack)
             : null;
     }
@@ -154,11 +155,11 @@ internal sealed partial class TopicSubscription
         void OnRejected(HubException error)
         {
             var hasNoUser = key is null && error.GetErrorCode() == PresenceErrorCodes.Unauthenticated;
-            if (owner.IsDeclarative && hasNoUser && requests.TrueForAll(request => request.Meta!.Accepted is null))
+            if (owner.IsFromComponent && hasNoUser && requests.TrueForAll(request => request.Meta!.Accepted is null))
             {
                 requests.ForEach(request => request.IsAnonymous = true);
             }
-            else if (!owner.IsDeclarative && meta.Accepted is not null && meta.Accepted != version && !ErrorPolicy.IsTransient(error))
+            else if (!owner.IsFromComponent && meta.Accepted is not null && meta.Accepted != version && !ErrorPolicy.IsTransient(error))
             {
                 // The server may object only to the new meta, so the next step rejoins with the previous one.
                 meta.RollBack(version, error);
@@ -186,7 +187,7 @@ internal sealed partial class TopicSubscription
 
         void OnRejected(HubException error)
         {
-            if (!owner.IsDeclarative)
+            if (!owner.IsFromComponent)
                 meta.RollBack(version, error);
             else if (DesiredPresence()?.Owner.Meta!.Latest == version)
                 _updateRetry.Fail(error);
@@ -258,7 +259,7 @@ internal sealed partial class TopicSubscription
     {
         foreach (var request in requests.Where(_requests.Contains))
         {
-            if (request.IsDeclarative || request.WasEverConfirmed)
+            if (request.IsFromComponent || request.WasEverConfirmed)
             {
                 request.Suspend(error, isRevoked: false);
             }

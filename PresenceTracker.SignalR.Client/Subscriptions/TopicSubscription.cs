@@ -25,7 +25,7 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
     {
         if (
             request.Meta is not null
-            && _requests.Exists(other => other.Meta is not null && !(other.IsDeclarative && request.IsDeclarative))
+            && _requests.Exists(other => other.Meta is not null && !(other.IsFromComponent && request.IsFromComponent))
         )
             throw new InvalidOperationException(
                 $"Another room of this client has joined {topic}. Leave it first, or only watch the topic."
@@ -55,10 +55,10 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
     }
 
     /// <summary>Ends all requests except those of UI components, which resume when the client is started again.</summary>
-    public void EndAwaitedRequests(HubException error)
+    public void EndNonComponentRequests(HubException error)
     {
-        _requests.FindAll(request => !request.IsDeclarative).ForEach(request => request.End(error));
-        _requests.RemoveAll(request => !request.IsDeclarative);
+        _requests.FindAll(request => !request.IsFromComponent).ForEach(request => request.End(error));
+        _requests.RemoveAll(request => !request.IsFromComponent);
     }
 
     /// <summary>The desired key or meta has changed, so a request that had failed permanently may now succeed.</summary>
@@ -175,5 +175,5 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
         !request.Retry.IsBlocked
         && !_isServerStateUnknown
         && _feed >= request.Feed
-        && (!request.WantsPresence || (_presence is not null && (request.IsDeclarative || request.Meta!.Accepted is not null)));
+        && (!request.WantsPresence || (_presence is not null && (request.IsFromComponent || request.Meta!.Accepted is not null)));
 }

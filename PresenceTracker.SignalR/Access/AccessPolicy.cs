@@ -107,14 +107,16 @@ internal sealed class AccessPolicy(
     public ValueTask<bool> IsInvisibleAsync(PresenceCaller caller, string topic, string key, CancellationToken cancellationToken) =>
         WaitAsync(authorizer.IsInvisibleAsync(caller, topic, key, cancellationToken), cancellationToken);
 
-    /// <exception cref="PresenceRefusedException">The keys exceed a limit. Using only some of them would reveal the others.</exception>
+    /// <exception cref="PresenceRefusedException">
+    /// The keys that must appear offline to the caller exceed a limit. Hiding only some of them would reveal the others.
+    /// </exception>
     public async ValueTask<HiddenKeys> GetHiddenKeysAsync(PresenceCaller caller, CancellationToken cancellationToken)
     {
         var keys = await WaitAsync(authorizer.GetHiddenKeysAsync(caller, cancellationToken), cancellationToken);
         if (keys is null || keys.Any(key => key is null))
             throw new InvalidOperationException("GetHiddenKeysAsync returned null, or a collection that contains null.");
 
-        // The other half of the connection's budget is left for its send queue.
+        // The other half of the connection's memory limit is left for its send queue.
         var (countMax, bytesMax) = (options.Value.HiddenKeysMax, options.Value.ConnectionQueueBytesMax / 2);
         var hidden = HiddenKeys.Of(keys);
         if (hidden.Count > countMax)

@@ -1,6 +1,9 @@
 namespace PresenceTracker.SignalR.Access;
 
-/// <summary>Something that a client receives, with the rights that it needs. A session can check it again at any time.</summary>
+/// <summary>
+/// A subscription or presence that a client was allowed to have, with the rights that it requires. The client's session checks it again
+/// after a new token or a ban, and revokes it if the check fails.
+/// </summary>
 /// <param name="RevokeAsync">Ends the subscription, and reports the reason to the client.</param>
 internal sealed record Grant(Func<Refusal, Task> RevokeAsync)
 {

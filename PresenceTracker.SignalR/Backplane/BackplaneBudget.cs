@@ -19,7 +19,7 @@ internal sealed partial class BackplaneBudget : IDisposable
 
     private readonly ConcurrentDictionary<BackplaneClient, bool> _clients = new();
     private readonly ConcurrentDictionary<RemoteGroupChanges, bool> _groupChanges = new();
-    private readonly Lock _shedding = new();
+    private readonly Lock _freeMemoryLock = new();
     private readonly KeyValuePair<string, object?> _node;
     private readonly ILogger _logger;
     private readonly Meter _meter;
@@ -66,7 +66,9 @@ internal sealed partial class BackplaneBudget : IDisposable
     /// <summary>Queued messages. A message counts once, however many clients wait for it.</summary>
     public BytePool Messages { get; }
 
-    /// <inheritdoc cref="SendBudget.Copies"/>
+    /// <summary>
+    /// SignalR copies a message into the output buffer of each recipient. This limits the memory of those copies for large messages.
+    /// </summary>
     public CopyLimiter Copies { get; }
 
     /// <summary>The <see cref="Stopwatch"/> timestamp at which the last large message was copied for a client.</summary>
@@ -81,14 +83,14 @@ internal sealed partial class BackplaneBudget : IDisposable
 
     /// <summary>
     /// Disconnects the clients that have been stalled the longest if the queued messages exceed their limit. Call this before each new
-    /// message, and not under the lock of an outbox.
+    /// message, and not under the lock of a connection's send queue (<see cref="Outbox"/>).
     /// </summary>
-    public void ShedIfFull()
+    public void FreeMemoryIfFull()
     {
         if (!Messages.IsFull)
             return;
 
-        lock (_shedding)
+        lock (_freeMemoryLock)
         {
             if (!Messages.IsFull)
                 return;

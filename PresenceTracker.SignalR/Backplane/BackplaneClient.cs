@@ -6,8 +6,8 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.SignalR.Backplane;
 
 /// <summary>
-/// Sends hub messages to one connection through its <see cref="Outbox"/>. It never skips a message: if too many wait, the connection is
-/// closed with a reason. Thread-safe.
+/// Sends hub messages to one connection through its send queue, the <see cref="Outbox"/>. It never skips a message: if too many wait, the
+/// connection is closed with a reason. Thread-safe.
 /// </summary>
 internal sealed class BackplaneClient : OutboxSource
 {
@@ -64,7 +64,7 @@ internal sealed class BackplaneClient : OutboxSource
     /// <returns>Completes when the message has been written, or the connection has ended.</returns>
     public Task SendAsync(SerializedMessage encoded)
     {
-        _budget.ShedIfFull();
+        _budget.FreeMemoryIfFull();
         var message = new OutgoingMessage(encoded, lane: Connection.ConnectionId);
         if (TryWriteDirectly(message) is { } write)
             return write;
@@ -94,7 +94,8 @@ internal sealed class BackplaneClient : OutboxSource
         _budget.Background.Observe(nameof(BackplaneClient), Task.Run(() => CloseConnectionAsync(option)));
     }
 
-    public override CopyLimiter.Reservation ReserveCopy(SharedPayload payload)
+    /// <summary>Requests node-wide memory for the copy of a large message that SignalR makes in this connection's buffer.</summary>
+    public override CopyLimiter.Reservation ReserveWriteBuffer(SharedPayload payload)
     {
         var copy = _budget.Copies.Reserve(this, ((OutgoingMessage)payload).Lane, payload.Bytes);
         _hasWaitedForCopy = !copy.Task.IsCompleted;
@@ -113,14 +114,14 @@ internal sealed class BackplaneClient : OutboxSource
         }
 
         // SignalR itself logs a failed write, and ends the connection.
-        var write = _outbox.WatchAsync(Connection.WriteAsync(((OutgoingMessage)payload).Serialized), payload.Bytes);
+        var write = _outbox.WatchForStallAsync(Connection.WriteAsync(((OutgoingMessage)payload).Serialized), payload.Bytes);
         await write.AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if ((_bytesSinceProgress += payload.Bytes) >= ProgressBytes)
             RecordProgress();
     }
 
-    // SignalR writes a hub call's result itself. If a message waited in the outbox for a write of presence, the result of the call that
-    // sent it would overtake it. So without a backlog, a small message goes straight to SignalR, which keeps its writes in order.
+    // SignalR writes a hub call's result itself. If a message waited in the outbox behind a presence diff, it would arrive after the result
+    // of the hub call that sent it. So without a backlog, a small message goes straight to SignalR, which keeps its writes in order.
     private Task? TryWriteDirectly(OutgoingMessage message) =>
         Pending > 0 || IsEnded || message.IsLarge || !_directWrite.IsCompleted ? null : _directWrite = WriteAsync(message).AsTask();
 

@@ -197,7 +197,8 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
 
         var backlogged = DeliverLocally(delivery, encoded, out var recipients);
 
-        // A token that is canceled already must not make the message skip the wait for the node to join, or hide its rejection.
+        // The send waits until this node has joined its cluster, and can still be rejected then. A token that is already canceled is
+        // ignored, so that it neither skips that wait nor hides the rejection.
         await (cancellationToken.IsCancellationRequested ? remoteDelivery : remoteDelivery.WaitAsync(cancellationToken));
         if (backlogged is not null)
             await WaitAsync(_budget.Value.PaceAsync(backlogged, backlogged.Count == recipients), cancellationToken);
@@ -206,7 +207,7 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
     /// <returns>The recipients that have a backlog; null if there are none.</returns>
     private List<BackplaneClient>? DeliverLocally(Delivery delivery, List<SerializedMessage> encoded, out int recipients)
     {
-        _budget.Value.ShedIfFull();
+        _budget.Value.FreeMemoryIfFull();
         var messages = new OutgoingMessage?[encoded.Count];
         List<BackplaneClient>? backlogged = null;
         recipients = 0;

@@ -64,7 +64,10 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
         };
     }
 
-    /// <summary>Handles an invocation, a reminder or a cancellation from another node.</summary>
+    /// <summary>
+    /// Handles an invocation, a reminder or a cancellation from another node. A reminder asks whether a result is still coming. An
+    /// <c>Answer</c> with only the request's id (<c>Question</c>) means that this node has no such connection or invocation.
+    /// </summary>
     public void Receive(NodeId from, BackplaneMessage payload)
     {
         switch (payload.BodyCase)

@@ -140,7 +140,7 @@ internal sealed partial class HubNodes : IDisposable
         var channel = await _tracker.Value.OpenChannelAsync(_hub).ConfigureAwait(false);
         _budget.Value.Add(GroupChanges);
 
-        // The channel does not report nodes that were lost before it was opened.
+        // The channel does not report nodes that were lost before it was opened, so assume that one was.
         GroupChanges.NodeLost();
 
         // Use the thread pool, because replies need _channel, which may not be assigned yet. Suppress the execution context, so that the

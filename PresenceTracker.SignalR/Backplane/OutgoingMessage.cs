@@ -3,7 +3,10 @@ using Microsoft.AspNetCore.SignalR;
 namespace PresenceTracker.SignalR.Backplane;
 
 /// <summary>A hub message in one protocol, shared by all clients of this node that wait for it. Thread-safe.</summary>
-/// <param name="lane">Identifies the recipients, so that large messages for one group cannot use up the budget for copies.</param>
+/// <param name="lane">
+/// The group, user or connection that is addressed. SignalR copies a large message for each recipient, and messages with the same lane can
+/// use only half of the memory for those copies.
+/// </param>
 internal sealed class OutgoingMessage(SerializedMessage encoding, string lane) : SharedPayload(encoding.Serialized.Length + OverheadBytes)
 {
     // The objects around the payload, so that a queue of tiny messages is bounded too.

@@ -86,7 +86,10 @@ public sealed class PresenceHubOptions
     /// every 30 ms. Unless you set it, a topic that changes more than about 40 times per second is batched for up to 50 ms, however small
     /// it is.
     /// </summary>
-    /// <remarks>.NET's binder can set it although the bound section has no such key. <c>Presence:Hub</c> does not.</remarks>
+    /// <remarks>
+    /// If you bind these options with .NET's configuration binder, it can assign this property even if the section has no such key, which
+    /// counts as setting it. The built-in <c>Presence:Hub</c> section does not have that effect.
+    /// </remarks>
     public TimeSpan DiffWindowPerConnection
     {
         get => _diffWindowPerConnection ?? TimeSpan.FromMicroseconds(100);

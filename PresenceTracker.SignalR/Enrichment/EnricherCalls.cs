@@ -7,8 +7,8 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.SignalR.Enrichment;
 
 /// <summary>
-/// Calls the application's enricher, if any, with a cache, a timeout and a concurrency limit. If the enricher fails, returns cached fields
-/// instead of throwing. Thread-safe.
+/// Calls the application's enricher (which looks up extra fields for keys, such as names), if any, with a cache, a timeout and a
+/// concurrency limit. If the enricher fails, returns cached fields instead of throwing. Thread-safe.
 /// </summary>
 internal sealed partial class EnricherCalls : IDisposable
 {
@@ -51,7 +51,7 @@ internal sealed partial class EnricherCalls : IDisposable
         _logger = logger;
         _cache = new EnrichmentCache(_time);
 
-        // Use the tracker's event, because topics without a feed on this node can be cached too.
+        // Use the tracker's event, because the cache also has topics that no client of this node subscribes to.
         if (enricher is not null)
             tracker.Refreshed += presence => _cache.Invalidate(presence.Topic, presence.Key);
         _node = new("node", tracker.Self.Address);

@@ -1,7 +1,8 @@
 namespace PresenceTracker.SignalR.Enrichment;
 
 /// <summary>
-/// Caches enricher results by topic and key in two generations. When the young one is full, the old one is evicted. Thread-safe.
+/// Caches the results of <see cref="IPresenceEnricher"/> (extra fields, such as a user's name) by topic and key in two generations. When
+/// the young one is full, the old one is evicted. Thread-safe.
 /// </summary>
 internal sealed class EnrichmentCache(TimeProvider time)
 {

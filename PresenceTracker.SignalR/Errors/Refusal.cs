@@ -7,7 +7,8 @@ namespace PresenceTracker.SignalR.Errors;
 /// <summary>A failure as a client sees it. Every endpoint reports failures through this type, so that they agree on codes.</summary>
 internal sealed record Refusal(PresenceErrorCode Code, string Message)
 {
-    // A call that waits for another node takes at most this long. A node that is starting or full may need several attempts.
+    // Equal to the timeout of a call between nodes, so the calls that occupy a node now have ended by the retry. A node that is starting or
+    // full may need several attempts.
     private const string RetryAfterSeconds = "1";
 
     /// <summary>For an unexpected exception, whose message must not reach the client.</summary>

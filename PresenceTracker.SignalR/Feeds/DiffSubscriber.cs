@@ -1,8 +1,9 @@
 namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>
-/// A subscriber whose client receives a whole topic and then its changes, both without the client's hidden keys. If the client is too slow
-/// or its hidden keys change, the subscriber skips batches until it can catch up with a single diff. Thread-safe.
+/// A subscriber whose client receives a whole topic and then its changes, both without the client's hidden keys (users who must appear
+/// offline to it). If the client is too slow or its hidden keys change, the subscriber skips batches until it can catch up with a single
+/// diff. Thread-safe.
 /// </summary>
 internal abstract class DiffSubscriber : FeedSubscriber
 {
@@ -67,7 +68,8 @@ internal abstract class DiffSubscriber : FeedSubscriber
         (TopicView Topic, HiddenKeys Hidden) after;
         lock (Gate)
         {
-            // The feed sets its view before it delivers the batch, so no change is lost. A recent snapshot can be ahead of that view.
+            // Feed.View is updated before a batch is delivered, so it includes every batch that was skipped. The client's first snapshot
+            // can be even newer, and is then kept.
             var current = Feed.View;
             before = (_seen!, _hidden);
             after = (before.Topic.Version > current.Version ? before.Topic : current, _hiddenKeys.Current);

@@ -8,7 +8,7 @@ internal sealed class FeedBatch
     private readonly FeedChanges[] _changes;
 
     /// <param name="before">The topic after the previous batch.</param>
-    /// <param name="snapshots">The later versions that new subscribers have started with.</param>
+    /// <param name="snapshots">The versions newer than <c>before</c> that new subscribers have received as their first state.</param>
     public FeedBatch(TopicView before, List<TopicDiff> diffs, List<TopicView> snapshots, FeedMetrics metrics)
     {
         (After, Metrics) = (diffs[^1].After, metrics);
@@ -25,7 +25,7 @@ internal sealed class FeedBatch
     /// <summary>Every event that any subscriber can receive.</summary>
     public IEnumerable<PresenceEvent> Events => _changes.SelectMany(changes => changes.Events);
 
-    /// <summary>The enricher's fields, by key. Set before subscribers receive the batch.</summary>
+    /// <summary>Extra fields from <c>IPresenceEnricher</c>, by key. Set before subscribers receive the batch.</summary>
     public IReadOnlyDictionary<string, Meta> Fields { get; set; } = FrozenDictionary<string, Meta>.Empty;
 
     /// <param name="seen">The subscriber's snapshot, or the result of the previous batch.</param>

@@ -21,20 +21,21 @@ internal sealed class FeedChanges(FeedBatch batch, ulong sinceVersion, List<Topi
     public ulong SinceVersion => sinceVersion;
 
     /// <summary>Whether these changes were filtered for one subscriber, and so are not shared.</summary>
-    public bool IsPrivate { get; private init; }
+    public bool IsUnshared { get; private init; }
 
     public IEnumerable<PresenceEvent> Events => diffs.SelectMany(diff => diff.Events);
 
     /// <summary>A single diff, without the changes that cancel out.</summary>
     public EncodedDiff[] Merged => _forms.GetOrAdd((int)Form.Merged, this, static changes => changes.EncodeMerged());
 
-    /// <summary>Every diff of the tracker.</summary>
+    /// <summary>Each of the tracker's diffs as its own message.</summary>
     public EncodedDiff[] Separate =>
         diffs.Count == 1 ? Merged : _forms.GetOrAdd((int)Form.Separate, this, static changes => changes.EncodeSeparately());
 
     /// <summary>The keys that entered or left the topic, in order.</summary>
     public KeyTransition[] Keys => _forms.GetOrAdd((int)Form.Keys, diffs, static all => all.SelectMany(KeyTransition.AllIn).ToArray());
 
+    /// <summary>Removes the events of the keys that must appear offline to one subscriber.</summary>
     /// <returns>This object, with its shared encodings, if no hidden key has changed.</returns>
     public FeedChanges Without(HiddenKeys hidden) => hidden.IsEmpty || !Affects(hidden) ? this : Filter(hidden);
 
@@ -60,7 +61,7 @@ internal sealed class FeedChanges(FeedBatch batch, ulong sinceVersion, List<Topi
                 Events = diff.Events.RemoveAll(change => hidden.Contains(change.Presence.Key)),
             }
         );
-        return new FeedChanges(batch, sinceVersion, visible) { IsPrivate = true };
+        return new FeedChanges(batch, sinceVersion, visible) { IsUnshared = true };
     }
 
     private EncodedDiff[] EncodeMerged() => [Encode(batch.After, diffs is [var only] ? only.Events : Events.ToList())];
@@ -72,7 +73,7 @@ internal sealed class FeedChanges(FeedBatch batch, ulong sinceVersion, List<Topi
         var message = FeedMessage.Diff(after, events, batch.Fields);
         if (message is not null)
         {
-            message.IsPrivate = IsPrivate;
+            message.IsUnshared = IsUnshared;
             batch.Metrics.Encoded(message);
         }
 

@@ -111,8 +111,10 @@ internal sealed class FeedMessage : SharedPayload
         where T : class =>
         _encodings.GetOrAdd((int)format, (Message: this, format, encode), static source => source.encode(source.Message, source.format));
 
-    /// <returns>True for the first caller, which reserves memory for the encoding on behalf of all.</returns>
-    public bool TryClaimReservation() => !Interlocked.Exchange(ref _isReserved, true);
+    /// <returns>
+    /// True for the first caller only. That caller counts the encoding against the node's memory limit for all recipients.
+    /// </returns>
+    public bool TryMarkMemoryReserved() => !Interlocked.Exchange(ref _isReserved, true);
 }
 
 internal enum FeedFormat

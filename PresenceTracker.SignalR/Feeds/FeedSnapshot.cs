@@ -3,7 +3,7 @@ using PresenceTracker.SignalR.Phoenix;
 namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>The state of a topic that a group of new subscribers starts with. They share its encoding. Thread-safe.</summary>
-/// <param name="fields">The enricher's fields, by key.</param>
+/// <param name="fields">Extra fields from <c>IPresenceEnricher</c>, by key.</param>
 internal sealed class FeedSnapshot(TopicView view, IReadOnlyDictionary<string, Meta> fields, Func<FeedMessage> encode)
 {
     private readonly Lazy<FeedMessage> _state = new(encode);
@@ -17,7 +17,7 @@ internal sealed class FeedSnapshot(TopicView view, IReadOnlyDictionary<string, M
     public FeedMessage StreamedState =>
         field ??= PhoenixJson.EstimateBytes(view) > PhoenixJson.BufferedStateBytesMax ? FeedMessage.ChunkedState(view, fields) : State;
 
-    /// <summary>Returns a snapshot for one client, with an encoding of its own.</summary>
+    /// <summary>Returns a snapshot without the keys that must appear offline to one client, with an encoding of its own.</summary>
     public FeedSnapshot Without(HiddenKeys hidden)
     {
         var visible = hidden.Filter(view);

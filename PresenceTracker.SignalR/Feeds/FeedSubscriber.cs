@@ -1,8 +1,9 @@
 namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>
-/// Turns a topic's feed into what one client displays: a list, the application's events or a rendered page. It receives a snapshot and then
-/// every batch. The feed serves all subscribers from one loop, so they must not block or call application code.
+/// Turns a topic's feed (this node's shared subscription to the topic) into what one client displays: a list, the application's events or a
+/// rendered page. It receives a snapshot and then every batch. The feed serves all subscribers from one loop, so they must not block or
+/// call application code.
 /// </summary>
 /// <param name="feed">From <see cref="TopicFeeds.AcquireAsync"/>. <see cref="EndAsync"/> releases it.</param>
 internal abstract class FeedSubscriber(TopicFeed feed) : ITopicFollower
@@ -11,10 +12,12 @@ internal abstract class FeedSubscriber(TopicFeed feed) : ITopicFollower
 
     public bool IsEnded => Volatile.Read(ref _isEnded);
 
-    /// <summary>Whether it sends encoded presences, for which the feed calls the enricher.</summary>
+    /// <summary>Whether it sends encoded presences, for which the feed fetches extra fields from <c>IPresenceEnricher</c>.</summary>
     public virtual bool NeedsPayloads => false;
 
-    /// <summary>Whether batching saves it writes. A topic without such subscribers is not batched.</summary>
+    /// <summary>
+    /// Whether changes should be collected into batches, to save network writes. A topic without such subscribers is not batched.
+    /// </summary>
     public virtual bool IsBatched => true;
 
     /// <summary>The number of diffs or batches that wait for its client.</summary>

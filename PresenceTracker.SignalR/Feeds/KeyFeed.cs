@@ -45,6 +45,7 @@ internal sealed class KeyFeed(Tracker tracker, IReadOnlyCollection<string> keys,
                 if (_end.IsCancellationRequested)
                     return;
 
+                // A null diff means that the keys that must appear offline to this client have changed.
                 var visible = diff is null ? Between(applied.Filter(online), hidden.Filter(online)) : Without(diff, hidden);
                 (online, applied) = (diff is null ? online : _subscription.ReaderState, hidden);
                 if (visible.CameOnline.Count + visible.WentOffline.Count > 0)

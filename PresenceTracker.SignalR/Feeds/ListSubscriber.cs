@@ -13,7 +13,7 @@ internal class ListSubscriber(TopicFeed feed, IFeedClient client, Outbox outbox,
 
     public override bool NeedsPayloads => true;
 
-    // Neither the write in progress nor the placeholder for catching up counts.
+    // Subtracts the write in progress. The upper bound excludes the queue entry that is reserved for a catch-up diff.
     public override int Queued => Math.Clamp(_source.Pending - 1, 0, QueuedMax);
 
     /// <summary>How many diffs can wait for the client. Subscribers share them, so this bounds what a topic keeps in memory.</summary>
@@ -27,25 +27,26 @@ internal class ListSubscriber(TopicFeed feed, IFeedClient client, Outbox outbox,
 
     protected override TopicView SendSnapshot(FeedSnapshot snapshot, HiddenKeys hidden)
     {
-        // The shared state can show an earlier version than the snapshot, so both are checked.
+        // Use the encoding that all clients share, unless it has a key that must appear offline to this client. It can show an earlier
+        // version than the snapshot, so both are checked.
         if (!hidden.PresentIn(snapshot.View).Any() && StateOf(snapshot) is var shared && !hidden.PresentIn(shared.View!).Any())
         {
             _source.Outbox.TrySend(_source, shared);
             return shared.View!;
         }
 
-        _ = SendPrivateAsync(() =>
+        _ = SendUnsharedAsync(() =>
         {
             var visible = snapshot.Without(hidden);
-            return Task.FromResult(new PrivatePayload(visible.View, () => StateOf(visible)));
+            return Task.FromResult(new UnsharedPayload(visible.View, () => StateOf(visible)));
         });
         return snapshot.View;
     }
 
     protected override bool TrySendChanges(FeedChanges changes, ref TopicView seen)
     {
-        // A large private diff is sent as a catch-up, which waits for memory.
-        if (changes.IsPrivate && PhoenixJson.EstimateBytes(changes.Events.Select(change => change.Presence)) > SharedPayload.LargeBytes)
+        // Skip a large diff that was filtered for this client alone. The catch-up sends it instead, once the node has memory for it.
+        if (changes.IsUnshared && PhoenixJson.EstimateBytes(changes.Events.Select(change => change.Presence)) > SharedPayload.LargeBytes)
             return false;
 
         foreach (var (after, message) in IsBatched ? changes.Merged : changes.Separate)
@@ -63,12 +64,12 @@ internal class ListSubscriber(TopicFeed feed, IFeedClient client, Outbox outbox,
     }
 
     protected override void ScheduleCatchUp() =>
-        _ = SendPrivateAsync(async () =>
+        _ = SendUnsharedAsync(async () =>
         {
             var missed = CatchUp();
             var presences = missed.Events.Select(change => change.Presence);
             var fields = await Feed.EnrichAsync(presences.Select(presence => presence.Key));
-            return new PrivatePayload(presences, () => FeedMessage.Diff(missed.After, missed.Events, fields));
+            return new UnsharedPayload(presences, () => FeedMessage.Diff(missed.After, missed.Events, fields));
         });
 
     protected override Task StopSendingAsync() => _source.EndAsync();
@@ -77,7 +78,7 @@ internal class ListSubscriber(TopicFeed feed, IFeedClient client, Outbox outbox,
     /// Queues a payload that no other client shares. It is prepared after the client has read what is queued before it, and a large one is
     /// not encoded until the node has memory for it.
     /// </summary>
-    private async Task SendPrivateAsync(Func<Task<PrivatePayload>> prepare)
+    private async Task SendUnsharedAsync(Func<Task<UnsharedPayload>> prepare)
     {
         var writer = _source.Outbox;
         if (writer.AddPlaceholder(_source) is not { } placeholder)
@@ -92,14 +93,15 @@ internal class ListSubscriber(TopicFeed feed, IFeedClient client, Outbox outbox,
 
             var payload = await prepare();
             var bytes = PhoenixJson.EstimateBytes(payload.Presences);
-            using var memory = bytes > SharedPayload.LargeBytes ? writer.Budget.CatchUps.Reserve(writer, Feed.Topic, bytes) : null;
+            using var memory = bytes > SharedPayload.LargeBytes ? writer.Budget.OnDemandEncodings.Reserve(writer, Feed.Topic, bytes) : null;
             if (memory is not null && await Task.WhenAny(finished, memory.Task) == finished)
                 return;
 
             var message = payload.Encode();
             if (message is not null)
             {
-                message.TryClaimReservation();
+                // A large message's memory was reserved above. Mark it, so that an event stream does not reserve it again.
+                message.TryMarkMemoryReserved();
                 Feed.Metrics.Encoded(message);
             }
 
@@ -113,5 +115,5 @@ internal class ListSubscriber(TopicFeed feed, IFeedClient client, Outbox outbox,
     }
 
     /// <param name="Encode">Returns null if there is nothing to send.</param>
-    private sealed record PrivatePayload(IEnumerable<Presence> Presences, Func<FeedMessage?> Encode);
+    private sealed record UnsharedPayload(IEnumerable<Presence> Presences, Func<FeedMessage?> Encode);
 }

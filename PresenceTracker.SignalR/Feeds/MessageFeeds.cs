@@ -2,7 +2,9 @@ using PresenceTracker.Messages;
 
 namespace PresenceTracker.SignalR.Feeds;
 
-/// <summary>Subscribes to a topic's messages once for all clients of this node, and puts each into their outboxes. Thread-safe.</summary>
+/// <summary>
+/// Subscribes to a topic's messages once for all clients of this node, and puts each into their send queues. Thread-safe.
+/// </summary>
 internal sealed class MessageFeeds(Tracker tracker, SendBudget budget)
 {
     private readonly Dictionary<string, Feed> _feeds = new(StringComparer.Ordinal);
@@ -67,7 +69,7 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget)
                 listener.Offer(shared);
             }
 
-            _budget.ShedIfFull();
+            _budget.FreeMemoryIfFull();
         }
     }
 }

@@ -43,7 +43,7 @@ internal sealed class MessageListener(MessageFeeds feeds, MessageFeeds.Feed feed
 
     public override ValueTask ReportGapAsync() => sink.ReportGapAsync(feed.Topic);
 
-    public override CopyLimiter.Reservation? ReserveCopy(SharedPayload payload) => sink.ReserveCopy((SharedMessage)payload);
+    public override CopyLimiter.Reservation? ReserveWriteBuffer(SharedPayload payload) => sink.ReserveWriteBuffer((SharedMessage)payload);
 }
 
 /// <summary>Writes a topic's messages in the wire format of an endpoint. A connection's outbox makes one call at a time.</summary>
@@ -52,8 +52,8 @@ internal interface IMessageSink
     /// <summary>Completes when the connection has room for more.</summary>
     ValueTask SendAsync(SharedMessage message);
 
-    /// <inheritdoc cref="OutboxSource.ReserveCopy"/>
-    CopyLimiter.Reservation? ReserveCopy(SharedMessage message) => null;
+    /// <summary>For endpoints that copy a large message into a buffer of each connection: requests the memory for that copy.</summary>
+    CopyLimiter.Reservation? ReserveWriteBuffer(SharedMessage message) => null;
 
     /// <summary>Reports that messages were dropped at this point, or ends the subscription if the protocol cannot say so.</summary>
     ValueTask ReportGapAsync(string topic);

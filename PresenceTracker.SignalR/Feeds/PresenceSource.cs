@@ -1,6 +1,9 @@
 namespace PresenceTracker.SignalR.Feeds;
 
-/// <summary>Sends the payloads of one presence subscription through the connection's outbox. Thread-safe.</summary>
+/// <summary>
+/// Sends the payloads of one presence subscription through the connection's send queue. Diffs that do not fit are merged into a later one
+/// (<see cref="Overflow.Collapse"/>). Thread-safe.
+/// </summary>
 /// <param name="metrics">Counts the payloads that were sent; null if they are not states and diffs.</param>
 internal sealed class PresenceSource(IFeedClient client, Outbox outbox, FeedMetrics? metrics = null)
     : OutboxSource(Overflow.Collapse, outbox.Budget.Presence)
@@ -23,5 +26,5 @@ internal sealed class PresenceSource(IFeedClient client, Outbox outbox, FeedMetr
         return client.SendAsync(message);
     }
 
-    public override CopyLimiter.Reservation? ReserveCopy(SharedPayload payload) => client.ReserveCopy((FeedMessage)payload);
+    public override CopyLimiter.Reservation? ReserveWriteBuffer(SharedPayload payload) => client.ReserveWriteBuffer((FeedMessage)payload);
 }

@@ -10,7 +10,7 @@ namespace PresenceTracker.SignalR.Feeds;
 /// </summary>
 internal sealed class TopicFeed(string topic, TopicFeeds feeds)
 {
-    // Encoding a state costs about a tenth of sending one diff to all subscribers.
+    // Encoding a state costs about a tenth of sending one diff to all subscribers, so snapshots may be ten times as frequent as batches.
     private const int SnapshotsPerWindow = 10;
 
     // Writing to one subscriber takes about ten microseconds. From this many on, the writes run in parallel.
@@ -51,7 +51,7 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
         _subscription = await feeds.Tracker.SubscribeAsync(topic).ConfigureAwait(false);
         _view = _subscription.TakeSnapshot();
 
-        // Changes that cancel out for the feed do not for a subscriber whose snapshot lies between them.
+        // A join and a leave can cancel out to an empty diff. A subscriber whose snapshot was taken between them still needs the leave.
         _subscription.IncludesEmptyDiffs = true;
 
         // Suppress the execution context, so that the enricher does not run as the first subscriber.

@@ -6,7 +6,10 @@ using PresenceTracker.Views;
 
 namespace PresenceTracker.SignalR.Feeds;
 
-/// <summary>The feeds of this node, and the services that they share. A feed runs for as long as it is referenced. Thread-safe.</summary>
+/// <summary>
+/// The feeds of this node (one subscription per topic, shared by all clients), and the services that they share. A feed runs for as long as
+/// it is referenced. Thread-safe.
+/// </summary>
 internal sealed partial class TopicFeeds : IDisposable
 {
     private readonly ILogger _logger;

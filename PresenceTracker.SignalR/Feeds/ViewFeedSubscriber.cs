@@ -2,7 +2,10 @@ using PresenceTracker.Views;
 
 namespace PresenceTracker.SignalR.Feeds;
 
-/// <summary>Passes a feed's states to the views of its topic. One subscriber serves any number of viewers.</summary>
+/// <summary>
+/// Passes each new state of a topic to its views: the clients' live queries for selected keys, a page or a count. One subscriber serves all
+/// of them.
+/// </summary>
 internal sealed class ViewFeedSubscriber(TopicFeed feed, ITopicObserver views) : FeedSubscriber(feed), IAsyncDisposable
 {
     public override void OnSnapshot(FeedSnapshot snapshot) => views.OnState(snapshot.View);

@@ -4,7 +4,10 @@ using PresenceTracker.Views;
 
 namespace PresenceTracker.SignalR.Feeds;
 
-/// <summary>A view's change as a <c>presence_view</c> event. All viewers of the change share its payload. Thread-safe.</summary>
+/// <summary>
+/// A change to the result of a view (a live query), as a <c>presence_view</c> event. All clients that receive it share its payload.
+/// Thread-safe.
+/// </summary>
 internal sealed class ViewFrame(ViewChange change)
 {
     // Clients of one application tend to choose the same view ids, and then share the whole hub message too.
@@ -31,7 +34,7 @@ internal sealed class ViewFrame(ViewChange change)
     {
         lock (_sharedIds)
         {
-            // Slow viewers keep their unread change, and must not keep a large encoding with it.
+            // A slow client keeps this frame alive until it has read it, so a large encoding is referenced only weakly.
             _messages ??= new EncodingCache(SharedIdsMax, isWeak: IsLarge);
             if (_sharedIds.Count < SharedIdsMax && !_sharedIds.Contains(id))
                 _sharedIds.Add(id);

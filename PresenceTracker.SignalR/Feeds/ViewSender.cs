@@ -3,8 +3,8 @@ using PresenceTracker.Views;
 namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>
-/// Sends one view to one connection. A frame is encoded only when the connection can write it, and changes are merged until then. A slow
-/// client therefore holds one frame, however many views it has. Thread-safe.
+/// Sends one view (a live query) to one connection. A frame, the message with the view's changes, is encoded only when the connection can
+/// write it, and changes are merged until then. A slow client therefore holds one frame, however many views it has. Thread-safe.
 /// </summary>
 /// <param name="id">The client's name for the view; null to send the count of one topic as <c>presence_count</c>.</param>
 internal sealed class ViewSender(string? id, ViewQuery query, HiddenKeysSource hidden, TopicFeeds feeds, IFeedClient client, Outbox outbox)
@@ -57,7 +57,7 @@ internal sealed class ViewSender(string? id, ViewQuery query, HiddenKeysSource h
     }
 
     private Task SendNextAsync() =>
-        _source.Outbox.HoldsPresence ? SendWhenWritableAsync(frame: null)
+        _source.Outbox.HasPendingPresence ? SendWhenWritableAsync(frame: null)
         : TakeFrame() is not { } next ? Task.CompletedTask
         : next.IsLarge ? SendWhenWritableAsync(next)
         : _source.SendAsync(Encode(next));
@@ -72,12 +72,15 @@ internal sealed class ViewSender(string? id, ViewQuery query, HiddenKeysSource h
             return;
         }
 
+        // The placeholder keeps a position in the send queue. It is reached when the presence payloads before it have been written.
         var finished = placeholder.Finished!.Task;
         await placeholder.Reached!.Task.ConfigureAwait(false);
         frame ??= TakeFrame();
 
         // A large frame is not encoded until the node has memory for it.
-        using var memory = frame is { IsLarge: true } ? writer.Budget.CatchUps.Reserve(writer, Query.Topic ?? "", frame.Bytes) : null;
+        using var memory = frame is { IsLarge: true }
+            ? writer.Budget.OnDemandEncodings.Reserve(writer, Query.Topic ?? "", frame.Bytes)
+            : null;
         if (memory is not null && await Task.WhenAny(finished, memory.Task).ConfigureAwait(false) == finished)
             return;
 

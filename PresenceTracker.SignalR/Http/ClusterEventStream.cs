@@ -28,7 +28,7 @@ internal sealed class ClusterEventStream(
 
     private readonly HashSet<string> _skippedWhileBanned = new(StringComparer.Ordinal);
 
-    // The events that have been written lead to these topics, without these keys.
+    // What the client knows from the events so far: these topics, minus the keys that must appear offline to it.
     private readonly IEnumerable<TopicView>[] _topicsByShard = events.TopicsByShard();
     private HiddenKeys _hidden = client.Session.HiddenKeys.Current;
 
@@ -111,7 +111,7 @@ internal sealed class ClusterEventStream(
             return true;
 
         var session = client.Session;
-        var epoch = session.Epoch;
+        var authorizationVersion = session.AuthorizationVersion;
         if (session.IsBannedFrom(topic, key: null))
         {
             if (_skippedWhileBanned.Count < BannedTopicsMax)
@@ -126,7 +126,7 @@ internal sealed class ClusterEventStream(
         var isAllowed = await accessCache.MayListAsync(topic, async topic =>
             await policy.CheckListAsync(session.Requester, topic, end) is null
         );
-        session.CheckAgainIfChanged(epoch);
+        session.RecheckAccessIfChangedSince(authorizationVersion);
         return isAllowed;
     }
 

@@ -11,7 +11,9 @@ internal static class EventFrames
     public static ReadOnlyMemory<byte> KeepAlive { get; } = ": keep-alive\n\n"u8.ToArray();
 
     /// <summary>Returns the start of a state or diff event, up to its data.</summary>
-    /// <param name="id">Counts the events of one stream. The topic's version would reveal the activity of hidden users.</param>
+    /// <param name="id">
+    /// Counts the events of one stream. The topic's version would reveal the activity of users who must appear offline to this client.
+    /// </param>
     public static string PresenceHead(FeedMessage message, long id) =>
         string.Create(CultureInfo.InvariantCulture, $"{(message.IsState ? "retry: 1000\n" : "")}event: {message.Name}\nid: {id}\ndata: ");
 

@@ -27,7 +27,8 @@ internal sealed class EventStream(
     // Some Python clients decode text without a charset as Latin-1.
     public const string ContentType = "text/event-stream; charset=utf-8";
 
-    // Six times as long as a node waits for unresponsive seeds. The client then reconnects, perhaps to another node.
+    // Six times as long as a starting node waits for its seed nodes to respond. After this timeout, the client reconnects, perhaps to
+    // another node.
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(60);
 
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
@@ -39,7 +40,7 @@ internal sealed class EventStream(
             var subscriber = new Subscriber(feed ?? await AcquireWhenReadyAsync(writer, end.Token), sink, session, feeds.Tracker);
             try
             {
-                // A node that was not ready did not know the bans.
+                // A node that was not ready did not know the bans when it authorized this request, so check them now.
                 if (feed is null)
                     session.EnforceBans();
 
@@ -85,7 +86,7 @@ internal sealed class EventStream(
             slots.Release();
         }
 
-        if (client.Session.ClosedFor is { } reason && !writer.HasFailed)
+        if (client.Session.CloseReason is { } reason && !writer.HasFailed)
         {
             using var timeout = new CancellationTokenSource(CloseTimeout, writer.Time);
             await writer.WriteAsync(EventFrames.Closed(reason), timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -153,7 +154,7 @@ internal sealed class EventStream(
 
         public ValueTask SendAsync(FeedMessage message)
         {
-            // Messages queue up after the state, and a client that has read the state misses none.
+            // Start listening as the state is written. Topic messages then follow the state, and a client that has read it misses none.
             if (message.IsState)
                 Listener?.Start();
             return WriteAsync(EventFrames.PresenceHead(message, ++_lastEventId), EventFrames.Presence(message, extras));
@@ -162,10 +163,11 @@ internal sealed class EventStream(
         public ValueTask SendAsync(SharedMessage message) =>
             WriteAsync(head: "", [message.Encoded(WireFormat.EventStream, static (message, _) => EventFrames.Message(message))]);
 
-        // The event of a large diff is not encoded until the node has memory for it.
-        public CopyLimiter.Reservation? ReserveCopy(FeedMessage message) =>
-            message is { IsState: false, Payload.Utf8.Length: > SharedPayload.LargeBytes and var bytes } && message.TryClaimReservation()
-                ? session.Budget.CatchUps.Reserve(session.Outbox, message.Topic!, bytes)
+        // A large diff is not encoded until the node has memory for it. Streams share the encoding, so only the first one reserves that
+        // memory.
+        public CopyLimiter.Reservation? ReserveWriteBuffer(FeedMessage message) =>
+            message is { IsState: false, Payload.Utf8.Length: > SharedPayload.LargeBytes and var bytes } && message.TryMarkMemoryReserved()
+                ? session.Budget.OnDemandEncodings.Reserve(session.Outbox, message.Topic!, bytes)
                 : null;
 
         public ValueTask ReportGapAsync(string topic)

@@ -83,7 +83,7 @@ internal sealed class EventStreamWriter(HttpContext context, Outbox outbox, Time
                     var part = chunk.Slice(offset, Math.Min(chunk.Length - offset, WriteBytesMax));
                     var write = context.Response.BodyWriter.WriteAsync(part, cancellationToken);
                     if (!write.IsCompletedSuccessfully)
-                        await outbox.WatchAsync(new ValueTask(write.AsTask().WaitAsync(WriteTimeout, time, cancellationToken)));
+                        await outbox.WatchForStallAsync(new ValueTask(write.AsTask().WaitAsync(WriteTimeout, time, cancellationToken)));
                 }
             }
 

@@ -102,7 +102,9 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
     }
 
     /// <summary>Starts the session of an event stream. It ends with the request.</summary>
-    /// <param name="topics">Lists the topics that the stream sends. Each still needs its first check.</param>
+    /// <param name="topics">
+    /// Lists the topics that the stream sends. They are only rechecked later, so the caller must authorize each one first.
+    /// </param>
     /// <exception cref="PresenceRefusedException">The caller's token has expired.</exception>
     public StreamClient OpenStream(HttpContext context, Func<IEnumerable<string>> topics)
     {
@@ -111,7 +113,7 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
         if (!isBackend && !Credentials.TryRead(context, out credentials))
             Credentials.Expired.Throw();
 
-        // A backend has no user id and no grants, so bans and reauthorization do not affect its stream.
+        // A backend has no user id and no topics to recheck, so bans and reauthorization do not affect its stream.
         var client = isBackend
             ? new StreamClient(sessions, policy, new PresenceCaller(context.Connection.Id, null, null), credentials, () => [])
             : new StreamClient(sessions, policy, CallerOf(context), credentials with { HasApiKey = false }, topics);

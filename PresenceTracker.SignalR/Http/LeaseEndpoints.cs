@@ -58,6 +58,7 @@ internal static class LeaseEndpoints
         CancellationToken cancellationToken
     )
     {
+        // Rejects reserved topics. Bans are stored as presences in one of them, so untracking there would lift a ban.
         if (!access.HasApiKey(response.HttpContext))
             Bans.Check(tracker, topic.Value, key: null);
         var leaseOwner = LeaseOwner.Named(owner);

@@ -42,10 +42,10 @@ internal static class MessageEndpoints
             limiter?.EndUpload();
         }
 
-        // Only now, because the caller decides how long the upload takes.
+        // Authorize after the upload. Otherwise a caller could prolong it, and send after a ban or after its token has expired.
         limiter?.TakeBytes(payload.Length);
-        var speaker = await access.CheckSendAsync(context, topic.Value, kind, sender);
-        await tracker.PublishAsync(new TopicMessage(topic.Value, kind, payload, speaker), context.RequestAborted);
+        var authorizedSender = await access.CheckSendAsync(context, topic.Value, kind, sender);
+        await tracker.PublishAsync(new TopicMessage(topic.Value, kind, payload, authorizedSender), context.RequestAborted);
         return TypedResults.NoContent();
     }
 }

@@ -16,7 +16,8 @@ internal static class NodeEndpoints
 
     private static async Task<Ok<NodeList>> GetAsync(Tracker tracker, HttpAccess access, HttpContext context)
     {
-        // Monitoring calls this route anonymously, and needs it while the authorizer's database is down.
+        // The counts exclude users who must appear offline to the caller. Anonymous callers skip that lookup, because monitoring needs this
+        // route even while the authorizer's database is down.
         var hidden = HttpAccess.CallerOf(context).UserId is null ? HiddenKeys.None : await access.HiddenKeysAsync(context);
         var hiddenByNode = hidden.SelectMany(key => tracker.GetByKey(key)).ToLookup(presence => presence.Node.Address);
         var nodes = tracker
@@ -30,7 +31,9 @@ internal static class NodeEndpoints
 internal sealed record NodeList(string Self, IReadOnlyList<NodeEntry> Nodes);
 
 /// <summary>The status of one node, as the responding node sees it.</summary>
-/// <param name="Incarnation">The node's incarnation: a counter and the random id of its process.</param>
+/// <param name="Incarnation">
+/// Distinguishes successive instances of the node at one address: a counter and the random id of its process.
+/// </param>
 /// <param name="State">up, suspect or down.</param>
 /// <param name="LinkBroken">Whether the node does not respond to this node although it is not down.</param>
 /// <param name="Contexts">By shard, how many operations of the node have been applied here.</param>

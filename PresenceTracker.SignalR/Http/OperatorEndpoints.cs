@@ -93,7 +93,8 @@ internal static class OperatorEndpoints
     private static Ok<PresenceRows> Rows(IReadOnlyCollection<Presence> found) =>
         TypedResults.Ok(new PresenceRows(found.Count, [.. found.Take(ListedMax).Select(PresenceRow.Of)]));
 
-    // Where no API key is configured any user can call this, and must not be able to lift a ban.
+    // Where no API key is configured any user can call this, and must not be able to lift a ban. Bans are stored as presences in a reserved
+    // topic, which Bans.Check rejects.
     private static Task<Results<Ok<EndedPresences>, ProblemHttpResult>> EndAsCallerAsync(
         string? topic,
         string? key,

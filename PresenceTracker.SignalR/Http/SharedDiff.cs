@@ -8,7 +8,7 @@ namespace PresenceTracker.SignalR.Http;
 /// </summary>
 internal sealed class SharedDiff : SharedPayload
 {
-    // The part of the topic's tree that the diff keeps alive.
+    // A diff references two versions of the topic's immutable tree. This estimates the tree nodes that it keeps alive.
     private const int OverheadBytes = 512;
 
     private static readonly ConditionalWeakTable<TopicDiff, SharedDiff> Known = [];

@@ -33,7 +33,9 @@ internal sealed class StreamClient : ISessionClient
     /// <summary>Canceled when the session is closed.</summary>
     public CancellationToken Closed => _closed.Token;
 
-    /// <summary>Call it before the stream starts. Nothing is hidden from a backend.</summary>
+    /// <summary>
+    /// Loads the keys that must appear offline to the client. Call it before the stream starts. Nothing is hidden from a backend.
+    /// </summary>
     /// <returns>Null on success; otherwise a response that makes the client retry.</returns>
     /// <exception cref="PresenceRefusedException">The failure is not temporary.</exception>
     public async Task<EventStreamRetry?> TryLoadHiddenKeysAsync()
@@ -54,10 +56,10 @@ internal sealed class StreamClient : ISessionClient
 
     public Task CloseAsync(Refusal reason) => _closed.CancelAsync();
 
-    /// <summary>Counts a diff that waits for the stream against its budget and the node's.</summary>
+    /// <summary>Counts a diff that waits for the stream against the memory limits of the connection and the node.</summary>
     /// <returns>Null if there is no room.</returns>
     public IDisposable? TryReserve(TopicDiff diff) =>
-        SharedDiff.Of(diff) is var shared && Session.Outbox.TryHoldDiff(shared) ? new Reservation(Session.Outbox, shared) : null;
+        SharedDiff.Of(diff) is var shared && Session.Outbox.TryReserveForDiff(shared) ? new Reservation(Session.Outbox, shared) : null;
 
     private Task RevokeAsync(Refusal reason)
     {

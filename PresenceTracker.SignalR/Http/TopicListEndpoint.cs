@@ -14,7 +14,7 @@ internal static class TopicListEndpoint
 {
     private const int TopicsMax = 1_000;
 
-    private static readonly string[] HiddenTopics = [Tracker.HandlersTopic, Tracker.BansTopic];
+    private static readonly string[] ReservedTopics = [Tracker.HandlersTopic, Tracker.BansTopic];
 
     /// <param name="namePrefix">A prefix for the endpoint name, which must be unique within an application.</param>
     public static void MapTopicList(this IEndpointRouteBuilder api, string namePrefix = "") =>
@@ -36,11 +36,12 @@ internal static class TopicListEndpoint
         var topicsMax = LimitOf(limit);
         var hidden = await access.HiddenKeysAsync(context);
 
-        // Reserved topics and those with only hidden keys are left out. Fetch extra ones, because a short page would look like the last.
+        // Reserved topics and those whose keys must all appear offline to the caller are left out. Fetch extra ones, because a short page
+        // would look like the last.
         var topics = tracker
-            .Topics(prefix ?? "", after, topicsMax + HiddenTopics.Length + hidden.Sum(key => tracker.TopicsOf(key).Count))
+            .Topics(prefix ?? "", after, topicsMax + ReservedTopics.Length + hidden.Sum(key => tracker.TopicsOf(key).Count))
             .Select(hidden.Filter)
-            .Where(topic => topic.KeyCount > 0 && !HiddenTopics.Contains(topic.Topic))
+            .Where(topic => topic.KeyCount > 0 && !ReservedTopics.Contains(topic.Topic))
             .Select(topic => new TopicEntry(topic.Topic, topic.KeyCount, topic.MetaCount));
         if (HttpAccess.IsAdminPage(context))
         {

@@ -4,8 +4,8 @@ using Microsoft.AspNetCore.SignalR.Protocol;
 namespace PresenceTracker.SignalR.Hubs;
 
 /// <summary>
-/// Sends what the callbacks of <see cref="UserTrackingOptions"/> produce through the connection's outbox. The small messages of a batch
-/// are buffered, so that they leave in one socket write. They remain separate hub messages. Thread-safe.
+/// Sends what the callbacks of <see cref="UserTrackingOptions"/> produce through the connection's outbox (its send queue). The small
+/// messages of a batch are buffered, so that they leave in one socket write. They remain separate hub messages. Thread-safe.
 /// </summary>
 internal sealed class CallbackSource(HubConnectionContext connection, Outbox outbox, string topic)
     : OutboxSource(Overflow.Collapse, outbox.Budget.Presence)
@@ -62,11 +62,11 @@ internal sealed class CallbackSource(HubConnectionContext connection, Outbox out
 
     public void End() => _ = outbox.EndAsync(this);
 
-    public override CopyLimiter.Reservation ReserveCopy(SharedPayload payload) =>
+    public override CopyLimiter.Reservation ReserveWriteBuffer(SharedPayload payload) =>
         outbox.Budget.Copies.Reserve(outbox, topic, payload.Bytes);
 
     public override ValueTask WriteAsync(SharedPayload payload) =>
-        outbox.WatchAsync(
+        outbox.WatchForStallAsync(
             payload is LargeMessage large ? large.WriteToAsync(connection) : WriteAllAsync((SmallMessages)payload),
             payload.Bytes
         );
@@ -119,7 +119,8 @@ internal sealed class CallbackSource(HubConnectionContext connection, Outbox out
     {
         private readonly WeakReference<SerializedHubMessage> _encoded = new(encoded);
 
-        // The encoding counts as a copy while it is written. Counting it earlier would make the diffs of every other topic collapse.
+        // While queued, it uses none of the node's memory pool for presence. Many queued lists would fill that pool, which delays and
+        // merges the diffs of all topics. While it is written, ReserveWriteBuffer accounts for its memory.
         protected override long PooledBytes => 0;
 
         public ValueTask WriteToAsync(HubConnectionContext connection) =>

@@ -20,7 +20,7 @@ internal sealed partial class HubClient
         var tokens = _tokens ?? throw HubTokenValidator.NotRenewable.ToException();
         if (token is not null)
         {
-            await Presences.TakeCallAsync();
+            await Presences.EnforceCallRateLimitAsync();
             Accept(await tokens.ValidateAsync(token, Aborted));
             await Presences.IdentityChangedAsync();
         }
@@ -36,7 +36,10 @@ internal sealed partial class HubClient
         if (expiresAt <= Session.Registry.Time.GetUtcNow())
             throw BearerAuthenticator.Expired.ToException();
 
-        if (NameOf(token.User) != NameOf(_first.User) || (token.UserId is not null && token.UserId != _first.UserId))
+        if (
+            IdentityOf(token.User) != IdentityOf(_initialCaller.User)
+            || (token.UserId is not null && token.UserId != _initialCaller.UserId)
+        )
             Session.Close(OtherUser);
         Session.ThrowIfClosed();
 
@@ -46,7 +49,7 @@ internal sealed partial class HubClient
 
         // An identity from middleware or a cookie would be lost, along with the rights or restrictions in its claims.
         var tokenTypes = token.User.Identities.Select(identity => identity.AuthenticationType);
-        if (_first.User?.Identities.Any(identity => !tokenTypes.Contains(identity.AuthenticationType)) == true)
+        if (_initialCaller.User?.Identities.Any(identity => !tokenTypes.Contains(identity.AuthenticationType)) == true)
             throw HubTokenValidator.NotRenewable.ToException();
 
         var latestExpiry = expiresAt is null ? null : new[] { expiresAt, Credentials.ExpiresAt, _renewal?.LatestExpiry }.Max();

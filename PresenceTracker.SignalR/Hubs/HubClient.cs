@@ -22,9 +22,9 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewCl
     private readonly ClientActivity? _activity = ClientActivity.Current;
     private readonly IConnectionUserFeature? _user;
     private readonly DirectUpgrade? _upgrade;
-    private readonly Credentials _connected;
-    private readonly PresenceCaller _first;
-    private PresenceCaller _checked;
+    private readonly Credentials _initialCredentials;
+    private readonly PresenceCaller _initialCaller;
+    private PresenceCaller _lastCheckedCaller;
     private volatile bool _isClosing;
 
     public HubClient(
@@ -36,12 +36,16 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewCl
         AccessPolicy policy
     )
     {
-        (_connection, _connected, _tracker) = (connection, credentials, tracker);
+        (_connection, _initialCredentials, _tracker) = (connection, credentials, tracker);
         _user = connection.Features.Get<IConnectionUserFeature>();
         _tokens = HubTokenValidator.For(connection.GetHttpContext());
         _upgrade = connection.GetHttpContext()?.Features.Get<IHttpUpgradeFeature>() as DirectUpgrade;
-        _checked = _first = new PresenceCaller(connection.ConnectionId, connection.UserIdentifier, _user?.User ?? connection.User);
-        WantsSince = bool.TryParse(connection.GetHttpContext()?.Request.Query["since"], out var wants) && wants;
+        _lastCheckedCaller = _initialCaller = new PresenceCaller(
+            connection.ConnectionId,
+            connection.UserIdentifier,
+            _user?.User ?? connection.User
+        );
+        WantsJoinTimes = bool.TryParse(connection.GetHttpContext()?.Request.Query["since"], out var wants) && wants;
         Presences = new ConnectionPresences(tracker, sessions, feeds, policy, this);
     }
 
@@ -50,19 +54,21 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewCl
     public ClientKind Kind => ClientKind.Hub;
 
     // The principal changes with each long-polling request, a stateful reconnect, and the authentication refresh of .NET 11.
-    public PresenceCaller Caller => (CurrentRenewal?.User ?? LaterRequestUser) is { } user ? _first with { User = user } : _first;
+    public PresenceCaller Caller =>
+        (CurrentRenewal?.User ?? LaterRequestUser) is { } user ? _initialCaller with { User = user } : _initialCaller;
 
     public Credentials Credentials =>
-        CurrentRenewal is { } renewal ? _connected with { ExpiresAt = renewal.ExpiresAt }
-        : _connected.ExpiresAt is not null && LaterRequestUser is { } user
-            ? _connected with
+        CurrentRenewal is { } renewal ? _initialCredentials with { ExpiresAt = renewal.ExpiresAt }
+        : _initialCredentials.ExpiresAt is not null && LaterRequestUser is { } user
+            ? _initialCredentials with
             {
-                ExpiresAt = HubCredentials.ExpiryOf(user) ?? _connected.ExpiresAt,
+                ExpiresAt = HubCredentials.ExpiryOf(user) ?? _initialCredentials.ExpiresAt,
             }
-        : _connected;
+        : _initialCredentials;
 
-    public bool WantsSince { get; }
+    public bool WantsJoinTimes { get; }
 
+    /// <summary>The time since the client last sent anything.</summary>
     public TimeSpan Silence => _activity?.Silence ?? TimeSpan.Zero;
 
     /// <summary>Whether the client handles <c>presence_ended</c>, <c>presence_missed</c> and <c>presence_closing</c>.</summary>
@@ -70,7 +76,7 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewCl
 
     public CancellationToken Aborted => _connection.ConnectionAborted;
 
-    public bool IsClosed => Aborted.IsCancellationRequested || Session.ClosedFor is not null;
+    public bool IsClosed => Aborted.IsCancellationRequested || Session.CloseReason is not null;
 
     public long? WriteProgress => _upgrade?.Writes;
 
@@ -80,7 +86,7 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewCl
 
     // SignalR sets the user id once, at connect, and bans apply to that id. Claims of a different user must therefore be ignored.
     private ClaimsPrincipal? LaterRequestUser =>
-        _user?.User is { } user && user != _first.User && NameOf(user) == NameOf(_first.User) ? user : null;
+        _user?.User is { } user && user != _initialCaller.User && IdentityOf(user) == IdentityOf(_initialCaller.User) ? user : null;
 
     /// <summary>Closes a connection so that its client reconnects, which it does not do after SignalR's Abort.</summary>
     public static void End(IFeatureCollection features, Action abort)
@@ -98,12 +104,12 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewCl
     /// <summary>Called once a second. Closes the session if the user has changed, and reauthorizes it if the claims have.</summary>
     public void CheckIdentity()
     {
-        if (_user?.User is not { } user || user == _checked.User)
+        if (_user?.User is not { } user || user == _lastCheckedCaller.User)
             return;
 
-        var before = _checked.User;
-        _checked = _first with { User = user };
-        if (NameOf(user) != NameOf(_first.User))
+        var before = _lastCheckedCaller.User;
+        _lastCheckedCaller = _initialCaller with { User = user };
+        if (IdentityOf(user) != IdentityOf(_initialCaller.User))
             Session.Close(OtherUser);
         else if (!ClaimsOf(user).SequenceEqual(ClaimsOf(before)))
             _tracker.Background.Observe(nameof(HubClient), Presences.IdentityChangedAsync());
@@ -117,8 +123,8 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewCl
         if (_isClosing)
             return;
 
-        var format = WantsSince && message.HasPresences ? FeedFormat.HubWithSince : FeedFormat.Hub;
-        await Session.Outbox.WatchAsync(_connection.WriteAsync(message.Encoded(format, Serialize)), message.Payload.Utf8.Length);
+        var format = WantsJoinTimes && message.HasPresences ? FeedFormat.HubWithSince : FeedFormat.Hub;
+        await Session.Outbox.WatchForStallAsync(_connection.WriteAsync(message.Encoded(format, Serialize)), message.Payload.Utf8.Length);
 
         // A topic message holds its encoding weakly, and other clients may still need it.
         GC.KeepAlive(message);
@@ -127,13 +133,15 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewCl
     public ValueTask SendAsync(SharedMessage message) =>
         SendAsync(message.Encoded(WireFormat.Hub, static (message, _) => FeedMessage.Message(message)));
 
-    public CopyLimiter.Reservation? ReserveCopy(FeedMessage message) => ReserveCopy(message.Topic ?? "", message.Payload.Utf8.Length);
+    public CopyLimiter.Reservation? ReserveWriteBuffer(FeedMessage message) =>
+        ReserveWriteBuffer(message.Topic ?? "", message.Payload.Utf8.Length);
 
-    public CopyLimiter.Reservation? ReserveCopy(SharedMessage message) =>
-        ReserveCopy(message.Message.Topic, message.Message.Payload.Length);
+    public CopyLimiter.Reservation? ReserveWriteBuffer(SharedMessage message) =>
+        ReserveWriteBuffer(message.Message.Topic, message.Message.Payload.Length);
 
-    // SignalR writes the result, after the application's hub method has returned it. That may never happen, so this only waits until
-    // the node and the connection have room. The result is encoded and counted when SignalR serializes it.
+    // SignalR writes the result only if the application's hub method returns it, so memory that stayed reserved here might never be
+    // released. This only waits until the node and the connection have room. The result is encoded, and its memory reserved, when SignalR
+    // serializes it.
     public async ValueTask<PresencePayload> CreateResultAsync(string topic, long bytes, Func<PresencePayload> encode)
     {
         if (bytes <= SharedPayload.LargeBytes)
@@ -180,7 +188,7 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewCl
     {
         _isClosing = true;
 
-        var isBanned = _first.UserId is not null && Bans.IsBannedEverywhere(_tracker, _first.UserId);
+        var isBanned = _initialCaller.UserId is not null && Bans.IsBannedEverywhere(_tracker, _initialCaller.UserId);
         if (isBanned)
             reason = reason with { Code = PresenceErrorCode.Banned };
 
@@ -213,11 +221,11 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewCl
         Abort();
     }
 
-    private static (bool IsAuthenticated, string? Id) NameOf(ClaimsPrincipal? user) =>
+    private static (bool IsAuthenticated, string? Id) IdentityOf(ClaimsPrincipal? user) =>
         (user?.Identity?.IsAuthenticated == true, user?.FindFirstValue(ClaimTypes.NameIdentifier) ?? user?.Identity?.Name);
 
     private ValueTask NotifyAsync(string name, params object?[] arguments) =>
-        Session.Outbox.WatchAsync(_connection.WriteAsync(new InvocationMessage(name, arguments)));
+        Session.Outbox.WatchForStallAsync(_connection.WriteAsync(new InvocationMessage(name, arguments)));
 
     private static SerializedHubMessage Serialize(FeedMessage message, FeedFormat format)
     {
@@ -227,7 +235,7 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewCl
 
     // SignalR copies a message into the connection's pipe, and the write completes when the transport has sent it. The message cannot be
     // split, because the JavaScript client expects it in one WebSocket message.
-    private CopyLimiter.Reservation? ReserveCopy(string topic, int bytes) =>
+    private CopyLimiter.Reservation? ReserveWriteBuffer(string topic, int bytes) =>
         bytes > SharedPayload.LargeBytes ? Session.Budget.Copies.Reserve(Session.Outbox, topic, bytes) : null;
 
     private async Task ReleaseWhenWrittenAsync(IDisposable reservation, long bytes)
@@ -238,5 +246,5 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewCl
 
     // SignalR serializes and writes one message at a time, so a ping completes after everything that it has begun.
     private ValueTask WaitForEarlierWritesAsync(long bytes) =>
-        Session.Outbox.WatchAsync(_connection.WriteAsync(PingMessage.Instance), bytes);
+        Session.Outbox.WatchForStallAsync(_connection.WriteAsync(PingMessage.Instance), bytes);
 }

@@ -29,7 +29,7 @@ internal sealed class HubConnections(
         var presences = client.Presences;
         _connections[connection.ConnectionId] = (client, NameIfUnsupported(connection.Protocol));
 
-        // The backplane writes through the same outbox.
+        // The backplane writes through the same send queue.
         connection.Features.Set(presences.Session.Outbox);
 
         // Start the session even if it joins nothing, so that a moderator can disconnect the user. A Blazor circuit has its own session.
@@ -68,7 +68,7 @@ internal sealed class HubConnections(
             ? found
             : throw WhyNotFound(connection).ToHubException();
 
-    // Every real connection can be aborted.
+    // A real connection always has a cancelable ConnectionAborted token, so a context without one is a mock.
     private static Refusal WhyNotFound(HubCallerContext connection) =>
         connection.ConnectionAborted.CanBeCanceled
             ? Refusal.ConnectionClosed

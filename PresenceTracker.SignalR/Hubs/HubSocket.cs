@@ -6,8 +6,8 @@ namespace PresenceTracker.SignalR.Hubs;
 
 /// <summary>
 /// Watches the socket of a connection that uses stateful reconnect. The connection outlives its socket: SignalR waits 15 s for a new one.
-/// Only users who are actually connected should be listed, so the connection's presences are held when the socket breaks and listed again
-/// when a new socket arrives.
+/// Only users who are actually connected should be listed, so the leave grace starts when the socket breaks, and the presences are tracked
+/// again when a new socket arrives.
 /// </summary>
 internal static class HubSocket
 {

@@ -24,8 +24,8 @@ public static class PresenceHubEndpointRouteBuilderExtensions
 
     /// <summary>Maps <see cref="PresenceHub"/> with connection options.</summary>
     /// <param name="configure">
-    /// For example <c>options => options.AllowStatefulReconnects = true</c>. While such a connection has no socket, its presences are held
-    /// for the leave grace. They are listed again when it resumes.
+    /// For example <c>options => options.AllowStatefulReconnects = true</c>. While such a connection has no socket, its presences stay
+    /// listed for the leave grace. They are listed again when it resumes.
     /// </param>
     public static HubEndpointConventionBuilder MapPresenceHub(
         this IEndpointRouteBuilder endpoints,

@@ -9,7 +9,7 @@ namespace PresenceTracker.SignalR.Hubs;
 /// </summary>
 internal sealed class UserEventSubscriber : DiffSubscriber
 {
-    private const int PrivateBatchKeysMax = 64;
+    private const int UnsharedBatchKeysMax = 64;
 
     private static readonly TimeSpan CallbackTimeout = TimeSpan.FromSeconds(30);
 
@@ -71,8 +71,9 @@ internal sealed class UserEventSubscriber : DiffSubscriber
 
     protected override bool TrySendChanges(FeedChanges changes, ref TopicView seen)
     {
-        // The queue is bounded only in batches, so a long one that other clients do not share must not wait in it.
-        if (changes is { IsPrivate: true, Keys.Length: > PrivateBatchKeysMax })
+        // The queue limits the number of batches, not their size. A large batch that was filtered for this client alone would take extra
+        // memory, so skip it. TakeBatch computes the net change later.
+        if (changes is { IsUnshared: true, Keys.Length: > UnsharedBatchKeysMax })
             return false;
 
         if (changes.Keys.Length == 0 || _batches.Writer.TryWrite(changes.Keys))

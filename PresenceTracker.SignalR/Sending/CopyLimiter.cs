@@ -1,8 +1,9 @@
 namespace PresenceTracker.SignalR.Sending;
 
 /// <summary>
-/// Limits the bytes of per-connection copies in flight. One topic gets at most half, and the topic with the least in flight goes first, so
-/// stalled clients in one room do not delay another room. Either limit can be exceeded by one payload. Thread-safe.
+/// Limits the memory of large payloads that are copied or encoded for each connection. A writer reserves the bytes first, and its copy is
+/// in flight until the client has received it. One topic gets at most half, and the topic with the least in flight goes first, so stalled
+/// clients in one room do not delay another room. Either limit can be exceeded by one payload. Thread-safe.
 /// </summary>
 internal sealed class CopyLimiter(long bytesMax)
 {
@@ -26,7 +27,10 @@ internal sealed class CopyLimiter(long bytesMax)
     /// <returns>Its task completes when it is granted. Dispose it when the copy has been sent, or to stop waiting.</returns>
     public Reservation Reserve(object owner, string topic, long bytes) => Enqueue(new Reservation(this, owner, topic, bytes));
 
-    /// <summary>Waits until a copy would be granted, and holds nothing afterwards. Payloads that already exist go first.</summary>
+    /// <summary>
+    /// Waits until a copy would be granted, and holds nothing afterwards. Use it before creating a payload. Reservations for payloads that
+    /// already exist go first.
+    /// </summary>
     public async Task WaitForRoomAsync(object owner, string topic, long bytes, CancellationToken cancellationToken)
     {
         using var probe = Enqueue(new Reservation(this, owner, topic, bytes) { IsProbe = true });
@@ -117,6 +121,7 @@ internal sealed class CopyLimiter(long bytesMax)
         Interlocked.Add(ref _bytes, bytes);
     }
 
+    /// <summary>The reservations of one topic.</summary>
     private sealed class Lane
     {
         public LinkedList<Reservation> Waiting { get; } = [];

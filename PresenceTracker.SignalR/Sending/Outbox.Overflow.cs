@@ -1,6 +1,7 @@
 namespace PresenceTracker.SignalR.Sending;
 
-// What happens at the connection's limit, and how the node takes memory back from the connection.
+// What happens when a connection's send queue is full, and how the node takes memory back from it. The queue has one lane per overflow
+// policy: Collapse for presence diffs, ReportGap for topic messages, and Disconnect for backplane messages.
 internal sealed partial class Outbox
 {
     private static readonly Refusal Evicted = new(
@@ -21,7 +22,7 @@ internal sealed partial class Outbox
     public long WaitingSince => _lanes[(int)Overflow.ReportGap]?.ProgressAt ?? 0;
 
     /// <summary>Whether states or diffs wait for this connection.</summary>
-    public bool HoldsPresence => _lanes[(int)Overflow.Collapse] is { Pending: > 0 } or { Bytes: > 0 };
+    public bool HasPendingPresence => _lanes[(int)Overflow.Collapse] is { Pending: > 0 } or { Bytes: > 0 };
 
     /// <summary>The topic message that is being written, or is next; null if there is none.</summary>
     public SharedPayload? FirstMessage
@@ -50,9 +51,9 @@ internal sealed partial class Outbox
 
     public long BytesOf(Overflow overflow) => _lanes[(int)overflow]?.Bytes ?? 0;
 
-    /// <summary>Counts a diff that waits in a subscription to many topics, which no feed serves.</summary>
-    /// <returns>False if there is no room: the diff must collapse into a later one.</returns>
-    public bool TryHoldDiff(SharedPayload diff)
+    /// <summary>Counts a diff against the memory limits although it waits elsewhere: in the queue of a multi-topic event stream.</summary>
+    /// <returns>False if there is no room: the diff must be merged into a later one.</returns>
+    public bool TryReserveForDiff(SharedPayload diff)
     {
         lock (_gate)
         {
@@ -87,7 +88,7 @@ internal sealed partial class Outbox
     }
 
     /// <summary>Drops a backlog of topic messages because the node is over its budget. A connection that keeps up has none.</summary>
-    public void Shed()
+    public void DropBacklog()
     {
         var isStalled = Budget.Stalls.IsStalled(this);
         lock (_gate)

@@ -7,8 +7,8 @@ namespace PresenceTracker.SignalR.Sending;
 /// Thread-safe.
 /// </summary>
 /// <remarks>
-/// Payloads with the same <see cref="Overflow"/> policy share a lane and keep their order. The lanes are served round-robin, so that a
-/// backlog of messages does not delay presence.
+/// Payloads with the same <see cref="Overflow"/> policy share a lane (a FIFO queue) and keep their order. The lanes are served round-robin,
+/// so that a backlog of messages does not delay presence.
 /// </remarks>
 /// <param name="owner">Null in an application that uses only the backplane, whose connections have no session.</param>
 internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner) : IThreadPoolWorkItem
@@ -42,8 +42,9 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner) : IThre
     {
         lock (_gate)
         {
-            // A presence source's first pending payload is exempt from the limit, if shared. So are awaited payloads, which cannot pile up.
-            var isCounted = source.Overflow != Overflow.Collapse || ((source.Pending > 0 || payload.IsPrivate) && finished is null);
+            // Two kinds of presence payload cannot pile up, and so are exempt from the connection's limit: a source's only pending payload,
+            // if other connections share it, and a payload whose sender awaits the write.
+            var isCounted = source.Overflow != Overflow.Collapse || ((source.Pending > 0 || payload.IsUnshared) && finished is null);
             var isDiscarded = source.IsEnded || (_isClosed && source.Overflow != Overflow.Disconnect);
             if (isDiscarded || (isCounted && !TryMakeRoom(source, payload)))
             {
@@ -60,7 +61,7 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner) : IThre
                 return true;
             }
 
-            if (!TryTake(lane))
+            if (!TryBeginWrite(lane))
                 return true;
 
             _isRunning = true;
@@ -70,7 +71,7 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner) : IThre
         return true;
     }
 
-    /// <summary>Sends presence that must not collapse. The caller awaits the task before it sends more.</summary>
+    /// <summary>Sends a presence payload even if the queue is full. The caller awaits the task before it sends more.</summary>
     /// <returns>Completes when the payload has been written or discarded.</returns>
     public Task SendAsync(OutboxSource source, SharedPayload payload)
     {
@@ -137,7 +138,7 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner) : IThre
 
     /// <summary>Awaits a write to the transport. The endpoint passes each one through here, so that a stall is noticed.</summary>
     /// <param name="bytes">Its size, if it is written in one piece.</param>
-    public ValueTask WatchAsync(ValueTask write, long bytes = 0) =>
+    public ValueTask WatchForStallAsync(ValueTask write, long bytes = 0) =>
         write.IsCompleted || owner is null ? write : Budget.Stalls.WatchAsync(this, write, bytes);
 
     void IThreadPoolWorkItem.Execute()
@@ -187,7 +188,7 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner) : IThre
                     continue;
 
                 payload = lane.Peek().Payload;
-                if (TryTake(lane))
+                if (TryBeginWrite(lane))
                     return true;
             }
 
@@ -199,7 +200,7 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner) : IThre
     }
 
     /// <summary>Makes the lane's first entry current, unless it waits for its payload or for memory.</summary>
-    private bool TryTake(Lane lane)
+    private bool TryBeginWrite(Lane lane)
     {
         var entry = lane.Peek();
         if (entry is { Reached: { } reached, Payload: null })
@@ -210,7 +211,7 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner) : IThre
 
         if (entry is { Payload.IsLarge: true, Copy: null })
         {
-            entry.Copy = entry.Source.ReserveCopy(entry.Payload);
+            entry.Copy = entry.Source.ReserveWriteBuffer(entry.Payload);
             if (entry.Copy is { Task.IsCompleted: false })
                 entry.Copy.Task.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(Schedule);
         }
@@ -224,7 +225,7 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner) : IThre
         if (entry.Payload is null)
             entry.Source.HasGap = false;
 
-        // A backplane message can be larger than the queue's limit. From here on, only its copy counts.
+        // A backplane message can be larger than the queue's limit. From here on, only SignalR's copy of it counts, through entry.Copy.
         if (entry.Source.Overflow == Overflow.Disconnect)
             ReleasePayload(entry);
         return true;

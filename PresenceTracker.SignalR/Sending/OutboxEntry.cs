@@ -1,11 +1,17 @@
 namespace PresenceTracker.SignalR.Sending;
 
-/// <summary>One write in an <see cref="Outbox"/>. Guarded by the outbox's lock.</summary>
+/// <summary>
+/// One write in a connection's send queue, the <see cref="Outbox"/>. It waits in a lane with the writes of the same kind. Guarded by the
+/// outbox's lock.
+/// </summary>
 internal sealed class OutboxEntry(OutboxSource source)
 {
     public OutboxSource Source => source;
 
-    /// <summary>Null for a gap notice, for a placeholder, and once the payload's memory has been released.</summary>
+    /// <summary>
+    /// Null for a notice that messages were dropped, for a placeholder whose payload is created later, and once the payload's memory has
+    /// been released.
+    /// </summary>
     public SharedPayload? Payload { get; set; }
 
     /// <summary>Whether the payload counts against the connection's limit. It always counts against the node's.</summary>

@@ -35,7 +35,7 @@ internal abstract class OutboxSource(Overflow overflow, BytePool pool)
 
     /// <summary>Requests the memory that writing a large payload needs. Called under the outbox's lock.</summary>
     /// <returns>Null if the write makes no copy.</returns>
-    public abstract CopyLimiter.Reservation? ReserveCopy(SharedPayload payload);
+    public abstract CopyLimiter.Reservation? ReserveWriteBuffer(SharedPayload payload);
 
     /// <summary>Writes the notice for <see cref="Overflow.ReportGap"/>.</summary>
     public virtual ValueTask ReportGapAsync() => default;

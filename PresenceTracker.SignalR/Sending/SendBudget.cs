@@ -9,7 +9,7 @@ internal sealed class SendBudget : IDisposable
     /// <summary>What the web server typically buffers for a connection that has stopped reading.</summary>
     public const int TransportBytes = 64 * 1024;
 
-    private readonly Lock _shedding = new();
+    private readonly Lock _freeMemoryLock = new();
     private readonly Func<IEnumerable<Outbox>> _outboxes;
 
     /// <param name="outboxes">Lists the outboxes of all sessions.</param>
@@ -17,33 +17,36 @@ internal sealed class SendBudget : IDisposable
     {
         _outboxes = outboxes;
         (Messages, Presence, Copies) = (new(bytesMax / 2), new(bytesMax / 4), new(bytesMax / 4));
-        CatchUps = new(bytesMax / 8);
+        OnDemandEncodings = new(bytesMax / 8);
         Stalls = new StallMonitor(this, bytesMax / TransportBytes, time);
     }
 
     /// <summary>Queued messages. At the limit, the clients that have waited the longest lose theirs.</summary>
     public BytePool Messages { get; }
 
-    /// <summary>States and diffs that clients have not accepted yet. At the limit, diffs collapse and joiners share a state.</summary>
+    /// <summary>
+    /// States and diffs that clients have not accepted yet. At the limit, diffs are merged into later ones, and new subscribers reuse an
+    /// older encoded state.
+    /// </summary>
     public BytePool Presence { get; }
 
     /// <summary>Large payloads in SignalR's pipes, which hold a copy for each connection. At the limit, further writes wait.</summary>
     public CopyLimiter Copies { get; }
 
     /// <summary>
-    /// Large diffs that are encoded for one client. They count in <see cref="Presence"/> too. At the limit, further ones wait.
+    /// Large payloads encoded only when a client can receive them. They count in <see cref="Presence"/> too. At the limit, others wait.
     /// </summary>
-    public CopyLimiter CatchUps { get; }
+    public CopyLimiter OnDemandEncodings { get; }
 
     public StallMonitor Stalls { get; }
 
     /// <summary>Frees message memory if it exceeds its limit. Must not be called under the lock of an outbox.</summary>
-    public void ShedIfFull()
+    public void FreeMemoryIfFull()
     {
         if (!Messages.IsFull)
             return;
 
-        lock (_shedding)
+        lock (_freeMemoryLock)
         {
             if (!Messages.IsFull)
                 return;
@@ -54,7 +57,7 @@ internal sealed class SendBudget : IDisposable
 
             // Frees a quarter, so that the scan of all sessions is rare.
             foreach (var outbox in waiting.TakeWhile(_ => Messages.Bytes > Messages.Max / 4 * 3))
-                outbox.Shed();
+                outbox.DropBacklog();
         }
     }
 

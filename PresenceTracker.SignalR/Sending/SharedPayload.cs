@@ -15,13 +15,14 @@ internal abstract class SharedPayload(long bytes)
     public virtual long QueuedBytes => Bytes;
 
     /// <summary>Whether it was encoded for one connection only. Set it before the payload is sent.</summary>
-    public bool IsPrivate { get; set; }
+    public bool IsUnshared { get; set; }
 
     public bool IsLarge => Bytes > LargeBytes;
 
     /// <summary>The size that counts against the pool.</summary>
     protected virtual long PooledBytes => Bytes;
 
+    /// <summary>Adds a reference. The payload counts against the pool from the first reference until the last is released.</summary>
     public void Hold(BytePool pool)
     {
         if (Interlocked.Increment(ref _holders) == 1)

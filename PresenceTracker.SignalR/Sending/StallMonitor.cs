@@ -88,7 +88,7 @@ internal sealed class StallMonitor : IDisposable
 
     private void Tick()
     {
-        CopyLimiter.Reservation[] blockers = [.. _budget.Copies.Blockers(), .. _budget.CatchUps.Blockers()];
+        CopyLimiter.Reservation[] blockers = [.. _budget.Copies.Blockers(), .. _budget.OnDemandEncodings.Blockers()];
         HashSet<Outbox> evicted = [];
         lock (_blocked)
         {
@@ -99,7 +99,9 @@ internal sealed class StallMonitor : IDisposable
             }
 
             var stalled = _blocked.Where(entry => entry.Value.IsStalled).OrderBy(entry => entry.Value.Ticks).Select(entry => entry.Key);
-            evicted.UnionWith(stalled.Where((outbox, rank) => rank >= _stalledMax || (_budget.Presence.IsFull && outbox.HoldsPresence)));
+            evicted.UnionWith(
+                stalled.Where((outbox, rank) => rank >= _stalledMax || (_budget.Presence.IsFull && outbox.HasPendingPresence))
+            );
 
             // A client that keeps reading is never stalled, so it also has a deadline for the whole payload while others wait for it.
             foreach (var copy in blockers)

@@ -3,7 +3,7 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.SignalR.Sessions;
 
 // The checks of a client's calls. Each throws a PresenceException with the reason. Calls of one client must not overlap, except for sends.
-// Leaves are never limited: a Phoenix client considers a leave done whatever the reply, and each leave needs a join, which counts.
+// Leaves are never rate-limited: a Phoenix client considers a leave done whatever the reply, and each leave needs a join, which counts.
 internal sealed partial class ClientSession
 {
     private readonly long _began;
@@ -26,7 +26,7 @@ internal sealed partial class ClientSession
 
     public void ThrowIfClosed()
     {
-        if (ClosedFor is { } reason)
+        if (CloseReason is { } reason)
             throw reason.ToException();
     }
 
@@ -37,7 +37,7 @@ internal sealed partial class ClientSession
     /// <returns>The meta with the trusted fields that the authorizer adds.</returns>
     public async Task<Meta> CheckJoinAsync(string topic, string key, Meta meta, bool isServerTracking, CancellationToken cancellationToken)
     {
-        TakeCall();
+        EnforceCallRateLimit();
         var requester = isServerTracking ? Requester.ForServerTracking() : Requester;
         (await _policy.CheckJoinAsync(requester, topic, key, cancellationToken))?.Throw();
         return await CheckMetaAsync(requester.Caller, topic, key, meta, cancellationToken);
@@ -68,13 +68,13 @@ internal sealed partial class ClientSession
         {
             while (true)
             {
-                var epoch = Epoch;
+                var authorizationVersion = AuthorizationVersion;
                 var asking = _policy.IsInvisibleAsync(getCaller(), topic, key, cancellationToken).AsTask();
                 var left = CheckTimeout - _registry.Time.GetElapsedTime(began);
                 var isInvisible = await asking.WaitAsync(left > TimeSpan.Zero ? left : TimeSpan.Zero, _registry.Time, cancellationToken);
 
                 // An answer from before a reauthorization may be outdated, and must not show the user even briefly.
-                if (epoch == Epoch)
+                if (authorizationVersion == AuthorizationVersion)
                     return isInvisible || (wasInvisible && HasSignedOut);
             }
         }
@@ -87,7 +87,7 @@ internal sealed partial class ClientSession
 
     public async Task CheckListAsync(string topic, CancellationToken cancellationToken)
     {
-        TakeCall();
+        EnforceCallRateLimit();
         (await _policy.CheckListAsync(Requester, topic, cancellationToken))?.Throw();
     }
 
@@ -100,7 +100,7 @@ internal sealed partial class ClientSession
     /// <param name="total">The length of the list that these keys are part of.</param>
     public void CheckKeyLimits(IReadOnlyCollection<string> keys, int total)
     {
-        TakeCall();
+        EnforceCallRateLimit();
         CheckCount("keys of a connection", total, _options.KeysMax, nameof(PresenceHubOptions.KeysMax));
         if (keys.Contains(null!))
             throw Refusal.Invalid("The list of keys must not contain null.").ToException();
@@ -121,18 +121,24 @@ internal sealed partial class ClientSession
     }
 
     /// <param name="key">The key under which the connection is present in the topic; null if it is not.</param>
-    /// <param name="joinable">
+    /// <param name="fallbackKey">
     /// The sender key for a connection that is not present. It is used if the client may join under it; otherwise the user id is tried.
     /// Null disables both fallbacks.
     /// </param>
     /// <returns>The sender's key.</returns>
-    public async Task<string?> CheckSendAsync(string topic, string? key, string? joinable, string name, CancellationToken cancellationToken)
+    public async Task<string?> CheckSendAsync(
+        string topic,
+        string? key,
+        string? fallbackKey,
+        string name,
+        CancellationToken cancellationToken
+    )
     {
-        if (key is null && joinable is not null)
+        if (key is null && fallbackKey is not null)
         {
-            if (await MayJoinAsync(joinable))
-                key = joinable;
-            else if (_client.Caller.UserId is { } user && user != joinable && await MayJoinAsync(user))
+            if (await MayJoinAsync(fallbackKey))
+                key = fallbackKey;
+            else if (_client.Caller.UserId is { } user && user != fallbackKey && await MayJoinAsync(user))
                 key = user;
         }
 
@@ -145,7 +151,7 @@ internal sealed partial class ClientSession
     }
 
     /// <summary>Counts a join, a list or a lookup against the rate limit.</summary>
-    public void TakeCall()
+    public void EnforceCallRateLimit()
     {
         _calls ??= new TokenBucket(_options.CallsBurst, _options.CallsPerSecond);
         if (!_calls.TryTake(_registry.Time.GetElapsedTime(_began)))

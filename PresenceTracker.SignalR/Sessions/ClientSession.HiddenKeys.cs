@@ -1,6 +1,7 @@
 namespace PresenceTracker.SignalR.Sessions;
 
-// The client's hidden keys. They are loaded before its first read, and again whenever its grants are reauthorized.
+// The client's hidden keys: users who must appear offline to it. They are loaded before its first read, and again whenever its
+// subscriptions (grants) are reauthorized.
 internal sealed partial class ClientSession
 {
     // The latest load, whose result is the reason for its failure. Null if the client has not read anything yet.
@@ -44,7 +45,7 @@ internal sealed partial class ClientSession
 
     private async Task ReloadHiddenKeysAsync(Task grantsChecked)
     {
-        if (_hiddenKeysLoad is null || ClosedFor is not null)
+        if (_hiddenKeysLoad is null || CloseReason is not null)
             return;
 
         // Every subscription depends on the keys, so a failure closes the connection. The client then reconnects.
@@ -75,6 +76,7 @@ internal sealed partial class ClientSession
             return await load.Task;
         }
 
+        // Hide the new keys at once. Set then reveals those that are no longer hidden.
         HiddenKeys.Add(keys, sequence);
         load.SetResult(null);
         await grantsChecked;

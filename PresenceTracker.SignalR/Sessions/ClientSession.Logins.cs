@@ -3,7 +3,8 @@ using PresenceTracker.Protocol.Logins;
 
 namespace PresenceTracker.SignalR.Sessions;
 
-// With the policy CloseOldest, the session has a login for each of its keys, and closes when one of them is replaced.
+// With the policy CloseOldest, the session has a login for each of its keys, and closes when one of them is replaced. A login records when
+// the session began to use the key, so that all nodes agree on which session is the oldest.
 internal sealed partial class ClientSession
 {
     public static readonly Refusal Replaced = new(PresenceErrorCode.Replaced, LoginReplacedException.Text);
@@ -17,7 +18,7 @@ internal sealed partial class ClientSession
         lock (_gate)
         {
             if (_isDisposed)
-                throw (ClosedFor ?? Refusal.ConnectionClosed).ToException();
+                throw (CloseReason ?? Refusal.ConnectionClosed).ToException();
 
             _logins ??= [];
             if (_logins.Find(login => login.State.Key == key) is { } existing)

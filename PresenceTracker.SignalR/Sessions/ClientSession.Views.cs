@@ -2,7 +2,7 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Sessions;
 
-// The limits and access checks of views.
+// The limits and access checks of views: live queries for selected keys, a page of a topic, or the counts of several topics.
 internal sealed partial class ClientSession
 {
     // Each counted topic costs an authorizer call, so their rate is limited to this multiple of the connection's call limits.
@@ -27,8 +27,8 @@ internal sealed partial class ClientSession
             return query;
         }
 
-        TakeCall();
-        TakeCountedTopics(query.Topics.Length);
+        EnforceCallRateLimit();
+        EnforceCountedTopicsRateLimit(query.Topics.Length);
         using var timeout = new CancellationTokenSource(CountsCheckTimeout, _registry.Time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
         try
@@ -66,7 +66,7 @@ internal sealed partial class ClientSession
         return [.. topics.Where((_, index) => isAllowed[index])];
     }
 
-    private void TakeCountedTopics(int count)
+    private void EnforceCountedTopicsRateLimit(int count)
     {
         var burst = int.CreateSaturating((long)CountedTopicsPerCall * _options.CallsBurst);
         var perSecond = CountedTopicsPerCall * _options.CallsPerSecond;

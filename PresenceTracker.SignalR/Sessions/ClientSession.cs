@@ -3,8 +3,9 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>
-/// One connected client, on any endpoint: its identity, its grants and its budgets. A new token, a ban and a request to reauthorize all
-/// check the grants again and revoke those that fail. Expiry and a kick close the session. Thread-safe.
+/// One connected client, on any endpoint: its identity, its grants (the subscriptions and presences that it was allowed) and its rate and
+/// memory limits. A new token, a ban and a request to reauthorize all check the grants again and revoke those that fail. Expiry and a kick
+/// close the session. Thread-safe.
 /// </summary>
 internal sealed partial class ClientSession : IOutboxOwner, IDisposable
 {
@@ -39,8 +40,8 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
     private HashSet<string>? _keys;
     private ITimer? _expiryTimer;
     private ITimer? _authenticationTimer;
-    private Refusal? _closedFor;
-    private int _epoch;
+    private Refusal? _closeReason;
+    private int _authorizationVersion;
     private bool _isDisposed;
     private volatile bool _hasLostSocket;
 
@@ -62,17 +63,18 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
 
     public SendBudget Budget => _registry.Budget;
 
-    // Diffs collapse without loss, so they get a small part of the queue. Those of an event stream are not merged, and need more.
+    // Diffs that do not fit are merged into a later one, so a small part of the queue is enough. An event stream's diffs are not batched,
+    // and need more.
     public long DiffBytesMax => _options.ConnectionQueueBytesMax / (Kind == ClientKind.EventStream ? 4 : 8);
 
     /// <summary>Called with the topic when a presence of this connection has been untracked or removed. Must not block.</summary>
     public Action<string>? PresenceRemoved { get; init; }
 
     /// <summary>Why the session was closed; null while it is open.</summary>
-    public Refusal? ClosedFor => Volatile.Read(ref _closedFor);
+    public Refusal? CloseReason => Volatile.Read(ref _closeReason);
 
-    /// <summary>Changes whenever the grants are checked again. See <see cref="CheckAgainIfChanged"/>.</summary>
-    public int Epoch => Volatile.Read(ref _epoch);
+    /// <summary>Changes whenever the grants are checked again. See <see cref="RecheckAccessIfChangedSince"/>.</summary>
+    public int AuthorizationVersion => Volatile.Read(ref _authorizationVersion);
 
     /// <summary>Whether the connection is broken, and may resume on another socket.</summary>
     public bool HasLostSocket
@@ -91,7 +93,7 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
     public void Start()
     {
         _registry.Add(this);
-        FollowIdentity();
+        RegisterUserAndScheduleExpiry();
         if (!_options.AllowAnonymous && Kind is (ClientKind.Socket or ClientKind.LongPoll) && IsStillAnonymous)
         {
             _authenticationTimer = _registry.Time.CreateTimer(
@@ -107,7 +109,7 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
     /// <summary>
     /// Registers the session for bans and kicks of a key. Needed for sessions that stay open when their presence is removed.
     /// </summary>
-    public void FollowKey(string key)
+    public void RegisterForBansAndKicks(string key)
     {
         lock (_gate)
         {
@@ -119,7 +121,7 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
     /// <summary>Call it after the client's principal or token has changed.</summary>
     public Task IdentityChangedAsync()
     {
-        FollowIdentity();
+        RegisterUserAndScheduleExpiry();
         if (_authenticationTimer is not null && !IsStillAnonymous)
             _registry.Unauthenticated.Remove(this);
         return ReauthorizeAsync();
@@ -139,7 +141,7 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
     /// <summary>Reloads the hidden keys, checks all grants again, and revokes those that fail. Never throws.</summary>
     public async Task ReauthorizeAsync()
     {
-        Interlocked.Increment(ref _epoch);
+        Interlocked.Increment(ref _authorizationVersion);
 
         // The reload starts first, because a check that restores access waits for the new hidden keys.
         var grantsChecked = new TaskCompletionSource();
@@ -173,7 +175,7 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
         }
         catch (Exception failure)
         {
-            if (ClosedFor is null)
+            if (CloseReason is null)
                 _registry.LogCheckFailed(failure, LogText.Escape(grant.Topic ?? ""));
             return CheckFailed;
         }
@@ -182,7 +184,7 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
     /// <summary>Revokes the grants that a ban covers. Does not wait for the authorizer, or call it.</summary>
     public void EnforceBans()
     {
-        Interlocked.Increment(ref _epoch);
+        Interlocked.Increment(ref _authorizationVersion);
         foreach (var grant in _grants())
         {
             if (_policy.BanOf(Requester, grant.Topic, grant.Key) is { } banned)
@@ -191,19 +193,19 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
     }
 
     /// <summary>
-    /// Call it after adding a grant, with the <see cref="Epoch"/> from before the grant was authorized. A check that ran in between did not
-    /// see the grant.
+    /// Call it after adding a grant, with the <see cref="AuthorizationVersion"/> from before the grant was authorized. A check that ran in
+    /// between did not see the grant.
     /// </summary>
-    public void CheckAgainIfChanged(int epoch)
+    public void RecheckAccessIfChangedSince(int authorizationVersion)
     {
-        if (Epoch != epoch)
+        if (AuthorizationVersion != authorizationVersion)
             _registry.Background.Observe(nameof(ClientSession), CheckAgainAsync(_grants()));
     }
 
     /// <summary>Stops all delivery, rejects further calls and closes the connection. The first reason counts.</summary>
     public void Close(Refusal reason)
     {
-        if (Interlocked.CompareExchange(ref _closedFor, reason, null) is not null)
+        if (Interlocked.CompareExchange(ref _closeReason, reason, null) is not null)
             return;
 
         Outbox.Close();
@@ -229,7 +231,7 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
 
     public void OnSendFailed(Exception failure)
     {
-        if (ClosedFor is null && !IsAborted)
+        if (CloseReason is null && !IsAborted)
             _registry.LogSendFailed(failure);
         Close(Refusal.Internal);
     }
@@ -251,21 +253,21 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
 
         if (_authenticationTimer is not null)
             _registry.Unauthenticated.Remove(this);
-        Interlocked.CompareExchange(ref _closedFor, Refusal.ConnectionClosed, null);
+        Interlocked.CompareExchange(ref _closeReason, Refusal.ConnectionClosed, null);
         Outbox.Close();
     }
 
     private Task CheckAgainAsync(IEnumerable<Grant> grants) =>
         RunInContextAsync(() => Parallel.ForEachAsync(grants.ToList(), ParallelChecks, async (grant, _) =>
             {
-                var refusal = ClosedFor is null ? await CheckAsync(grant) : null;
-                if (ClosedFor is null && grant.UpdateVisibilityAsync is { } update)
+                var refusal = CloseReason is null ? await CheckAsync(grant) : null;
+                if (CloseReason is null && grant.UpdateVisibilityAsync is { } update)
                     refusal ??= await CheckAsync(grant, timeout => update(timeout).WaitAsync(timeout));
                 if (refusal is not null)
                     await RevokeAsync(grant, refusal);
             }));
 
-    private void FollowIdentity()
+    private void RegisterUserAndScheduleExpiry()
     {
         var (userId, expiresAt) = (_client.Caller.UserId, _client.Credentials.ExpiresAt);
         lock (_gate)
@@ -342,7 +344,7 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
         try
         {
             await grant.RevokeAsync(reason).WaitAsync(RevokeTimeout, _registry.Time);
-            if (ClosedFor is null)
+            if (CloseReason is null)
                 _registry.Metrics.Ended(reason.Code);
         }
         catch (Exception failure)

@@ -1,6 +1,6 @@
 namespace PresenceTracker.SignalR.Sessions;
 
-// The connection's subscriptions as grants of its session, and how each is revoked.
+// Describes each subscription of the connection as a Grant: the rights that it needs, and how to end it if they are lost.
 internal sealed partial class ConnectionPresences
 {
     private IEnumerable<Grant> Grants()
@@ -11,7 +11,7 @@ internal sealed partial class ConnectionPresences
             {
                 Topic = topic,
                 Key = joined.Key,
-                NeedsList = _client.SubscribesFirst(topic),
+                NeedsList = _client.NeedsListAccess(topic),
                 IsServerTracking = joined.IsServerTracked,
                 UpdateVisibilityAsync = joined.Key is null ? null : timeout => UpdateVisibilityAsync(topic, joined, timeout),
             };
@@ -56,10 +56,10 @@ internal sealed partial class ConnectionPresences
     private async Task UpdateVisibilityAsync(string topic, JoinedTopic joined, CancellationToken timeout)
     {
         // Ask outside the call lock, so that a slow authorizer does not delay the client. Repeat if the answer is outdated by then.
-        int epoch;
+        int authorizationVersion;
         do
         {
-            epoch = Session.Epoch;
+            authorizationVersion = Session.AuthorizationVersion;
             var isInvisible = await Session.IsInvisibleAsync(
                 () => CallerOf(joined.JoinedBy, joined.IsServerTracked),
                 topic,
@@ -68,8 +68,10 @@ internal sealed partial class ConnectionPresences
                 timeout
             );
             if (isInvisible != joined.IsInvisible)
-                await ExclusiveAsync(async () => epoch == Session.Epoch && await TrySetInvisibleAsync(topic, joined, isInvisible));
-        } while (epoch != Session.Epoch);
+                await ExclusiveAsync(async () =>
+                    authorizationVersion == Session.AuthorizationVersion && await TrySetInvisibleAsync(topic, joined, isInvisible)
+                );
+        } while (authorizationVersion != Session.AuthorizationVersion);
     }
 
     /// <returns>False if the connection has left the topic or joined it again.</returns>

@@ -2,7 +2,8 @@ using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Sessions;
 
-// Joining and leaving. The calls of each protocol only describe a JoinRequest, and ApplyAsync executes it.
+// Joining and leaving. The calls of each protocol only describe a JoinRequest, and ApplyAsync executes it. A topic's follower is the object
+// that sends its list or its counts to this connection.
 internal sealed partial class ConnectionPresences
 {
     // Separate from the topics, so that the application's events continue if the connection leaves or joins that topic.
@@ -33,7 +34,7 @@ internal sealed partial class ConnectionPresences
     /// <summary>Handles Supabase's <c>track</c>: the first one in a channel is a join, and later ones are updates.</summary>
     public Task JoinOrUpdateAsync(string topic, string key, Meta meta) =>
         ExclusiveAsync(async () =>
-            ListedIn(topic) is { } joined
+            FindOwnPresence(topic) is { } joined
                 ? await UpdateAsync(topic, joined, meta)
                 : await ApplyAsync(new(topic, key, meta, TopicOf(topic).Follower is NoFeed ? FeedKind.Members : null))
         );
@@ -85,7 +86,7 @@ internal sealed partial class ConnectionPresences
         ExclusiveAsync(async () =>
         {
             var joined = TopicOf(topic);
-            if (!IsProtected(joined, origin))
+            if (!IsReadOnlyFor(joined, origin))
                 return await LeaveAsync(topic, joined);
 
             await (IsSubscribed(topic, joined) ? UnsubscribeAsync(topic, joined) : throw TrackedByServer(topic));
@@ -98,7 +99,7 @@ internal sealed partial class ConnectionPresences
     /// <summary>Leaves every topic without the leave grace.</summary>
     public Task LeaveAllAsync() => Task.WhenAll(_topics.Keys.Select(LeaveIfJoinedAsync));
 
-    private static bool IsProtected(JoinedTopic? joined, CallOrigin origin) =>
+    private static bool IsReadOnlyFor(JoinedTopic? joined, CallOrigin origin) =>
         joined?.IsServerTracked == true && origin == CallOrigin.Client;
 
     private static PresenceRefusedException TrackedByServer(string topic) =>
@@ -112,7 +113,7 @@ internal sealed partial class ConnectionPresences
         using var activity = request.Key is null ? null : PresenceActivities.Join(topic);
         var before = _topics.GetValueOrDefault(topic);
         Session.CheckTopics(_topics.Count + (before is null ? 1 : 0));
-        if (IsProtected(before, request.Origin))
+        if (IsReadOnlyFor(before, request.Origin))
         {
             if (request.Key is not null && (before!.IsRemoved || !request.Meta.StructurallyEquals(Meta.Empty)))
                 throw TrackedByServer(topic);

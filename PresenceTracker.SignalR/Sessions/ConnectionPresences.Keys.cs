@@ -64,7 +64,8 @@ internal sealed partial class ConnectionPresences
         if (ChangedList() is null)
             return;
 
-        // Waits for a reload of the hidden keys here, because applying the list has a short deadline.
+        // Applying the list needs the keys that are hidden from this client. Wait for them here, so that a reload of them does not count
+        // against the short timeout below.
         await Session.LoadHiddenKeysAsync();
         var applied = ExclusiveAsync(async () =>
         {

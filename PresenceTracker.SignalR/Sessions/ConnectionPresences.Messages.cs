@@ -16,26 +16,26 @@ internal sealed partial class ConnectionPresences
         ArgumentNullException.ThrowIfNull(topic);
 
         // Serialized here and not by the tracker, because the rate limit needs the size first.
-        return SendAsync(topic, name, MessageCheck.Serialize(payload, _tracker.JsonSerializerOptions), joinable: null, except: null);
+        return SendAsync(topic, name, MessageCheck.Serialize(payload, _tracker.JsonSerializerOptions), fallbackKey: null, except: null);
     }
 
     /// <summary>
     /// Publishes a message. It waits for backpressure from other nodes outside the call lock, so other calls can proceed.
     /// </summary>
-    /// <param name="joinable">The sender key to use if the connection is not present but may join under it; null for none.</param>
+    /// <param name="fallbackKey">The sender key to use if the connection is not present but may join under it; null for none.</param>
     /// <param name="except">The sender's own listener, if it does not want the message back.</param>
-    public async Task SendAsync(string topic, string name, ReadOnlyMemory<byte> json, string? joinable, MessageListener? except)
+    public async Task SendAsync(string topic, string name, ReadOnlyMemory<byte> json, string? fallbackKey, MessageListener? except)
     {
         Session.TakeMessage(json.Length);
         _tracker.Settings.CheckTopic(topic);
         _tracker.Settings.CheckMessage(name, sender: null, json.Length);
         var key = await ExclusiveAsync(() =>
         {
-            // A presence that only the server has tracked counts if the client itself could join with its key.
-            var presence = ListedIn(topic);
+            // A presence that only the server has tracked supplies the sender's key only if the client itself could join with its key.
+            var presence = FindOwnPresence(topic);
             return presence is { HasClientJoined: false }
-                ? Session.CheckSendAsync(topic, key: null, joinable: presence.Key, name, _end.Token)
-                : Session.CheckSendAsync(topic, presence?.Key, joinable, name, _end.Token);
+                ? Session.CheckSendAsync(topic, key: null, fallbackKey: presence.Key, name, _end.Token)
+                : Session.CheckSendAsync(topic, presence?.Key, fallbackKey, name, _end.Token);
         });
         var message = new TopicMessage(topic, name, json, key);
         except?.Skipped = message;
@@ -54,7 +54,7 @@ internal sealed partial class ConnectionPresences
     {
         var listener = await ExclusiveAsync(async () =>
         {
-            var presence = ListedIn(topic);
+            var presence = FindOwnPresence(topic);
             var listeners = _listeners ??= new(concurrencyLevel: 1, capacity: 3, StringComparer.Ordinal);
             if (listeners.TryGetValue(topic, out var existing))
                 return existing;
@@ -66,7 +66,7 @@ internal sealed partial class ConnectionPresences
             if (presence is not { HasClientJoined: true })
                 await Session.CheckListAsync(topic, _end.Token);
             else if (!presence.TryTakeFirstListen())
-                Session.TakeCall();
+                Session.EnforceCallRateLimit();
 
             var added = listeners[topic] = NewListener(topic, sink);
             added.Start();

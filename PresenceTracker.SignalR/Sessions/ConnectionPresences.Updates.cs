@@ -11,27 +11,31 @@ internal sealed partial class ConnectionPresences
     /// <returns>The ref of the presence, which is a new one only if the meta has been published.</returns>
     public Task<string> UpdateAsync(string topic, Meta meta, CallOrigin origin = CallOrigin.Client) =>
         ExclusiveAsync(() =>
-            TopicOf(topic) is var joined && IsProtected(joined, origin) ? throw TrackedByServer(topic) : UpdateAsync(topic, joined, meta)
+            TopicOf(topic) is var joined && IsReadOnlyFor(joined, origin) ? throw TrackedByServer(topic) : UpdateAsync(topic, joined, meta)
         );
 
-    /// <summary>The client has a new token. Checks its grants again, and applies the token's fields to its metas. Never throws.</summary>
+    /// <summary>
+    /// The client has a new token. Reauthorizes its subscriptions, and applies the token's fields to its metas. Never throws.
+    /// </summary>
     public async Task IdentityChangedAsync()
     {
         await Session.IdentityChangedAsync();
-        await Session.RunInContextAsync(StampAgainAsync);
+        await Session.RunInContextAsync(RefreshTrustedFieldsAsync);
     }
 
-    private async Task StampAgainAsync()
+    private async Task RefreshTrustedFieldsAsync()
     {
         foreach (var topic in _client.Caller.UserId is null ? [] : _topics.Keys)
         {
             try
             {
-                await ExclusiveAsync(async () => ListedIn(topic) is { } joined ? await StampAgainAsync(topic, joined) : null);
+                await ExclusiveAsync(async () =>
+                    FindOwnPresence(topic) is { } joined ? await RefreshTrustedFieldsAsync(topic, joined) : null
+                );
             }
             catch (Exception failure)
             {
-                if (Session.ClosedFor is not null || _end.IsCancellationRequested)
+                if (Session.CloseReason is not null || _end.IsCancellationRequested)
                     return;
 
                 // The meta must not keep the fields of the previous token, so the client has to join again.
@@ -42,7 +46,7 @@ internal sealed partial class ConnectionPresences
         }
     }
 
-    private async Task<string> StampAgainAsync(string topic, JoinedTopic joined)
+    private async Task<string> RefreshTrustedFieldsAsync(string topic, JoinedTopic joined)
     {
         var meta = await AuthorizeMetaAsync(topic, joined, joined.ClientMeta);
         if (!meta.Utf8.Span.SequenceEqual((joined.PendingMeta ?? joined.Meta).Utf8.Span))
@@ -141,7 +145,7 @@ internal sealed partial class ConnectionPresences
         {
             // The connection has ended. Its presence keeps the published meta for the leave grace.
         }
-        catch (PresenceException) when (Session.ClosedFor is not null)
+        catch (PresenceException) when (Session.CloseReason is not null)
         {
             // The session is closing, and reports its own reason.
         }

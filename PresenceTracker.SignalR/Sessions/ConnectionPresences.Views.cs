@@ -1,6 +1,6 @@
 namespace PresenceTracker.SignalR.Sessions;
 
-// The connection's views. They are independent of the topics that it has joined.
+// The connection's views (live queries for keys, a page or counts). They are independent of the topics that it has joined.
 internal sealed partial class ConnectionPresences
 {
     private volatile ConnectionViews? _views;

@@ -54,7 +54,7 @@ internal sealed partial class ConnectionPresences
         var key = _topics.GetValueOrDefault(topic)?.Key;
         return Session.IsBannedFrom(topic, key) ? false
             : key is null ? null
-            : ListedIn(topic) is not null;
+            : FindOwnPresence(topic) is not null;
     }
 
     public Task<PresencePayload> ListAsync(string topic) =>
@@ -65,7 +65,7 @@ internal sealed partial class ConnectionPresences
             await Session.CheckListAsync(topic, _end.Token);
             var view = (await Session.LoadHiddenKeysAsync()).Current.Filter(_tracker.List(topic));
             var fields = await _feeds.Enricher.FetchAsync(topic, view.Keys);
-            var extras = _client.WantsSince ? MetaExtras.Since : MetaExtras.None;
+            var extras = _client.WantsJoinTimes ? MetaExtras.Since : MetaExtras.None;
             var state = await _client.CreateResultAsync(topic, PhoenixJson.EstimateBytes(view), () =>
                 PresencePayload.State(view, fields, extras)
             );
@@ -73,7 +73,9 @@ internal sealed partial class ConnectionPresences
             return state;
         });
 
-    /// <summary>Looks up a value for each key, if the client may watch them. A hidden key gets the default value.</summary>
+    /// <summary>
+    /// Looks up a value for each key, if the client may watch them. A key that must appear offline gets the default value.
+    /// </summary>
     public Task<IReadOnlyDictionary<string, T>> AskAsync<T>(IReadOnlyCollection<string> keys, Func<string, T> answer) =>
         ExclusiveAsync(async () =>
         {
@@ -97,10 +99,10 @@ internal sealed partial class ConnectionPresences
         });
 
     /// <summary>Applies the rate limit to a call that otherwise runs outside the call lock.</summary>
-    public Task TakeCallAsync() =>
+    public Task EnforceCallRateLimitAsync() =>
         ExclusiveAsync(() =>
         {
-            Session.TakeCall();
+            Session.EnforceCallRateLimit();
             return Task.FromResult(true);
         });
 
@@ -116,7 +118,8 @@ internal sealed partial class ConnectionPresences
     {
         _hasLostSocket = false;
 
-        // Set before waiting for the current call, or another connection of the user could take its slot.
+        // Set before waiting for the current call, or another connection of the user could take this one's place under
+        // ConnectionsPerKeyMax.
         Session.HasLostSocket = false;
         _tracker.Background.Observe(nameof(ConnectionPresences), TrackAgainAsync());
     }
@@ -151,7 +154,7 @@ internal sealed partial class ConnectionPresences
     /// <returns>
     /// Null if the connection is not present in the topic. Its presence may have been removed without closing the connection.
     /// </returns>
-    private JoinedTopic? ListedIn(string topic)
+    private JoinedTopic? FindOwnPresence(string topic)
     {
         ArgumentNullException.ThrowIfNull(topic);
         return
@@ -178,7 +181,7 @@ internal sealed partial class ConnectionPresences
         try
         {
             // The removal may concern an earlier join, such as one that the connection itself has left.
-            await _calls.RunAsync(() => Task.FromResult(joined.IsRemoved = ListedIn(topic) is null));
+            await _calls.RunAsync(() => Task.FromResult(joined.IsRemoved = FindOwnPresence(topic) is null));
         }
         catch (PresenceRefusedException)
         {
@@ -212,7 +215,7 @@ internal sealed partial class ConnectionPresences
     private Task<T> ExclusiveAsync<T>(Func<Task<T>> call) =>
         _calls.RunAsync(async () =>
         {
-            var epoch = Session.Epoch;
+            var authorizationVersion = Session.AuthorizationVersion;
             try
             {
                 Session.ThrowIfClosed();
@@ -220,7 +223,7 @@ internal sealed partial class ConnectionPresences
             }
             finally
             {
-                Session.CheckAgainIfChanged(epoch);
+                Session.RecheckAccessIfChangedSince(authorizationVersion);
                 if (_hasLostSocket)
                 {
                     // The socket broke during the call, and anything that it tracked has marked the connection as alive again.

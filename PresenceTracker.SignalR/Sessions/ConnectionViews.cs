@@ -4,8 +4,8 @@ using PresenceTracker.SignalR.Feeds;
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>
-/// The open views of one client, with their limits and access checks. Thread-safe, except that <see cref="WatchAsync"/> must not overlap
-/// the client's other calls.
+/// The open views (live queries for keys, a page or counts) of one client, with their limits and access checks. Thread-safe, except that
+/// <see cref="WatchAsync"/> must not overlap the client's other calls.
 /// </summary>
 internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, IViewClient client)
 {
@@ -58,6 +58,7 @@ internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, I
     /// <summary>Ends all views, and rejects later calls.</summary>
     public Task CloseAsync() => _changes.EndAsync(() => Task.WhenAll(_views.Keys.Select(EndAsync)));
 
+    /// <summary>Lists the rights that each view needs, so that the session can recheck and revoke them.</summary>
     public IEnumerable<Grant> Grants()
     {
         foreach (var (id, view) in _views)

@@ -6,7 +6,7 @@ namespace PresenceTracker.SignalR.Sessions;
 internal interface IPresenceClient : ISessionClient, IFeedClient
 {
     /// <summary>Whether the client has requested the join time (<c>phx_since</c>) of each presence.</summary>
-    bool WantsSince => false;
+    bool WantsJoinTimes => false;
 
     /// <summary>For a lost connection, the time since the client's last sign of life.</summary>
     TimeSpan Silence => TimeSpan.Zero;
@@ -14,8 +14,11 @@ internal interface IPresenceClient : ISessionClient, IFeedClient
     /// <summary>How long the presence stays listed after the connection breaks; null for the configured leave grace.</summary>
     TimeSpan? LeaveGraceOf(string topic, string key) => null;
 
-    /// <summary>Whether the client subscribes to the topic first and joins later, so that it needs both rights.</summary>
-    bool SubscribesFirst(string topic) => false;
+    /// <summary>
+    /// Whether a client that has joined also needs the right to list the topic. True for a Supabase channel, which reads the topic before
+    /// it tracks a presence.
+    /// </summary>
+    bool NeedsListAccess(string topic) => false;
 
     /// <summary>Creates the result of a call, when the node has the memory to send it.</summary>
     /// <param name="bytes">An estimate of its size.</param>

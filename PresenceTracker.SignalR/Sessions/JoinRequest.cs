@@ -12,7 +12,10 @@ internal sealed record JoinRequest(string Topic, string? Key, Meta Meta, FeedKin
     /// <summary>Whether an existing presence stays as it is.</summary>
     public bool KeepsPresence { get; init; }
 
-    /// <summary>Confirms the join to the client, and then starts the follower. If null, the follower starts at once.</summary>
+    /// <summary>
+    /// Confirms the join to the client, and then starts the follower, which sends it the list or counts. If null, the follower starts at
+    /// once.
+    /// </summary>
     public Func<ITopicFollower, Task>? Confirm { get; init; }
 }
 

@@ -13,6 +13,7 @@ internal sealed class JoinedTopic(ITopicFollower follower, string? key, string? 
     private TokenBucket? _updateChecks;
     private bool _hasListened;
 
+    /// <summary>Sends the topic's list or counts to the connection.</summary>
     public ITopicFollower Follower { get; set; } = follower;
 
     /// <summary>

@@ -47,7 +47,7 @@ internal sealed class SessionMetrics : IDisposable
         );
         _meter.CreateObservableGauge(
             "presence.clients.memory",
-            () => Tables(registry),
+            () => MemoryByKind(registry),
             "By",
             "Memory used for uploads, long polling, rate limiters, authorization results and unauthenticated sockets, by kind."
         );
@@ -70,7 +70,7 @@ internal sealed class SessionMetrics : IDisposable
     private Measurement<long>[] Queued(SendBudget budget) =>
         [Of(budget.Messages.Bytes, "Messages"), Of(budget.Presence.Bytes, "Presence"), Of(budget.Copies.Bytes, "Copies")];
 
-    private Measurement<long>[] Tables(SessionRegistry registry) =>
+    private Measurement<long>[] MemoryByKind(SessionRegistry registry) =>
         [
             Of(registry.Uploads.Bytes, "Uploads"),
             Of(registry.PolledFrames.Bytes, "LongPolling"),

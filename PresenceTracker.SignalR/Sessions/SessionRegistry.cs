@@ -96,7 +96,7 @@ internal sealed partial class SessionRegistry : IDisposable
     public static Refusal Kicked(string reason) => new(PresenceErrorCode.Disconnected, reason);
 
     /// <summary>Whether a client may be at the other end of the connection.</summary>
-    public bool IsOpen(string id) => _sessions.GetValueOrDefault(id) is { HasLostSocket: false, ClosedFor: null, IsAborted: false };
+    public bool IsOpen(string id) => _sessions.GetValueOrDefault(id) is { HasLostSocket: false, CloseReason: null, IsAborted: false };
 
     public void Add(ClientSession session) => _sessions.TryAdd(session.Id, session);
 

@@ -11,7 +11,7 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
     // With these names a client could close the channels of others, forge their presences, or answer their pushes.
     private static readonly string[] ReservedPrefixes = ["phx_", "presence_", "chan_reply_"];
 
-    // A node that has just died would otherwise delay the reply to a join until it is suspected.
+    // A node that has just died would otherwise delay the reply to a join until the failure detector notices.
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(1);
 
     private readonly TaskCompletionSource _replied = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -54,18 +54,18 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
     public async ValueTask SendAsync(SharedMessage message)
     {
         await _replied.Task;
-        if (Listener!.IsEnded || (!channel.IsRealtime && IsReserved(message.Message.Name)))
+        if (Listener!.IsEnded || (!channel.IsSupabase && IsReserved(message.Message.Name)))
             return;
 
         var format =
             connection.Version == SocketVersion.V1
-                ? channel.IsRealtime
+                ? channel.IsSupabase
                     ? WireFormat.SupabaseV1
                     : WireFormat.PhoenixV1
-                : channel.IsRealtime
+                : channel.IsSupabase
                     ? WireFormat.SupabaseV2
                     : WireFormat.PhoenixV2;
-        await connection.SendAsync(message.Encoded<byte[]>(format, _wrapsPayloads ? EncodeWrapped : Encode), channel.PushStart);
+        await connection.SendAsync(message.Encoded<byte[]>(format, _wrapsPayloads ? EncodeWrapped : Encode), channel.PushPrefix);
     }
 
     // The protocol cannot report a gap, so the channel fails and the client rejoins. Its presence stays, and others see no leave.
@@ -93,8 +93,8 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
     {
         var version = format is WireFormat.PhoenixV1 or WireFormat.SupabaseV1 ? SocketVersion.V1 : SocketVersion.V2;
         return format is WireFormat.PhoenixV1 or WireFormat.PhoenixV2
-            ? SocketFrames.PushRest(version, message.Name, message.Payload.Span)
-            : SocketFrames.PushRest(version, "broadcast", BroadcastOf(message));
+            ? SocketFrames.PushSuffix(version, message.Name, message.Payload.Span)
+            : SocketFrames.PushSuffix(version, "broadcast", BroadcastOf(message));
     }
 
     // Supabase clients pass on members next to the payload, so they get the sender. Phoenix clients only pass on the payload.

@@ -194,6 +194,8 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
         var socket = new LongPollSocket(sessions.Time, sessions.PolledFrames);
         _sockets[token] = socket;
         _ = RunAsync(token, socket, version, new SocketUser(context, credentials));
+
+        // In Phoenix's protocol, 410 with a token announces a new session.
         await RespondAsync(context.Response, StatusCodes.Status410Gone, token, []);
     }
 

@@ -104,7 +104,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
     public async Task EnqueueAsync(ReadOnlyMemory<byte> start, ReadOnlyMemory<byte> rest)
     {
         var isFull = Interlocked.Add(ref _outgoingBytes, start.Length + rest.Length) > SharedPayload.LargeBytes;
-        var frame = new PolledFrame(start, rest, !isFull && TryPool(start.Length + rest.Length) ? null : NewSignal());
+        var frame = new PolledFrame(start, rest, !isFull && TryReserveMemory(start.Length + rest.Length) ? null : NewSignal());
         try
         {
             await _outbox.Writer.WriteAsync(frame, Abandoned);
@@ -131,7 +131,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
         // Truncate an oversized frame. The session needs only its beginning to reject it.
         if (frame.Length > SocketConnection.FrameBytesMax)
             frame = frame[..(SocketConnection.FrameBytesMax + 1)];
-        var posted = new PostedFrame(frame, type, TryPool(frame.Length) ? null : NewSignal());
+        var posted = new PostedFrame(frame, type, TryReserveMemory(frame.Length) ? null : NewSignal());
         var isQueued = false;
         try
         {
@@ -224,7 +224,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private bool TryPool(int bytes) => !pool.IsFull && AddToPool(bytes);
+    private bool TryReserveMemory(int bytes) => !pool.IsFull && AddToPool(bytes);
 
     /// <summary>Releases the pool bytes of a dequeued frame or, if the frame was not counted in the pool, wakes its sender.</summary>
     private void ReleaseFrame(int bytes, TaskCompletionSource? signal)

@@ -26,16 +26,17 @@ internal sealed class SocketChannel(SocketConnection connection, string topic, s
     public ChannelMessages Messages => field ??= new(connection, this);
 
     /// <summary>A random key for a Supabase client that specifies none. It is used only if the client has no user id.</summary>
-    public string? GeneratedKey { get; } = join is { IsRealtime: true, Key: null } ? Guid.NewGuid().ToString() : null;
+    public string? GeneratedKey { get; } = join is { IsSupabase: true, Key: null } ? Guid.NewGuid().ToString() : null;
 
+    /// <summary>The topic's name in the tracker. It differs from <see cref="Topic"/> for a private Supabase channel.</summary>
     public string Room => Join.Room;
 
     /// <summary>Whether the client uses the Supabase Realtime protocol.</summary>
-    public bool IsRealtime => Join.IsRealtime;
+    public bool IsSupabase => Join.IsSupabase;
 
     /// <summary>Whether a frame with this join ref belongs to this channel.</summary>
     public bool MatchesJoinRef(string joinRef) => !HasClientJoinRef || joinRef == JoinRef || joinRef == RefusedJoinRef;
 
     /// <summary>The encoded prefix of every frame that is pushed to this channel.</summary>
-    public ReadOnlyMemory<byte> PushStart { get; } = SocketFrames.PushStart(connection.Version, joinRef, topic);
+    public ReadOnlyMemory<byte> PushPrefix { get; } = SocketFrames.PushPrefix(connection.Version, joinRef, topic);
 }

@@ -113,7 +113,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
 
             if (socket is LongPollSocket polling)
             {
-                await WatchAsync(new ValueTask(polling.EnqueueAsync(start, frame)), frame.Length);
+                await WatchForStallAsync(new ValueTask(polling.EnqueueAsync(start, frame)), frame.Length);
                 return;
             }
 
@@ -137,7 +137,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
                 using var timeoutTimer = writing.IsCompleted
                     ? null
                     : Time.CreateTimer(_ => Abort(), null, WriteTimeout, Timeout.InfiniteTimeSpan);
-                await WatchAsync(writing);
+                await WatchForStallAsync(writing);
 
                 // Not in a finally block: after a failure, the WebSocket may still be reading the buffer.
                 if (combined is not null)
@@ -298,7 +298,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
         }
     }
 
-    private ValueTask WatchAsync(ValueTask write, long bytes = 0) => Outbox?.WatchAsync(write, bytes) ?? write;
+    private ValueTask WatchForStallAsync(ValueTask write, long bytes = 0) => Outbox?.WatchForStallAsync(write, bytes) ?? write;
 
     private static bool IsDisconnect(Exception failure) =>
         failure is WebSocketException or OperationCanceledException or IOException or ObjectDisposedException;

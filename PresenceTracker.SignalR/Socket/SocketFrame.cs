@@ -57,8 +57,11 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
         }
     }
 
-    /// <summary>Rejects a Supabase broadcast in a text frame that has <c>persist</c> beside its payload.</summary>
-    public SocketFrame CheckedForPersist() =>
+    /// <summary>
+    /// Rejects a Supabase broadcast in a text frame that has <c>persist</c> beside its payload. That option asks the server to store the
+    /// message, which is not supported.
+    /// </summary>
+    public SocketFrame WithErrorIfPersistRequested() =>
         Event == "broadcast"
         && Payload.ValueKind == JsonValueKind.Object
         && Payload.TryGetProperty("payload", out _)

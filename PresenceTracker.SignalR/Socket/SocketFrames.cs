@@ -50,14 +50,14 @@ internal static class SocketFrames
         });
 
     /// <param name="joinRef">The client's join ref as raw JSON; null if it sent none.</param>
-    public static byte[] PushStart(SocketVersion version, string? joinRef, string topic)
+    public static byte[] PushPrefix(SocketVersion version, string? joinRef, string topic)
     {
         var name = PhoenixJson.WriterOptions.Encoder!.Encode(topic);
         return Encoding.UTF8.GetBytes(version == SocketVersion.V2 ? $"[{joinRef ?? "null"},null,\"{name}\"," : $"{{\"topic\":\"{name}\",");
     }
 
     /// <param name="payload">The payload as UTF-8 JSON.</param>
-    public static byte[] PushRest(SocketVersion version, string name, ReadOnlySpan<byte> payload)
+    public static byte[] PushSuffix(SocketVersion version, string name, ReadOnlySpan<byte> payload)
     {
         var text = PhoenixJson.WriterOptions.Encoder!.Encode(name);
         var (before, after) =

@@ -16,7 +16,7 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
     private const string PrivateConfig = "config: {private: true}";
 
     /// <summary>Whether the client uses the Supabase Realtime protocol.</summary>
-    public bool IsRealtime { get; private init; }
+    public bool IsSupabase { get; private init; }
 
     /// <summary>Whether the client receives the topic's presences.</summary>
     public bool WantsPresence { get; private init; } = true;
@@ -140,7 +140,7 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
         var room = IsSet(config, "private", otherwise: false) ? PrivatePrefix + topic[RealtimePrefix.Length..] : topic;
         return new SocketJoin(room, string.IsNullOrEmpty(key) ? null : key, null)
         {
-            IsRealtime = true,
+            IsSupabase = true,
             WantsPresence = IsSet(presence, "enabled", otherwise: true),
             WantsOwnBroadcasts = IsSet(broadcast, "self", otherwise: false),
             WantsAcks = IsSet(broadcast, "ack", otherwise: false),

@@ -5,43 +5,43 @@ namespace PresenceTracker.SignalR.Socket;
 // How a client joins a channel.
 internal sealed partial class SocketSession
 {
-    private async Task JoinAsync(SocketFrame frame, SocketChannel? before)
+    private async Task JoinAsync(SocketFrame frame, SocketChannel? previousChannel)
     {
         try
         {
-            await JoinCoreAsync(frame, before);
+            await JoinCoreAsync(frame, previousChannel);
         }
-        catch (Exception refused) when (before is not null && refused is not LimitExceededException { IsTemporary: true })
+        catch (Exception refused) when (previousChannel is not null && refused is not LimitExceededException { IsTemporary: true })
         {
             // As in Phoenix, a rejected join also ends the previous one, because the client considers itself in neither. A join that is
             // only rate limited does not: the client retries, and others must not see it leave.
-            await EndAsync(before);
+            await EndAsync(previousChannel);
             throw;
         }
-        catch (LimitExceededException) when (before is not null)
+        catch (LimitExceededException) when (previousChannel is not null)
         {
-            before.RefusedJoinRef = frame.JoinRef;
+            previousChannel.RefusedJoinRef = frame.JoinRef;
             throw;
         }
     }
 
-    private async Task JoinCoreAsync(SocketFrame frame, SocketChannel? before)
+    private async Task JoinCoreAsync(SocketFrame frame, SocketChannel? previousChannel)
     {
         if (frame.Error is not null)
         {
             throw frame.Error.ToException();
         }
 
-        if (before is null && _channels.Count >= Session.Registry.Options.TopicsMax)
+        if (previousChannel is null && _channels.Count >= Session.Registry.Options.TopicsMax)
         {
             throw new PresenceRefusedException("too many channels joined", PresenceErrorCode.LimitExceeded);
         }
 
         var join = SocketJoin.Of(frame.Topic, frame.Payload);
-        if (join.IsRealtime && SocketJoin.TextIn(frame.Payload, "access_token") is { } token)
+        if (join.IsSupabase && SocketJoin.TextIn(frame.Payload, "access_token") is { } token)
         {
             await SignInAsync(token);
-            before = _channels.GetValueOrDefault(frame.Topic);
+            previousChannel = _channels.GetValueOrDefault(frame.Topic);
         }
 
         if (join.Key is not null)
@@ -61,7 +61,7 @@ internal sealed partial class SocketSession
             await _presences.JoinAsync(
                 new(join.Room, join.Meta is null ? null : join.Key, join.Meta ?? Meta.Empty, feed)
                 {
-                    Confirm = follower => AcceptAsync(frame, channel, before, follower),
+                    Confirm = follower => AcceptAsync(frame, channel, previousChannel, follower),
                 }
             );
         }
@@ -75,15 +75,15 @@ internal sealed partial class SocketSession
             _joining = null;
         }
 
-        if (before is not null && before.Room != join.Room)
+        if (previousChannel is not null && previousChannel.Room != join.Room)
         {
-            await _presences.LeaveIfJoinedAsync(before.Room);
+            await _presences.LeaveIfJoinedAsync(previousChannel.Room);
         }
     }
 
     // The reply waits until the other nodes send the topic's messages here, so that the client misses none after it. An unresponsive
     // node delays that for a second, during which the connection handles its other frames.
-    private async Task AcceptAsync(SocketFrame frame, SocketChannel channel, SocketChannel? before, ITopicFollower follower)
+    private async Task AcceptAsync(SocketFrame frame, SocketChannel channel, SocketChannel? previousChannel, ITopicFollower follower)
     {
         var subscribing = channel.Messages.SubscribeAsync(_presences);
         var waitsForPeers = !subscribing.IsCompleted && _tracker.Directory.Nodes.Any();
@@ -96,8 +96,8 @@ internal sealed partial class SocketSession
         }
 
         // Nothing of the previous join is sent after the reply to this one.
-        await (before?.Messages.EndAsync() ?? Task.CompletedTask);
-        channel.PendingReply = new Lazy<Task>(() => ReplyToJoinAsync(frame, channel, before, follower));
+        await (previousChannel?.Messages.EndAsync() ?? Task.CompletedTask);
+        channel.PendingReply = new Lazy<Task>(() => ReplyToJoinAsync(frame, channel, previousChannel, follower));
         _latest = _channels[channel.Topic] = channel;
         if (waitsForPeers)
             _tracker.Background.Observe(nameof(SocketSession), ConfirmWhenSubscribedAsync(channel, subscribing));
@@ -126,20 +126,20 @@ internal sealed partial class SocketSession
         }
     }
 
-    private async Task ReplyToJoinAsync(SocketFrame frame, SocketChannel channel, SocketChannel? before, ITopicFollower follower)
+    private async Task ReplyToJoinAsync(SocketFrame frame, SocketChannel channel, SocketChannel? previousChannel, ITopicFollower follower)
     {
         channel.Messages.Listener!.Start();
         await _connection.SendAsync(SocketFrames.Ok(_connection.Version, frame, json =>
             {
-                if (channel.IsRealtime)
+                if (channel.IsSupabase)
                 {
                     json.WriteStartArray("postgres_changes");
                     json.WriteEndArray();
                 }
             }));
-        if (before is not null)
+        if (previousChannel is not null)
         {
-            await SendClosedAsync(before);
+            await SendClosedAsync(previousChannel);
         }
 
         channel.Messages.Replied();

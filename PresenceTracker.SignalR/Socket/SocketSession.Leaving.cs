@@ -10,7 +10,7 @@ internal sealed partial class SocketSession
         var isKicked = reason.Code == PresenceErrorCode.Disconnected;
         var isReplaced = reason.Code == PresenceErrorCode.Replaced;
         _mayRejoin = !isKicked && !isReplaced;
-        _closedFor = reason;
+        _closeReason = reason;
 
         // Some clients do not reconnect after a normal closure. The others reconnect without their channels.
         if (isReplaced)
@@ -40,7 +40,7 @@ internal sealed partial class SocketSession
         // Only a Supabase client can present another token without reconnecting.
         var mayRejoin =
             reason.Code == PresenceErrorCode.Unavailable
-            || (channel.IsRealtime && reason.Code is PresenceErrorCode.Unauthenticated or PresenceErrorCode.TokenExpired);
+            || (channel.IsSupabase && reason.Code is PresenceErrorCode.Unauthenticated or PresenceErrorCode.TokenExpired);
         await (mayRejoin ? SendFailedAsync(channel, reason) : SendClosedAsync(channel, reason));
         return true;
     }
@@ -70,6 +70,8 @@ internal sealed partial class SocketSession
     private async Task ReportKickAsync(Refusal reason)
     {
         var joining = _joining;
+
+        // True: still present in the topic. False: removed or banned. Null: only watching.
         var channels = _channels.Values.Where(channel => channel != joining).ToLookup(channel => _presences.IsListedIn(channel.Room));
         _mayRejoin = channels[true].Any();
         foreach (var channel in channels[false])

@@ -11,7 +11,8 @@ internal sealed partial class SocketSession
     private string? _lastUser;
     private long _rateLimitNoticeAt;
 
-    public bool SubscribesFirst(string topic) => ChannelOf(topic)?.IsRealtime == true;
+    // A Supabase client reads the topic before it tracks a presence, so it needs the right to list as well as the right to join.
+    public bool NeedsListAccess(string topic) => ChannelOf(topic)?.IsSupabase == true;
 
     public void DropExpiredToken() => _user.DropToken();
 
@@ -24,7 +25,8 @@ internal sealed partial class SocketSession
     /// </summary>
     private async Task HandleRealtimeAsync(SocketFrame frame, SocketChannel channel)
     {
-        frame = frame.CheckedForPersist();
+        // Supabase's persist option asks the server to store a broadcast, which is not supported.
+        frame = frame.WithErrorIfPersistRequested();
         switch (frame.Event.ToLowerInvariant())
         {
             case "presence" or "access_token" when frame.Error is not null:
@@ -89,7 +91,7 @@ internal sealed partial class SocketSession
         if (_user.Has(token))
             return;
 
-        Session.TakeCall();
+        Session.EnforceCallRateLimit();
         var before = Caller.UserId ?? _lastUser;
         if (!await _user.SignInAsync(token, Aborted))
             return;
@@ -97,7 +99,7 @@ internal sealed partial class SocketSession
         _lastUser = Caller.UserId ?? before;
         try
         {
-            foreach (var channel in _channels.Values.Where(channel => channel.IsRealtime && before is not null && before != _lastUser))
+            foreach (var channel in _channels.Values.Where(channel => channel.IsSupabase && before is not null && before != _lastUser))
             {
                 await _presences.UntrackAsync(channel.Room);
             }

@@ -28,7 +28,7 @@ internal sealed partial class SocketSession : IPresenceClient
     private readonly Lock _gate = new();
     private Task _closing = Task.CompletedTask;
     private volatile SocketChannel? _joining;
-    private volatile Refusal? _closedFor;
+    private volatile Refusal? _closeReason;
 
     // Whether the client may rejoin its channels after the session was closed.
     private volatile bool _mayRejoin;
@@ -79,9 +79,9 @@ internal sealed partial class SocketSession : IPresenceClient
             Session.Start();
             while (await _connection.ReceiveAsync() is { } frame)
             {
-                if (_closedFor is null)
+                if (_closeReason is null)
                     await HandleAsync(frame);
-                if (_closedFor is { } reason && !_mayRejoin && frame.Event == Join)
+                if (_closeReason is { } reason && !_mayRejoin && frame.Event == Join)
                 {
                     await RejectPermanentlyAsync(frame.JoinRef ?? frame.Ref, frame.Topic, reason);
                 }
@@ -116,13 +116,13 @@ internal sealed partial class SocketSession : IPresenceClient
     }
 
     public ValueTask SendAsync(FeedMessage message) =>
-        _closedFor is null && ChannelOf(message.Topic!) is { } channel
-            ? new ValueTask(_connection.SendAsync(message.Encoded(Format, EncodePush), channel.PushStart))
+        _closeReason is null && ChannelOf(message.Topic!) is { } channel
+            ? new ValueTask(_connection.SendAsync(message.Encoded(Format, EncodePush), channel.PushPrefix))
             : default;
 
     /// <summary>Encodes the part of a push that is the same for all channels.</summary>
     private static byte[] EncodePush(FeedMessage message, FeedFormat format) =>
-        SocketFrames.PushRest(
+        SocketFrames.PushSuffix(
             format == FeedFormat.SocketV1 ? SocketVersion.V1 : SocketVersion.V2,
             message.Name,
             message.EscapedPayload.Utf8
@@ -211,7 +211,7 @@ internal sealed partial class SocketSession : IPresenceClient
             case Leave:
                 await LeaveAsync(frame, channel);
                 break;
-            case var _ when channel.IsRealtime:
+            case var _ when channel.IsSupabase:
                 await HandleRealtimeAsync(frame, channel);
                 break;
             case var _ when frame.Error is not null:
@@ -229,7 +229,7 @@ internal sealed partial class SocketSession : IPresenceClient
                 throw new PresenceRefusedException("unmatched event", PresenceErrorCode.InvalidRequest);
             default:
                 var payload = JsonMarshal.GetRawUtf8Value(frame.Payload).ToArray();
-                await _presences.SendAsync(channel.Room, frame.Event, payload, joinable: null, except: null);
+                await _presences.SendAsync(channel.Room, frame.Event, payload, fallbackKey: null, except: null);
                 await ReplyAsync(frame);
                 break;
         }

@@ -16,10 +16,10 @@ internal sealed partial class SocketUser
     private readonly BearerAuthenticator _authenticator;
     private readonly ILogger _logger;
     private readonly TimeProvider _time;
-    private readonly Identity _connected;
+    private readonly Identity _initialIdentity;
     private volatile Identity _current;
     private (string? Token, long At)? _rejected;
-    private volatile Refusal? _cause;
+    private volatile Refusal? _tokenRejection;
 
     public SocketUser(HttpContext context, Credentials credentials = default)
     {
@@ -27,7 +27,7 @@ internal sealed partial class SocketUser
         _logger = context.RequestServices.GetRequiredService<ILogger<SocketUser>>();
         _time = context.RequestServices.GetService<TimeProvider>() ?? TimeProvider.System;
         var caller = new PresenceCaller(Guid.NewGuid().ToString("N"), IdOf(context.User), context.User);
-        _current = _connected = new Identity(caller, credentials, Token: null);
+        _current = _initialIdentity = new Identity(caller, credentials, Token: null);
     }
 
     public PresenceCaller Caller => _current.Caller;
@@ -55,15 +55,15 @@ internal sealed partial class SocketUser
         {
             var result = await _authenticator.AuthenticateAsync(token, BearerAuthenticator.UseDefaultSchemeAsync, aborted);
             var expiresAt = BearerAuthenticator.ExpiryOf(result);
-            var credentials = _connected.Credentials with { ExpiresAt = expiresAt };
+            var credentials = _initialIdentity.Credentials with { ExpiresAt = expiresAt };
             _current =
                 result.Principal is { } user && !(expiresAt <= _time.GetUtcNow())
-                    ? new(_connected.Caller with { UserId = IdOf(user), User = user }, credentials, token)
-                    : _connected;
+                    ? new(_initialIdentity.Caller with { UserId = IdOf(user), User = user }, credentials, token)
+                    : _initialIdentity;
             if (_current.Token is null)
                 _rejected = (token, _time.GetTimestamp());
 
-            _cause =
+            _tokenRejection =
                 _current.Token is not null ? null
                 : result.Succeeded ? BearerAuthenticator.Expired
                 : BearerAuthenticator.ReasonOf(result.Failure);
@@ -78,9 +78,9 @@ internal sealed partial class SocketUser
     }
 
     /// <summary>If a refusal is for the lack of a user, replaces it with the reason why the client's last token was rejected.</summary>
-    public Refusal Explain(Refusal refusal) => refusal.Code == PresenceErrorCode.Unauthenticated ? _cause ?? refusal : refusal;
+    public Refusal Explain(Refusal refusal) => refusal.Code == PresenceErrorCode.Unauthenticated ? _tokenRejection ?? refusal : refusal;
 
-    public void DropToken() => _current = _connected;
+    public void DropToken() => _current = _initialIdentity;
 
     private static string? IdOf(ClaimsPrincipal user) => user.FindFirstValue(ClaimTypes.NameIdentifier);
 

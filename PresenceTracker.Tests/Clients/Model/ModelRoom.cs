@@ -38,7 +38,7 @@ internal sealed class ModelRoom
         (_key, _isDeclarative, Feed, EntryOrder) = (key, isDeclarative, feed, n);
         var countOnly = feed == Feed.Count;
         _entry =
-            isDeclarative ? Declare(n)
+            isDeclarative ? SetDesiredState(n)
             : key is null ? Room.WatchAsync(countOnly)
             : feed == Feed.None ? Room.TrackAsync(key, new { n })
             : Room.JoinAsync(key, new { n }, countOnly);
@@ -48,7 +48,7 @@ internal sealed class ModelRoom
     public void Update(int n)
     {
         if (_entry is not null && _key is not null)
-            RecordMeta(n, _isDeclarative ? Declare(n) : Room.UpdateAsync(new { n }));
+            RecordMeta(n, _isDeclarative ? SetDesiredState(n) : Room.UpdateAsync(new { n }));
     }
 
     public void Leave()
@@ -65,9 +65,9 @@ internal sealed class ModelRoom
         IsListening = true;
     }
 
-    private Task Declare(int n)
+    private Task SetDesiredState(int n)
     {
-        Room.Declare(_key, new { n }, watchOnly: _key is null, Feed);
+        Room.SetDesiredState(_key, new { n }, watchOnly: _key is null, Feed);
         return Task.CompletedTask;
     }
 

@@ -44,7 +44,7 @@ internal sealed class ModelRun
         (action, target, variant, wait) => new ModelStep(action, target, variant, wait)
     ).Array[1, 100];
 
-    // Rooms join the first topic with JoinAsync or TrackAsync, and the second with Declare, as Blazor components do.
+    // Rooms join the first topic with JoinAsync or TrackAsync, and the second with SetDesiredState, as Blazor components do.
     public static readonly string[] Topics = ["awaited", "declared"];
     public static readonly string[] Users = ["ann", "bob", "cat"];
 

@@ -51,14 +51,14 @@ public sealed class HiddenKeysFeedTests : IAsyncLifetime
         var otherClient = _connections.Open(new FakePresenceClient()).Session.Outbox;
 
         // A state without the hidden keys is encoded for one client alone. Another client takes all memory for such payloads.
-        using (budget.CatchUps.Reserve(otherClient, Room, budget.CatchUps.Max))
+        using (budget.OnDemandEncodings.Reserve(otherClient, Room, budget.OnDemandEncodings.Max))
         {
             await WatchAsync(new HidingAuthorizer().Hide("user0"), state =>
             {
-                written.SetResult((state.View!.KeyCount, budget.CatchUps.Bytes));
+                written.SetResult((state.View!.KeyCount, budget.OnDemandEncodings.Bytes));
                 return default;
             });
-            await Expect.UntilAsync(() => budget.CatchUps.Blockers().Length > 0, "the state to wait for memory");
+            await Expect.UntilAsync(() => budget.OnDemandEncodings.Blockers().Length > 0, "the state to wait for memory");
             Assert.False(written.Task.IsCompleted);
         }
 
@@ -199,6 +199,6 @@ public sealed class HiddenKeysFeedTests : IAsyncLifetime
     {
         public override ValueTask WriteAsync(SharedPayload payload) => new(new TaskCompletionSource().Task);
 
-        public override CopyLimiter.Reservation? ReserveCopy(SharedPayload payload) => null;
+        public override CopyLimiter.Reservation? ReserveWriteBuffer(SharedPayload payload) => null;
     }
 }

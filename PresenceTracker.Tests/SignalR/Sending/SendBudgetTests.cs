@@ -230,7 +230,7 @@ public sealed class SendBudgetTests : EdgeTest
     public async Task A_client_that_reads_too_slowly_is_disconnected_when_others_wait_for_the_memory_of_its_diff()
     {
         var app = await StartOnVirtualTimeAsync(nodeBytes: 16_000_000);
-        var catchUps = app.Services.GetRequiredService<SessionRegistry>().Budget.CatchUps;
+        var catchUps = app.Services.GetRequiredService<SessionRegistry>().Budget.OnDemandEncodings;
         using var slow = await Listener.OpenAsync(app.Url, Transport.EventStream, [Room], hasSmallBuffer: true);
         using var healthy = await Listener.OpenAsync(app.Url, Transport.EventStream, ["other"]);
         await TrackAsync(app, Room, 1_000);
