@@ -211,7 +211,7 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
         new("hub.keys-per-topic-max", "NUMBER", None, "Maximum number of keys (users) per topic"),
         new("hub.keys-max", "NUMBER", "1000", "Maximum number of keys that a connection can watch or query at once"),
         new("hub.views-max", "NUMBER", "100", "Maximum number of open views per connection"),
-        new("hub.view-keys-max", "NUMBER", "10000", "Maximum number of watched keys and counted topics in all views of a connection"),
+        new("hub.view-keys-max", "NUMBER", "10000", "Maximum number of keys, page rows and counted topics in all views of a connection"),
         new("hub.sort-by", "FIELD", None, "Meta field by which pages are sorted, such as name. Without it, they are sorted by key"),
         new("hub.hidden-keys-max", "NUMBER", "10000", "Maximum number of keys that can be hidden from one client"),
         new(

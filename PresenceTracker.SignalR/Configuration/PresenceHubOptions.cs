@@ -62,8 +62,8 @@ public sealed class PresenceHubOptions
     public int ViewsMax { get; set; } = 100;
 
     /// <summary>
-    /// The most watched keys and counted topics in all views of a connection together. One view can have <see cref="KeysMax"/> keys. At
-    /// least 1. Default: 10,000.
+    /// The most watched keys, page rows and counted topics in all views of a connection together. A page counts with its limit. One keys
+    /// view can have <see cref="KeysMax"/> keys. At least 1. Default: 10,000.
     /// </summary>
     public int ViewKeysMax { get; set; } = 10_000;
 

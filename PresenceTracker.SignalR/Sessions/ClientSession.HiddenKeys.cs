@@ -11,7 +11,7 @@ internal sealed partial class ClientSession
     /// <summary>Usable after <see cref="LoadHiddenKeysAsync"/> has succeeded once.</summary>
     public HiddenKeysSource HiddenKeys { get; } = new();
 
-    public long RetainedBytes => HiddenKeys.Bytes;
+    public long RetainedBytes => HiddenKeys.Bytes + Volatile.Read(ref _viewBytes);
 
     /// <summary>Asks the authorizer for a caller's hidden keys. An HTTP request, which has no session, calls this directly.</summary>
     /// <exception cref="PresenceException">The authorizer rejected the caller, failed, timed out or returned too many keys.</exception>

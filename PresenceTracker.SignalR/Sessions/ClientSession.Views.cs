@@ -12,15 +12,16 @@ internal sealed partial class ClientSession
     private static readonly TimeSpan CountsCheckTimeout = TimeSpan.FromSeconds(20);
 
     private TokenBucket? _countedTopics;
+    private long _viewBytes;
+
+    /// <summary>Charges a view to the connection's byte budget. A negative amount releases it.</summary>
+    public void AddViewBytes(long bytes) => Interlocked.Add(ref _viewBytes, bytes);
 
     /// <param name="others">The client's other views.</param>
     /// <returns>The query, without the topics that the client may not count.</returns>
     public async Task<ViewQuery> CheckViewAsync(ViewQuery query, ViewQuery[] others, CancellationToken cancellationToken)
     {
-        var names = others.Append(query).Sum(view => view.Keys.Length + view.Topics.Length);
-        CheckCount("views of a connection", others.Length + 1, _options.ViewsMax, nameof(PresenceHubOptions.ViewsMax));
-        CheckCount("keys of a view", query.Keys.Length, _options.KeysMax, nameof(PresenceHubOptions.KeysMax));
-        CheckCount("keys and topics in the views of a connection", names, _options.ViewKeysMax, nameof(PresenceHubOptions.ViewKeysMax));
+        CheckViewLimits(query, [query, .. others]);
         if (query.Topic is not null)
         {
             await CheckListAsync(query.Topic, cancellationToken);
@@ -64,6 +65,25 @@ internal sealed partial class ClientSession
             }
         });
         return [.. topics.Where((_, index) => isAllowed[index])];
+    }
+
+    private void CheckViewLimits(ViewQuery query, ViewQuery[] all)
+    {
+        var (items, bytes) = (all.Sum(view => view.ItemsMax), all.Sum(view => view.Bytes));
+        CheckCount("views of a connection", all.Length, _options.ViewsMax, nameof(PresenceHubOptions.ViewsMax));
+        CheckCount("keys of a view", query.Keys.Length, _options.KeysMax, nameof(PresenceHubOptions.KeysMax));
+        CheckCount("keys, page rows and topics in all views", items, _options.ViewKeysMax, nameof(PresenceHubOptions.ViewKeysMax));
+
+        // Hidden keys can use half of the budget, so at least a quarter is left for the send queue.
+        var bytesMax = _options.ConnectionQueueBytesMax / 4;
+        if (bytes > bytesMax)
+        {
+            throw new PresenceRefusedException(
+                $"This connection's views would use {bytes} bytes, which exceeds the limit of {bytesMax} "
+                    + "(a quarter of the option ConnectionQueueBytesMax).",
+                PresenceErrorCode.LimitExceeded
+            );
+        }
     }
 
     private void EnforceCountedTopicsRateLimit(int count)

@@ -40,6 +40,7 @@ internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, I
             {
                 await EndAsync(id);
                 _views[id] = new OpenView(query, sender);
+                session.AddViewBytes(query.Bytes);
                 feeds.Metrics.ViewOpened();
                 sender.Start();
                 RecheckWhenUnbanned(banned);
@@ -90,6 +91,7 @@ internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, I
         if (!_views.TryRemove(id, out var view))
             return Task.CompletedTask;
 
+        session.AddViewBytes(-view.Requested.Bytes);
         feeds.Metrics.ViewClosed();
         return view.Sender.EndAsync();
     }

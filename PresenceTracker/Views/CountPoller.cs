@@ -77,7 +77,7 @@ internal sealed class CountPoller(ViewSource source)
         lock (_gate)
         {
             foreach (var topic in _topicsOfViewer.GetValueOrDefault(viewer, []))
-                _topics[topic].PolledState = null;
+                _topics[topic].HasViewerChanged = true;
         }
     }
 
@@ -88,7 +88,7 @@ internal sealed class CountPoller(ViewSource source)
     private void Watch(string topic, Viewer viewer, TopicCount delivered)
     {
         var watched = CollectionsMarshal.GetValueRefOrAddDefault(_topics, topic, out _) ??= new WatchedTopic();
-        (watched.Delivered[viewer], watched.PolledState) = (delivered, null);
+        (watched.Delivered[viewer], watched.HasViewerChanged) = (new(delivered, PolledWith: null), true);
         _timer ??= SchedulePoll();
     }
 
@@ -96,10 +96,10 @@ internal sealed class CountPoller(ViewSource source)
     private TopicCount Unwatch(string topic, Viewer viewer)
     {
         var delivered = _topics[topic].Delivered;
-        delivered.Remove(viewer, out var count);
+        delivered.Remove(viewer, out var last);
         if (delivered.Count == 0)
             _topics.Remove(topic);
-        return count;
+        return last.Count;
     }
 
     private ITimer SchedulePoll()
@@ -155,33 +155,35 @@ internal sealed class CountPoller(ViewSource source)
         }
     }
 
+    /// <param name="PolledWith">The viewer's hidden keys at the last poll; null before its first poll.</param>
+    private readonly record struct DeliveredCount(TopicCount Count, HiddenKeys? PolledWith);
+
     private sealed class WatchedTopic
     {
-        /// <summary>The count that each viewer has last received.</summary>
-        public Dictionary<Viewer, TopicCount> Delivered { get; } = [];
+        private TopicView? _polledState;
 
-        /// <summary>The state that all delivered counts reflect; null if the next poll must count again.</summary>
-        public TopicView? PolledState { get; set; }
+        /// <summary>The count that each viewer has last received.</summary>
+        public Dictionary<Viewer, DeliveredCount> Delivered { get; } = [];
+
+        /// <summary>Whether a viewer was added since the last poll, or its hidden keys have changed.</summary>
+        public bool HasViewerChanged { get; set; }
 
         public void CollectChanges(TopicView state, Dictionary<Viewer, List<CountChange>> changes)
         {
             // Each read of an empty topic returns a new object.
-            if (state == PolledState || (state.KeyCount == 0 && PolledState?.KeyCount == 0))
+            if (!HasViewerChanged && (state == _polledState || (state.KeyCount == 0 && _polledState?.KeyCount == 0)))
                 return;
 
-            PolledState = state;
-            Dictionary<HiddenKeys, TopicCount> counts = [];
-            foreach (var (viewer, before) in Delivered)
+            var counter = new VisibleCounter(_polledState ?? state, state);
+            (_polledState, HasViewerChanged) = (state, false);
+            foreach (var (viewer, (before, polledWith)) in Delivered)
             {
                 var hidden = viewer.CurrentHiddenKeys;
-                if (!counts.TryGetValue(hidden, out var count))
-                    counts[hidden] = count = hidden.CountVisible(state);
-
-                var after = ShownBy(viewer, count);
+                var after = ShownBy(viewer, counter.Count(hidden, countBefore: hidden == polledWith ? before : null));
+                Delivered[viewer] = new(after, hidden);
                 if (after == before)
                     continue;
 
-                Delivered[viewer] = after;
                 (CollectionsMarshal.GetValueRefOrAddDefault(changes, viewer, out _) ??= []).Add(new(state.Topic, before, after));
             }
         }

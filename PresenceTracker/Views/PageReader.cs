@@ -8,12 +8,14 @@ internal sealed class PageReader(KeyOrder order)
 
     private readonly Dictionary<RowRange, ViewEntry[]> _rows = [];
     private readonly Dictionary<HiddenKeys, int[]> _hiddenPositions = [];
+    private readonly Dictionary<HiddenKeys, long> _scanCosts = [];
 
     /// <summary>Returns the same array of rows for all pages that cover the same positions and contain no hidden key.</summary>
     public PageContent Read(ViewQuery query, HiddenKeys hidden)
     {
         var start = Math.Min(query.Offset, OffsetMax);
         var end = start + query.Limit;
+        List<int>? hiddenOnPage = null;
         foreach (var position in PositionsOf(hidden, end))
         {
             // A hidden key above the page shifts it, and one on the page extends it.
@@ -21,22 +23,45 @@ internal sealed class PageReader(KeyOrder order)
                 break;
             if (position <= start)
                 start++;
+            else
+                (hiddenOnPage ??= []).Add(position);
             end++;
         }
 
         var range = new RowRange(start, end);
-        if (!_rows.TryGetValue(range, out var rows))
-            _rows[range] = rows = [
-                .. order.KeysFrom(start).Take(range.Length).Select(key => new ViewEntry(key, order.State.GetByKey(key))),
-            ];
-        return new PageContent(range, range.Length == query.Limit ? rows : Array.FindAll(rows, row => !hidden.Contains(row.Key)));
+        return new PageContent(range, hiddenOnPage is null ? RowsIn(range) : [.. Without(range, hiddenOnPage).SelectMany(RowsIn)]);
+    }
+
+    /// <summary>Returns the parts of the range between some ascending positions.</summary>
+    private static IEnumerable<RowRange> Without(RowRange range, List<int> positions)
+    {
+        var start = range.Start;
+        foreach (var end in positions.Append(range.End))
+        {
+            if (end > start)
+                yield return new RowRange(start, end);
+            start = end + 1;
+        }
+    }
+
+    private ViewEntry[] RowsIn(RowRange range)
+    {
+        if (_rows.TryGetValue(range, out var rows))
+            return rows;
+
+        var keys = order.KeysFrom(range.Start).Take(range.Length);
+        return _rows[range] = [.. keys.Select(key => new ViewEntry(key, order.State.GetByKey(key)))];
     }
 
     /// <summary>Returns the positions of the hidden keys in ascending order, at least those among the first visible rows.</summary>
     private IEnumerable<int> PositionsOf(HiddenKeys hidden, int visibleRows)
     {
-        // For a long block list, scanning the rows is cheaper than looking up every key.
-        if (visibleRows < hidden.Count)
+        if (hidden.IsEmpty)
+            return [];
+
+        // For a long block list, scanning the rows is cheaper than looking up every key, until the scans for the client's pages add up.
+        var scanCost = _scanCosts[hidden] = _scanCosts.GetValueOrDefault(hidden) + visibleRows;
+        if (scanCost < hidden.Count)
             return ScanForHiddenKeys(hidden, visibleRows);
 
         if (!_hiddenPositions.TryGetValue(hidden, out var positions))
@@ -49,9 +74,14 @@ internal sealed class PageReader(KeyOrder order)
         foreach (var (position, key) in order.KeysFrom(0).Index())
         {
             if (hidden.Contains(key))
+            {
+                _scanCosts[hidden]++;
                 yield return position;
+            }
             else if (--visibleRows == 0)
+            {
                 yield break;
+            }
         }
     }
 }

@@ -9,6 +9,8 @@ public sealed class ViewQuery
 {
     private const int LimitMax = 500;
     private const int TopicsMax = 1_000;
+    private const int OverheadBytesPerView = 512;
+    private const int OverheadBytesPerName = 48;
 
     private ViewQuery(ViewKind kind, string? topic) => (Kind, Topic) = (kind, topic);
 
@@ -27,6 +29,12 @@ public sealed class ViewQuery
     internal int Limit { get; private init; }
 
     internal string? SortBy { get; private init; }
+
+    /// <summary>The most keys or topics that the view can show.</summary>
+    internal int ItemsMax => Keys.Length + Topics.Length + Limit;
+
+    /// <summary>An estimate of the memory that an open view uses for this query. The presences that it shows are shared.</summary>
+    internal long Bytes => OverheadBytesPerView + Keys.Concat(Topics).Sum(name => OverheadBytesPerName + (name.Length * sizeof(char)));
 
     /// <summary>Selects the presences of some keys in a topic, such as a user's friends. Keys that are offline are omitted.</summary>
     public static ViewQuery ForKeys(string topic, IEnumerable<string> keys)

@@ -48,7 +48,7 @@ public sealed class HubViewTests : ViewTest
     public async Task A_rejected_query_reports_its_cause_and_leaves_the_previous_view_in_place()
     {
         Access.ForbiddenTopics = ["private"];
-        var app = await StartAsync(options => (options.KeysMax, options.ViewKeysMax, options.ViewsMax) = (2, 4, 2));
+        var app = await StartAsync(options => (options.KeysMax, options.ViewKeysMax, options.ViewsMax) = (2, 7, 2));
         var client = await ConnectAsync(app);
         var view = await client.OpenAsync("view", JsonNode.Parse("""{"Topic":"room:1","Limit":5.0,"Keys":null}""")!);
         await client.OpenAsync("second", Keys("a", "b"));
@@ -66,7 +66,8 @@ public sealed class HubViewTests : ViewTest
             ("view", Page(offset: 0, limit: 0), "InvalidRequest.*limit"),
             ("view", Page(offset: 0, limit: 501), "LimitExceeded.*500"),
             ("view", Keys("a", "b", "c"), "LimitExceeded.* KeysMax"),
-            ("view", Counts("a", "b", "c"), "LimitExceeded.*ViewKeysMax"),
+            ("view", Counts("a", "b", "c", "d", "e", "f"), "LimitExceeded.*ViewKeysMax"),
+            ("view", Page(0, 6), "LimitExceeded.*ViewKeysMax"),
             ("view", Counts([.. Enumerable.Range(0, 1_001).Select(number => $"{number}")]), "LimitExceeded.*1000"),
             ("view", Page(offset: 0, limit: 5, "private"), "Forbidden"),
             ("third", Page(offset: 0, limit: 5), "LimitExceeded.*ViewsMax"),
@@ -131,6 +132,23 @@ public sealed class HubViewTests : ViewTest
 
         await slow["view"].UntilAsync("ann cat");
         Assert.Equal(2, slow["view"].Frames.Count);
+    }
+
+    [Fact]
+    public async Task A_view_counts_against_the_byte_budget_of_its_connection_until_it_is_replaced()
+    {
+        var app = await StartAsync(options => options.ConnectionQueueBytesMax = 64 * 1024);
+        var client = DisposeAfterTest(new PausableViewClient(app, "viewer"));
+        var longKeys = Keys([.. Enumerable.Range(0, 40).Select(number => $"{number:D100}")]);
+        await client.OpenAsync("first", longKeys);
+
+        var rejection = await Assert.ThrowsAnyAsync<PresenceException>(() => client.WatchAsync("second", longKeys));
+
+        Assert.Matches("LimitExceeded.*ConnectionQueueBytesMax", $"{rejection.Code} {rejection.Message}");
+        Assert.Equal(512 + (40 * (48 + 200)), client.RetainedBytes);
+        await client.OpenAsync("first", Keys());
+        Assert.Equal(512, client.RetainedBytes);
+        await client.OpenAsync("second", longKeys);
     }
 
     [Fact]

@@ -66,6 +66,8 @@ internal sealed class PausableViewClient : ViewClient, IPresenceClient, IViewCli
 
     public PresenceCaller Caller { get; }
 
+    public long RetainedBytes => _presences.Session.RetainedBytes;
+
     public ClientKind Kind => ClientKind.Hub;
 
     public CancellationToken Aborted => CancellationToken.None;
