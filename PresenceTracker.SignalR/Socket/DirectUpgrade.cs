@@ -88,7 +88,7 @@ internal sealed class DirectUpgrade(IHttpUpgradeFeature upgrade, TcpSocket? conn
             // follow it through the pipe, and so must all later writes, to stay in order.
             _output ??= _hasReceived && connection is not null ? new NetworkStream(connection) : kestrelStream;
             _writes++;
-            return _output.WriteAsync(buffer, cancellationToken);
+            return _output == kestrelStream ? _output.WriteAsync(buffer, cancellationToken) : WriteDirectlyAsync(buffer, cancellationToken);
         }
 
         public override Task FlushAsync(CancellationToken cancellationToken) =>
@@ -110,6 +110,20 @@ internal sealed class DirectUpgrade(IHttpUpgradeFeature upgrade, TcpSocket? conn
             _output?.Dispose();
             kestrelStream.Dispose();
             base.Dispose(disposing);
+        }
+
+        private async ValueTask WriteDirectlyAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken)
+        {
+            try
+            {
+                await _output!.WriteAsync(buffer, cancellationToken);
+            }
+            catch (Exception failure) when (failure is IOException or ObjectDisposedException)
+            {
+                // As in Kestrel, only the reader reports a broken connection. SignalR can mistake a failed write for a send timeout, after
+                // which it rejects a stateful reconnect.
+                connection!.Dispose();
+            }
         }
 
         private async ValueTask<int> ReadFirstAsync(Memory<byte> buffer, CancellationToken cancellationToken)

@@ -29,7 +29,9 @@ internal sealed class Balancer : IAsyncDisposable
     public void Partition()
     {
         _healed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        foreach (var (socket, _) in _sockets)
+
+        // Keys is a snapshot. A live enumeration would also break the new connection of a client that reconnects immediately.
+        foreach (var socket in _sockets.Keys)
         {
             Reset(socket);
         }

@@ -1,6 +1,8 @@
 using System.Net.Sockets;
 using System.Net.WebSockets;
 using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Http.Features;
+using PresenceTracker.SignalR.Socket;
 
 namespace PresenceTracker.Tests.SignalR.Sockets;
 
@@ -35,6 +37,33 @@ public sealed class DirectUpgradeTests
             """[null,"9","phoenix","phx_reply",{"status":"ok","response":{}}]""",
             Encoding.UTF8.GetString(reply, 0, received.Count)
         );
+    }
+
+    /// <summary>SignalR's stateful reconnect depends on this behavior of Kestrel.</summary>
+    [Fact]
+    public async Task A_write_to_a_broken_connection_closes_it_without_throwing()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        await socket.ConnectAsync(listener.LocalEndpoint).InTime();
+        var data = new byte[1];
+        await using var stream = await new DirectUpgrade(new UpgradeFeature(data), socket).UpgradeAsync();
+        await stream.ReadExactlyAsync(data);
+        await stream.WriteAsync(data);
+        socket.Shutdown(SocketShutdown.Send);
+
+        await stream.WriteAsync(data);
+        await stream.WriteAsync(data);
+
+        Assert.True(socket.SafeHandle.IsClosed);
+    }
+
+    private sealed class UpgradeFeature(byte[] received) : IHttpUpgradeFeature
+    {
+        public bool IsUpgradableRequest => true;
+
+        public Task<Stream> UpgradeAsync() => Task.FromResult<Stream>(new MemoryStream(received));
     }
 
     private sealed record SocketFeature(Socket Socket) : IConnectionSocketFeature;
