@@ -39,6 +39,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
     private readonly SemaphoreSlim _writeLock = new(1, 1);
     private readonly CancellationTokenSource _end = new(Timeout.InfiniteTimeSpan, time);
     private byte[] _buffer = new byte[512];
+    private long _receivedAt = time.GetTimestamp();
     private volatile bool _isClosing;
 
     // Whether the reader has consumed all received data.
@@ -234,7 +235,6 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<(ReadOnlyMemory<byte> Message, bool IsBinary, bool IsTruncated)?> ReceiveMessageAsync()
     {
-        var waitingSince = Time.GetTimestamp();
         try
         {
             var length = 0;
@@ -260,6 +260,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
                 _isWaitingForData = !receiving.IsCompleted;
                 var received = await receiving;
                 _isWaitingForData = false;
+                _receivedAt = Time.GetTimestamp();
                 length += received.Count;
                 if (received.MessageType == WebSocketMessageType.Close)
                 {
@@ -292,7 +293,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
         catch (Exception failure) when (IsDisconnect(failure))
         {
             if (failure is OperationCanceledException)
-                Silence = Time.GetElapsedTime(waitingSince);
+                Silence = Time.GetElapsedTime(_receivedAt);
             Abort();
             return null;
         }

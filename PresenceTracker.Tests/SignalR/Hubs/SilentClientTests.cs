@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
+using PresenceTracker.Tests.Blazor;
 
 namespace PresenceTracker.Tests.SignalR.Hubs;
 
@@ -59,22 +60,72 @@ public sealed class SilentClientTests
         Assert.Equal(joinedAt, app.Tracker.LastSeen("ann"));
     }
 
+    [Fact]
+    public async Task Socket_client_that_times_out_during_a_slow_call_was_last_seen_at_that_call()
+    {
+        var authorizer = new HangingAuthorizer();
+        await using var app = await StartAsync(authorizer);
+        using var client = await SocketClient.ConnectAsync(app.Url);
+        await client.JoinAsync("room:1", """{"key":"ann"}""");
+        await client.SendAsync("""["2","2","silent","phx_join",{"key":"bob"}]""");
+        await authorizer.Asked.InTime();
+        var calledAt = _nodeClock.GetUtcNow();
+
+        Advance(Silence);
+        authorizer.Answer.SetResult();
+
+        await Expect.UntilAsync(() => !app.Tracker.IsOnline("ann"), "ann to leave");
+        Assert.Equal(calledAt, app.Tracker.LastSeen("ann"));
+    }
+
+    [Fact]
+    public async Task Blazor_page_that_times_out_was_last_seen_at_its_last_message()
+    {
+        await using var app = await StartAsync();
+        await using var page = new BlazorPage(app.Services, "ann");
+        await page.ConnectAsync();
+        await page.Presence.JoinAsync("room:1");
+
+        // Blazor's hub notifies the circuit from OnDisconnectedAsync in the same way.
+        var recorder = app.Services.GetRequiredService<ConnectionRecorder>();
+        recorder.Disconnected = page.LoseConnectionAsync;
+        await using var client = new HubConnectionBuilder().WithUrl(app.Hub).WithKeepAliveInterval(TimeSpan.FromHours(1)).Build();
+        await client.StartAsync().InTime();
+        await client.InvokeAsync("List", "room:1").InTime();
+
+        Advance(Silence);
+        recorder.Connection!.Abort();
+
+        await Expect.UntilAsync(() => !app.Tracker.IsOnline("ann"), "ann to leave");
+        Assert.Equal(Silence, app.Tracker.GoneFor("ann"));
+    }
+
     private void Advance(TimeSpan time)
     {
         _nodeClock.Advance(time);
         _serverClock.Advance(time);
     }
 
-    private Task<HubApp> StartAsync() => HubApp.StartAsync("presence.leave-grace = 0 s", add: services =>
+    private Task<HubApp> StartAsync(HangingAuthorizer? authorizer = null) =>
+        HubApp.StartAsync("presence.leave-grace = 0 s", authorizer: authorizer, add: services =>
         {
             services.AddPresenceTracker(options => options.TimeProvider = _nodeClock);
             services.AddSingleton<TimeProvider>(_serverClock).AddSingleton<ConnectionRecorder>();
+            services.AddServerSideBlazor().AddPresence();
             services.AddSignalR(hub => hub.AddFilter<ConnectionRecorder>());
         });
 
     private sealed class ConnectionRecorder : IHubFilter
     {
         public HubCallerContext? Connection { get; private set; }
+
+        public Func<Task> Disconnected { get; set; } = () => Task.CompletedTask;
+
+        public Task OnDisconnectedAsync(
+            HubLifetimeContext context,
+            Exception? exception,
+            Func<HubLifetimeContext, Exception?, Task> next
+        ) => Task.WhenAll(Disconnected(), next(context, exception));
 
         public Task OnConnectedAsync(HubLifetimeContext context, Func<HubLifetimeContext, Task> next)
         {
