@@ -20,6 +20,7 @@ public sealed partial class Tracker
     /// <remarks>
     /// The authorizer sees the claims that each connection already has, so the change must be visible in data that it looks up. Nodes that
     /// are unreachable receive the request when they return, unless this node has stopped or removed them. Version 0.2 ignores it.
+    /// Cancellation ends only the wait: the request is still delivered.
     /// </remarks>
     /// <returns>
     /// Completes when the nodes have received the request; the subscriptions end shortly afterwards. The nodes in
@@ -29,6 +30,6 @@ public sealed partial class Tracker
     public Task<HoldersResult> ReauthorizeAsync(string userId, CancellationToken cancellationToken = default)
     {
         Settings.CheckKey(userId);
-        return _reauthorizations.SendAsync(userId, cancellationToken);
+        return _reauthorizations.SendAsync(userId).WaitAsync(cancellationToken);
     }
 }

@@ -19,7 +19,7 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
     // Each entry has one running retry loop, which removes the entry when it ends.
     private readonly Dictionary<string, HashSet<string>> _pendingUsersByAddress = [];
 
-    public async Task<HoldersResult> SendAsync(string userId, CancellationToken cancellationToken)
+    public async Task<HoldersResult> SendAsync(string userId)
     {
         var nodesByIsDown = runtime.Directory.Nodes.ToLookup(node => node.State == MemberState.Down, node => node.Record.Node);
         foreach (var node in nodesByIsDown[true])
@@ -28,7 +28,7 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
         // The request travels as a disconnect of a placeholder presence. The receiver recognizes that, and closes no connection.
         var requests = nodesByIsDown[false].Append(runtime.Directory.Self).Select(node => UserConnections.ToReauthorize(node, userId));
         var result = await forwarding
-            .SendToHoldersAsync(HolderAction.Disconnect, requests, text: "", cancellationToken)
+            .SendToHoldersAsync(HolderAction.Disconnect, requests, text: "", CancellationToken.None)
             .ConfigureAwait(false);
         foreach (var node in result.Unanswered)
             KeepForRetry(node.Address, userId);

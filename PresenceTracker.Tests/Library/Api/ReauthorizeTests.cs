@@ -16,15 +16,19 @@ public sealed class ReauthorizeTests : EdgeTest
         other.Tracker.ReauthorizationRequested += received.Enqueue;
         await Expect.UntilAsync(() => caller.Tracker.Nodes.Count == 2, "the nodes to know each other");
 
-        // Ann's request is sent and gets no response. Bob's is not sent, because the other node is known to be down.
+        // Ann's request gets no response, and the caller stops waiting for Cat's. Bob's is not sent, because the node is known to be down.
         network.Partition(otherPort, [callerPort], PartitionKind.Reset);
         var unanswered = caller.Tracker.ReauthorizeAsync("ann");
+        using var cancellation = new CancellationTokenSource();
+        var canceled = caller.Tracker.ReauthorizeAsync("cat", cancellation.Token);
+        await cancellation.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => canceled);
         await Expect.UntilAsync(() => caller.Tracker.Nodes.Any(node => node.State == NodeState.Down), "failure detection");
         await unanswered;
         await caller.Tracker.ReauthorizeAsync("bob");
         Assert.DoesNotContain("bob", received);
         network.Heal();
 
-        await Expect.UntilAsync(() => received.Contains("ann") && received.Contains("bob"), "both requests to arrive");
+        await Expect.UntilAsync(() => received.ToHashSet().SetEquals(["ann", "bob", "cat"]), "all requests to arrive");
     }
 }
