@@ -127,9 +127,11 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
 
         var (before, joined) = (_joined, WatchOnly ? null : Topic);
         _joined = joined;
+
+        // The circuit runs these calls in order. The join goes first, so that friends do not see the user go offline in between.
+        var joining = joined is null ? Task.CompletedTask : JoinAsync(joined);
         var leaving = before is null || before == joined ? Task.CompletedTask : Circuit.RemoveHolderAsync(this, before);
-        await (joined is null ? Task.CompletedTask : JoinAsync(joined));
-        await leaving;
+        await Task.WhenAll(joining, leaving);
     }
 
     protected override void BuildRenderTree(RenderTreeBuilder builder)

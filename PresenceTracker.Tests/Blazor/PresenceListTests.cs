@@ -43,6 +43,48 @@ public sealed class PresenceListTests : EdgeTest
         await Expect.UntilAsync(() => node.Tracker.List(Room).Keys.SequenceEqual(["ann"]), "ann to be listed");
     }
 
+    [Fact]
+    public async Task Changing_the_topic_joins_the_new_one_before_leaving_the_old_one()
+    {
+        // With one shard, the events of different topics keep their order.
+        var app = DisposeAfterTest(
+            await HubApp.StartAsync("presence.shards = 1", add: services => services.AddServerSideBlazor().AddPresence())
+        );
+        await using var events = await app.Tracker.SubscribeEventsAsync();
+        await using var page = new BlazorPage(app.Services, "ann");
+        await page.ConnectAsync();
+        await using var renderer = new InteractiveRenderer(page.Services);
+        var chat = new Chat();
+        await renderer.Dispatcher.InvokeAsync(() => renderer.BeginRenderingComponent(chat, ParameterView.Empty).QuiescenceTask);
+
+        await chat.OpenAsync("room:2");
+
+        var changes = await events.Events().Take(3).ToListAsync().AsTask().InTime();
+        Assert.Equal(
+            ["Joined room:1", "Joined room:2", "Left room:1"],
+            changes.Select(it => $"{it.Change.Kind} {it.Change.Presence.Topic}")
+        );
+    }
+
+    private sealed class Chat : ComponentBase
+    {
+        private string _topic = "room:1";
+
+        public Task OpenAsync(string topic) =>
+            InvokeAsync(() =>
+            {
+                _topic = topic;
+                StateHasChanged();
+            });
+
+        protected override void BuildRenderTree(RenderTreeBuilder builder)
+        {
+            builder.OpenComponent<PresenceList>(0);
+            builder.AddAttribute(1, nameof(PresenceList.Topic), _topic);
+            builder.CloseComponent();
+        }
+    }
+
     private sealed class InteractiveRenderer(IServiceProvider services) : StaticHtmlRenderer(services, NullLoggerFactory.Instance)
     {
         protected override RendererInfo RendererInfo { get; } = new("Server", isInteractive: true);
