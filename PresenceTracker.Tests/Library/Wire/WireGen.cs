@@ -471,6 +471,7 @@ internal static class WireGen
                 {
                     SinceUnixSeconds = entry.Lease.Grace,
                     IsInvisible = dot % 3 == 0,
+                    LoginStamp = dot % 2 == 0 && entry.Lease.Term == 0 ? entry.Lease.Grace : 0,
                 }
             );
         }
