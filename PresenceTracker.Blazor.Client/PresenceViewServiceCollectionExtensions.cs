@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Http.Connections;
 using Microsoft.AspNetCore.Http.Connections.Client;
 using Microsoft.AspNetCore.SignalR.Client;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using PresenceTracker.Blazor.Client;
 using PresenceTracker.SignalR.Client;
@@ -10,7 +11,7 @@ using PresenceTracker.SignalR.Client;
 namespace Microsoft.Extensions.DependencyInjection;
 
 /// <summary>Adds presence to Blazor WebAssembly.</summary>
-public static class PresenceViewServiceCollectionExtensions
+public static partial class PresenceViewServiceCollectionExtensions
 {
     /// <summary>Adds the services that the presence components need in the browser. All components share one connection.</summary>
     /// <param name="hubUrl">The URL of <c>MapPresenceHub</c>, absolute or relative to the application's base URL.</param>
@@ -39,7 +40,13 @@ public static class PresenceViewServiceCollectionExtensions
                 options.SkipNegotiation = true;
                 configure?.Invoke(provider, options);
             });
-            return new PresenceHubClient(builder.Build(), provider.GetService<IOptions<PresenceHubClientOptions>>()?.Value);
+            var client = new PresenceHubClient(builder.Build(), provider.GetService<IOptions<PresenceHubClientOptions>>()?.Value);
+            if (provider.GetService<ILogger<PresenceHubClient>>() is { } logger)
+                client.HandlerFailed += error => LogClientFailed(logger, error);
+            return client;
         }
     }
+
+    [LoggerMessage(3420, LogLevel.Error, "The presence client failed to handle an event")]
+    private static partial void LogClientFailed(ILogger logger, Exception error);
 }

@@ -17,7 +17,8 @@ internal sealed class PresenceCircuitHandler(CircuitPresence presence) : Circuit
 
     public override Task OnConnectionDownAsync(Circuit circuit, CancellationToken cancellationToken)
     {
-        _ = presence.DisconnectedAsync(ClientActivity.Current?.Silence ?? TimeSpan.Zero);
+        var silence = ClientActivity.Current?.Silence ?? TimeSpan.Zero;
+        presence.Background.Observe(nameof(PresenceCircuitHandler), presence.DisconnectedAsync(silence));
         return Task.CompletedTask;
     }
 

@@ -78,7 +78,11 @@ public static class PresenceServerSideBlazorBuilderExtensions
 
     private static PresenceHubClient CreateViewClient(IServiceProvider services)
     {
-        var options = new PresenceHubClientOptions { JsonSerializerOptions = services.GetRequiredService<Tracker>().JsonSerializerOptions };
-        return new(ActivatorUtilities.CreateInstance<CircuitViewTransport>(services), options, TimeProvider.System, Random.Shared);
+        var tracker = services.GetRequiredService<Tracker>();
+        var options = new PresenceHubClientOptions { JsonSerializerOptions = tracker.JsonSerializerOptions };
+        var transport = ActivatorUtilities.CreateInstance<CircuitViewTransport>(services);
+        var client = new PresenceHubClient(transport, options, TimeProvider.System, Random.Shared);
+        client.HandlerFailed += error => tracker.Background.ReportFailure(nameof(PresenceHubClient), error);
+        return client;
     }
 }

@@ -114,11 +114,8 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
             if (_pending.Bytes > 0 && !_isRetrying)
             {
                 _isRetrying = true;
-                ThreadPool.UnsafeQueueUserWorkItem(
-                    changes => nodes.Background.Observe(nameof(RemoteGroupChanges), changes.RetryPendingAsync()),
-                    this,
-                    preferLocal: false
-                );
+                using (ExecutionContext.SuppressFlow())
+                    nodes.Background.StartLoop(nameof(RemoteGroupChanges), RetryPendingAsync);
             }
 
             if (isAccepted)

@@ -90,8 +90,11 @@ internal sealed partial class TopicFeeds : IDisposable
         Forget(feed);
 
         // The tracker logs its own failures.
-        if (failure is not PresenceException)
-            LogFeedFailed(failure, LogText.Escape(feed.Topic));
+        if (failure is PresenceException)
+            return;
+
+        Tracker.Background.CountFailure(nameof(TopicFeed));
+        LogFeedFailed(failure, LogText.Escape(feed.Topic));
     }
 
     public void Dispose() => Metrics.Dispose();

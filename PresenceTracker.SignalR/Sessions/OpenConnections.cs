@@ -64,7 +64,7 @@ internal sealed class OpenConnections(Tracker tracker, SessionRegistry sessions)
 
         // The read loop must not keep the execution context of the first connection.
         using (ExecutionContext.SuppressFlow())
-            sessions.Background.Observe(nameof(OpenConnections), Task.Run(() => ReadAsync(channel)));
+            sessions.Background.StartLoop(nameof(OpenConnections), () => ReadAsync(channel));
         return channel;
     }
 
