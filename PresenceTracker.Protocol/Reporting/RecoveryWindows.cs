@@ -3,7 +3,8 @@ namespace PresenceTracker.Protocol.Reporting;
 /// <summary>The periods in which a node reports more cautiously: after a failure, or after it has resent every presence.</summary>
 /// <remarks>
 /// A reporter is a node that sends events to a shared webhook or handler. During a repair, it corrects the events that it sent while
-/// another reporter was unreachable.
+/// another reporter was unreachable. A time is stable once all reporters have received each other's writes up to it. That is only
+/// established on demand, so opening a window requests it.
 /// </remarks>
 internal sealed class RecoveryWindows(ReportingOptions options, ReportingClock clock, Stability stability, FollowedKeys keys)
 {
@@ -30,6 +31,7 @@ internal sealed class RecoveryWindows(ReportingOptions options, ReportingClock c
 
     public void AssumeViewsDiffer(TimeSpan duration)
     {
+        // Another reporter may also have reported any of these keys, so their next events need IDs that it cannot have used.
         if (!MayViewsDiffer)
             keys.Dispute(since: 0);
         if (clock.Now + duration > _viewsMayDifferUntil)

@@ -71,7 +71,7 @@ internal sealed class ReceiverChecker(RecoveryDeadline deadline, OutsiderReports
     private static IEnumerable<string> KeysOn(SimulatedNode node, Func<ulong, bool> isHolder) =>
         from presence in node.Reporter!.Presences
         where isHolder(presence.Node.Incarnation.ProcessId)
-        select ReceiverFold.NameOf(presence.Topic, presence.Key);
+        select ReceiverState.NameOf(presence.Topic, presence.Key);
 
     private void RequireOutsider(SimulatedCluster cluster, string name)
     {

@@ -19,7 +19,7 @@ internal sealed class SimulatedReceiver(SimulatedCluster cluster)
 
     public ReceiverHealth Health { get; set; }
 
-    public ReceiverFold Fold { get; } = new();
+    public ReceiverState Fold { get; } = new();
 
     public int Resets { get; private set; }
 
@@ -48,7 +48,7 @@ internal sealed class SimulatedReceiver(SimulatedCluster cluster)
         foreach (var report in events)
         {
             var (presence, came) = (report.Change.Presence, report.Change.Kind == PresenceEventKind.Joined);
-            var name = ReceiverFold.NameOf(presence.Topic, presence.Key);
+            var name = ReceiverState.NameOf(presence.Topic, presence.Key);
             var isApplied = Fold.Apply(report.Change.Id, name, report.ChangesKey ? came : null, report.At);
             if (isApplied)
                 _lastReports[name] = new LastReport(from, report.At, report, cluster.UnixMilliseconds);

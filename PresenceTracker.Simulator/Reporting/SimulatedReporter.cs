@@ -29,9 +29,9 @@ internal sealed class SimulatedReporter(SimulatedNode node, ReportingOptions opt
     /// <summary>Whether the node has left its cluster gracefully.</summary>
     public bool HasLeft => _drainsUntil is not null;
 
-    /// <summary>The keys that the node lists, as <see cref="ReceiverFold.NameOf"/> writes them.</summary>
+    /// <summary>The keys that the node lists, as <see cref="ReceiverState.NameOf"/> writes them.</summary>
     public IEnumerable<string> Listed =>
-        ApplicationTopics.SelectMany(topic => topic.Keys.Select(key => ReceiverFold.NameOf(topic.Topic, key)));
+        ApplicationTopics.SelectMany(topic => topic.Keys.Select(key => ReceiverState.NameOf(topic.Topic, key)));
 
     /// <summary>The presences that the node lists, without the internal ones.</summary>
     public IEnumerable<Presence> Presences => ApplicationTopics.SelectMany(topic => topic);

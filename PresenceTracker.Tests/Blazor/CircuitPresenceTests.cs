@@ -5,7 +5,7 @@ using PresenceTracker.Subscriptions;
 namespace PresenceTracker.Tests.Blazor;
 
 /// <summary>Presence while a Blazor circuit connects, disconnects, reconnects and closes.</summary>
-public sealed class CircuitPresenceTests : EdgeTest
+public sealed class CircuitPresenceTests : WebServerTest
 {
     // Never expires during a test, so any observed leave has bypassed the grace period.
     private static readonly TimeSpan LongGrace = TimeSpan.FromHours(1);

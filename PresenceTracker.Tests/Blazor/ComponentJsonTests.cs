@@ -4,7 +4,7 @@ using PresenceTracker.SignalR.Client;
 
 namespace PresenceTracker.Tests.Blazor;
 
-public sealed class ComponentJsonTests : EdgeTest
+public sealed class ComponentJsonTests : WebServerTest
 {
     [Fact]
     public async Task Components_on_the_server_write_and_read_metas_with_the_JSON_options_of_the_tracker()

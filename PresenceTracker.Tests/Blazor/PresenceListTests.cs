@@ -7,7 +7,7 @@ using PresenceTracker.Blazor;
 namespace PresenceTracker.Tests.Blazor;
 
 /// <summary><see cref="PresenceList"/> on an interactive page.</summary>
-public sealed class PresenceListTests : EdgeTest
+public sealed class PresenceListTests : WebServerTest
 {
     [Fact]
     public async Task Setting_the_key_replaces_the_guest_presence()

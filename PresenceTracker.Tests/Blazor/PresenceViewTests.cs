@@ -6,7 +6,7 @@ using PresenceTracker.SignalR.Client;
 namespace PresenceTracker.Tests.Blazor;
 
 /// <summary><see cref="PresenceView"/> behaves the same in Blazor Server and in WebAssembly.</summary>
-public sealed class PresenceViewTests : EdgeTest
+public sealed class PresenceViewTests : WebServerTest
 {
     [Theory]
     [InlineData(false)]

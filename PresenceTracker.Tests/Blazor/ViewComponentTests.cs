@@ -9,7 +9,7 @@ namespace PresenceTracker.Tests.Blazor;
 
 /// <summary>The keys, page and counts components and <see cref="TrackPresence"/>, on a page of the user ann.</summary>
 [Trait(Suite.Name, Suite.Integration)]
-public sealed class ViewComponentTests : EdgeTest
+public sealed class ViewComponentTests : WebServerTest
 {
     private const string WithEveryone = "keys(bob=1) page(ann=0,bob=1 of 3) counts(3)";
     private const string WithoutBob = "keys() page(ann=0,cat=2 of 2) counts(2)";

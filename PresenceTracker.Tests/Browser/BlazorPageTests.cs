@@ -48,7 +48,7 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
         Assert.False(await bob.EvaluateAsync<bool>("() => !!window.hasMissedAnn"));
 
         // A user who is kicked through another server sees the reason, and rejoins after a reload.
-        await using var moderator = await HubApp.StartAsync($"presence.seeds = [\"{node}\"]", add: EdgeServer.UseDefaultAnswerWait);
+        await using var moderator = await HubApp.StartAsync($"presence.seeds = [\"{node}\"]", add: WebServer.UseDefaultForwardingTimeout);
         await moderator.Presence.DisconnectAsync("bob", "please read the rules");
         await Expect(bob.Locator(".presence-removed")).ToHaveTextAsync("please read the rules");
         await Expect(Row(ann, "bob")).ToHaveCountAsync(0);

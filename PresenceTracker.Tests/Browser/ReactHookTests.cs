@@ -275,7 +275,7 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
     private Task<HubApp> StartAppAsync(HubApp? first) =>
         HubApp.StartAsync(first: first, map: HubApp.SignInByQuery, authorizer: _authorizer);
 
-    private async Task<IPage> OpenAsync(EdgeServer server, object props)
+    private async Task<IPage> OpenAsync(WebServer server, object props)
     {
         var bundle = await Bundle.Value;
         var page = await chromium.NewPageAsync();

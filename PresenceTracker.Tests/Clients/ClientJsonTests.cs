@@ -5,7 +5,7 @@ using PresenceTracker.SignalR.Client;
 namespace PresenceTracker.Tests.Clients;
 
 /// <summary>Typed metas and payloads in the .NET client.</summary>
-public sealed class ClientJsonTests : EdgeTest
+public sealed class ClientJsonTests : WebServerTest
 {
     private enum Team
     {

@@ -5,7 +5,7 @@ using PresenceTracker.Tests.Host;
 namespace PresenceTracker.Tests.Clients;
 
 /// <summary>The .NET client renews its token on a real Host.</summary>
-public sealed class ClientTokenTests : EdgeTest
+public sealed class ClientTokenTests : WebServerTest
 {
     // The test outlasts the first token, and each renewal has over five seconds to spare for a stall of the process.
     [Fact]

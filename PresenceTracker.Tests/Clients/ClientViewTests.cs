@@ -5,7 +5,7 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.Tests.Clients;
 
 /// <summary>Views and joins without a list in the .NET client, against a real server.</summary>
-public sealed class ClientViewTests : EdgeTest
+public sealed class ClientViewTests : WebServerTest
 {
     [Theory]
     [InlineData(false)]

@@ -6,7 +6,7 @@ using static PresenceTracker.SignalR.Client.RoomChangeKind;
 namespace PresenceTracker.Tests.Clients;
 
 /// <summary>The .NET client with typical application code: game types, throwing handlers and expired tokens.</summary>
-public sealed class HubClientProgramTests : EdgeTest
+public sealed class HubClientProgramTests : WebServerTest
 {
     private HubConnection? _connection;
 

@@ -4,7 +4,7 @@ using PresenceTracker.Host;
 namespace PresenceTracker.Tests.Host;
 
 /// <summary>Client errors are returned to the client, and do not fill the log.</summary>
-public sealed class HostLogTests : EdgeTest
+public sealed class HostLogTests : WebServerTest
 {
     private readonly RecordingLoggerProvider _log = new(category: "");
     private HostNode _node = null!;

@@ -6,7 +6,7 @@ namespace PresenceTracker.Tests.Host;
 
 /// <summary>What a backend learns about invisible users, also when their node fails.</summary>
 [Trait(Suite.Name, Suite.Integration)]
-public sealed class InvisibleEventTests : EdgeTest
+public sealed class InvisibleEventTests : WebServerTest
 {
     // The local preset detects failures sooner.
     private const string Settings = "presence { membership.preset = local, leave-grace = 0 s }\n";

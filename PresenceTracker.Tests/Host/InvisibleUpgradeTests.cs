@@ -40,7 +40,7 @@ public sealed class InvisibleUpgradeTests
 
     private static async Task PutInvisibleAsync(HostProcess host, string topic, string key)
     {
-        using var response = await host.Http.PutAsJsonAsync(EdgeServer.PathOf(topic, key, "?lease=10m&invisible=true"), new { });
+        using var response = await host.Http.PutAsJsonAsync(WebServer.PathOf(topic, key, "?lease=10m&invisible=true"), new { });
         response.EnsureSuccessStatusCode();
     }
 }

@@ -1,7 +1,7 @@
 namespace PresenceTracker.Tests.Host;
 
 /// <summary>How a node responds before it has synchronized with its seed. The seed is suspended until each test resumes it.</summary>
-public sealed class NotReadyTests : EdgeTest
+public sealed class NotReadyTests : WebServerTest
 {
     private static readonly object Alice = new[] { "alice" };
 

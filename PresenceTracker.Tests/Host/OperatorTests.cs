@@ -4,7 +4,7 @@ using System.Net.Http.Json;
 namespace PresenceTracker.Tests.Host;
 
 /// <summary>An operator finds and ends stale presences through any node.</summary>
-public sealed class OperatorTests : EdgeTest
+public sealed class OperatorTests : WebServerTest
 {
     private HostNode _a = null!;
     private HostNode _b = null!;

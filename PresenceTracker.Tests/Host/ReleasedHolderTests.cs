@@ -47,7 +47,7 @@ public sealed class ReleasedHolderTests
         var older = cluster.Hosts[0];
         await using var bob = await SignalRClient.ConnectAsync(older.Hub);
         await bob.JoinAsync(Room, "bob");
-        await using var current = await HostNode.StartAsync(EdgeServer.UseDefaultAnswerWait, ["--seeds", older.NodeAddress]);
+        await using var current = await HostNode.StartAsync(WebServer.UseDefaultForwardingTimeout, ["--seeds", older.NodeAddress]);
         await Expect.UntilAsync(() => current.Tracker.IsOnline("bob"), "bob to be listed");
 
         await Eventually.HoldsAsync("an answer", Expect.WaitTimeout, async () =>

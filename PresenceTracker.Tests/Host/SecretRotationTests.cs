@@ -96,7 +96,7 @@ public sealed class SecretRotationTests : IAsyncLifetime
 
     private static async Task<HttpStatusCode> PutAsync(HostProcess host, string key, string generation)
     {
-        using var request = new HttpRequestMessage(HttpMethod.Put, EdgeServer.PathOf(Room, key, "?lease=1h"));
+        using var request = new HttpRequestMessage(HttpMethod.Put, WebServer.PathOf(Room, key, "?lease=1h"));
         request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", Secret("API_KEY", generation));
         using var response = await host.Http.SendAsync(request);
         return response.StatusCode;

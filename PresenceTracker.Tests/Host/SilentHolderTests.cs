@@ -4,7 +4,7 @@ using Replay;
 namespace PresenceTracker.Tests.Host;
 
 /// <summary>Requests to one node for a lease whose holder, another node, is up but does not respond.</summary>
-public sealed class SilentHolderTests : EdgeTest
+public sealed class SilentHolderTests : WebServerTest
 {
     private const int OutstandingMax = 1_024;
 
@@ -16,7 +16,7 @@ public sealed class SilentHolderTests : EdgeTest
     {
         _holder = DisposeAfterTest(await HostNode.StartAsync());
         _forwarder = DisposeAfterTest(
-            await HostNode.StartAsync(EdgeServer.UseDefaultAnswerWait, ["--seeds", _holder.Tracker.Self.Address])
+            await HostNode.StartAsync(WebServer.UseDefaultForwardingTimeout, ["--seeds", _holder.Tracker.Self.Address])
         );
         await _holder.PutAsync(Room, "alice");
         await Expect.UntilAsync(() => _forwarder.Tracker.List(Room).Contains("alice"), "alice is seen on the other node");

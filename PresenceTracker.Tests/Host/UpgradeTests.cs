@@ -15,7 +15,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     private const string Lease = "10m";
 
     // If the holder of a lease does not answer within this time, as in a machine stall, the Host that got the renewal takes over.
-    private static readonly TimeSpan AnswerWait = LeaseActor.Options.AnswerWait;
+    private static readonly TimeSpan ForwardingTimeout = LeaseActor.Options.AnswerWait;
 
     // A key whose lease is always renewed through the Host that is replaced next.
     private const string LeasedKey = "alice";
@@ -77,7 +77,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
             refs = await Task.WhenAll(cluster.Hosts.Select(host => host.PutAsync(Room, host.NodeAddress, Lease)));
             await HostCluster.WaitForKeysAsync(cluster.Hosts, Room, [.. keys, LeasedKey]);
             renewed = await Task.WhenAll(next.Zip(keys, (host, key) => host.PutAsync(Room, key, Lease)));
-        } while (!refs.SequenceEqual(renewed) && RunningTime.LongestStall(began) >= AnswerWait / 2 && ++attempts < 5);
+        } while (!refs.SequenceEqual(renewed) && RunningTime.LongestStall(began) >= ForwardingTimeout / 2 && ++attempts < 5);
 
         Assert.Equal(refs, renewed);
         await Task.WhenAll(next.Zip(keys, (host, key) => host.DeleteAsync(Room, key)));

@@ -14,7 +14,7 @@ internal sealed class WebhookBackend : IAsyncDisposable
     public const string Secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
 
     private readonly WebApplication _app;
-    private readonly ReceiverFold _onlineKeys = new();
+    private readonly ReceiverState _onlineKeys = new();
     private int _failures;
     private int _failureStatus;
     private int _bytesMax;
@@ -123,7 +123,7 @@ internal sealed class WebhookBackend : IAsyncDisposable
             if ((string)change["event"]! == "reset")
                 _onlineKeys.Reset(id, at);
             else
-                _onlineKeys.Apply(id, ReceiverFold.NameOf((string)change["topic"]!, (string)change["key"]!), came, at);
+                _onlineKeys.Apply(id, ReceiverState.NameOf((string)change["topic"]!, (string)change["key"]!), came, at);
         }
     }
 }

@@ -251,7 +251,7 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
         foreach (var host in _cluster.Hosts.Select(Authorized))
         {
             var rooms = await Task.WhenAll(
-                MovingCrowd.Rooms.Select(async room => (await host.ListAsync(room)).Keys.Select(key => ReceiverFold.NameOf(room, key)))
+                MovingCrowd.Rooms.Select(async room => (await host.ListAsync(room)).Keys.Select(key => ReceiverState.NameOf(room, key)))
             );
             views.Add((host.Name, rooms.SelectMany(keys => keys)));
         }

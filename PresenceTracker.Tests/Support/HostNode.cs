@@ -5,7 +5,7 @@ using PresenceTracker.Host;
 namespace PresenceTracker.Tests.Support;
 
 /// <summary>A complete Host that runs in the test process.</summary>
-internal sealed class HostNode : EdgeServer
+internal sealed class HostNode : WebServer
 {
     private HostNode(WebApplication app)
         : base(app) { }
@@ -28,7 +28,7 @@ internal sealed class HostNode : EdgeServer
         var app = HostApplication.Build(["--urls", "http://127.0.0.1:0", "--node-port", "0", .. arguments], services =>
         {
             IgnoreOtherNodes(services, isStarting);
-            services.Configure<PresenceTrackerOptions>(options => options.AnswerWait = Expect.WaitTimeout);
+            services.Configure<PresenceTrackerOptions>(options => options.ForwardingTimeout = Expect.WaitTimeout);
             replaceServices?.Invoke(services);
         });
         isStarting.Value = true;

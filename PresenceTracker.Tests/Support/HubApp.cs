@@ -6,7 +6,7 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.Tests.Support;
 
 /// <summary>An application with the presence hub, the socket and the HTTP endpoints.</summary>
-internal sealed class HubApp : EdgeServer
+internal sealed class HubApp : WebServer
 {
     public const int TopicsMax = 3;
 

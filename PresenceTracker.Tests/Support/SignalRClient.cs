@@ -31,7 +31,7 @@ internal sealed class SignalRClient : IAsyncDisposable
         };
     }
 
-    public static Task<SignalRClient> ConnectAsync(EdgeServer server) => ConnectAsync(server.Hub);
+    public static Task<SignalRClient> ConnectAsync(WebServer server) => ConnectAsync(server.Hub);
 
     public static async Task<SignalRClient> ConnectAsync(Uri hub)
     {

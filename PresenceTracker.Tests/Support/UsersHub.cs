@@ -73,7 +73,7 @@ internal sealed class UsersClient : IAsyncDisposable
     public HubConnection Connection { get; }
 
     /// <param name="user">Null for an anonymous client.</param>
-    public static async Task<UsersClient> ConnectAsync(EdgeServer server, string? user)
+    public static async Task<UsersClient> ConnectAsync(WebServer server, string? user)
     {
         var url = new Uri(server.Url, user is null ? UsersHub.Path : $"{UsersHub.Path}?user={user}");
         var client = new UsersClient(new HubConnectionBuilder().WithUrl(url).Build());

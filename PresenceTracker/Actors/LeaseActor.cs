@@ -24,11 +24,11 @@ internal sealed class LeaseActor : PartActor
         : base(runtime, Part.Leases)
     {
         _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.LegacyNodes, Name);
-        var options = Options with { AnswerWait = runtime.AnswerWait };
+        var options = Options with { AnswerWait = runtime.ForwardingTimeout };
         _part = new LeasesPart(options, runtime.StartedAs, runtime.Settings.ShardCount, runtime.Refs.Next);
     }
 
-    /// <summary>The defaults. A node can have its own <see cref="NodeRuntime.AnswerWait"/>.</summary>
+    /// <summary>The defaults. A node can have its own <see cref="NodeRuntime.ForwardingTimeout"/>.</summary>
     public static LeaseOptions Options { get; } = new();
 
     protected override void OnReceive(object message)

@@ -89,8 +89,8 @@ internal sealed class NodeRuntime : INodeContext
 
     public PeerPorts Ports { get; init; } = new();
 
-    /// <inheritdoc cref="PresenceTrackerOptions.AnswerWait"/>
-    public TimeSpan AnswerWait { get; init; } = LeaseActor.Options.AnswerWait;
+    /// <inheritdoc cref="PresenceTrackerOptions.ForwardingTimeout"/>
+    public TimeSpan ForwardingTimeout { get; init; } = LeaseActor.Options.AnswerWait;
 
     public Quarantines Quarantines { get; } = new();
 

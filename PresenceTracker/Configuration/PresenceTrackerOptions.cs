@@ -140,7 +140,7 @@ public sealed class PresenceTrackerOptions
     internal bool HasSection { get; set; }
 
     /// <summary>How long a forwarded call waits for the node that holds the presence. Only tests change it.</summary>
-    internal TimeSpan AnswerWait { get; set; } = new LeaseOptions().AnswerWait;
+    internal TimeSpan ForwardingTimeout { get; set; } = new LeaseOptions().AnswerWait;
 
     /// <summary>The name of the actor system. It is part of every actor address, so it must be the same on all nodes.</summary>
     internal const string SystemName = "presence";

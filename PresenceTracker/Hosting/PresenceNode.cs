@@ -131,7 +131,7 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
         var config = configuration.Config;
         try
         {
-            var nodeSetup = ActorSystemSetup.Create(new SystemSetup(configuration.Settings, options.AnswerWait));
+            var nodeSetup = ActorSystemSetup.Create(new SystemSetup(configuration.Settings, options.ForwardingTimeout));
             if (options.JsonSerializerOptions is { } json)
                 nodeSetup = nodeSetup.WithSetup(new PresenceJsonSetup(json));
             var system = options.TimeProvider is { } clock
@@ -204,10 +204,10 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
     /// <summary>
     /// Marks an actor system that <see cref="PresenceNode"/> created, and carries the settings that HOCON cannot express.
     /// </summary>
-    internal sealed class SystemSetup(PresenceSettings settings, TimeSpan answerWait) : Setup
+    internal sealed class SystemSetup(PresenceSettings settings, TimeSpan forwardingTimeout) : Setup
     {
         public PresenceSettings Settings { get; } = settings;
 
-        public TimeSpan AnswerWait { get; } = answerWait;
+        public TimeSpan ForwardingTimeout { get; } = forwardingTimeout;
     }
 }

@@ -71,7 +71,7 @@ public sealed class PresenceTrackerExtension : IExtension
         {
             Ports = new PeerPorts(HandshakeTrial.For(system)) { Resolver = PeerResolver.For(system.Settings.Config) },
             Json = PresenceJsonSetup.Of(system),
-            AnswerWait = nodeSetup.HasValue ? nodeSetup.Value.AnswerWait : LeaseActor.Options.AnswerWait,
+            ForwardingTimeout = nodeSetup.HasValue ? nodeSetup.Value.ForwardingTimeout : LeaseActor.Options.AnswerWait,
         };
         runtime.Ports.DialFailed = error => runtime.Background.ReportFailure("port-probe", error);
         runtime.Gauges.Observe(serializer);

@@ -56,9 +56,9 @@ internal sealed class LeaseKeeper(Backend backend, History history, Stopwatch cl
     private Task<HttpResponseMessage> SendAsync(HttpClient host, ImmutableArray<LeaseChange> changes) =>
         changes switch
         {
-            [{ Number: null } end] => host.DeleteAsync(EdgeServer.PathOf(backend.Topic, end.Key, "")),
+            [{ Number: null } end] => host.DeleteAsync(WebServer.PathOf(backend.Topic, end.Key, "")),
             [var only] => host.PutAsync(
-                EdgeServer.PathOf(backend.Topic, only.Key, $"?lease={LeaseWrite.Lease.TotalSeconds}s"),
+                WebServer.PathOf(backend.Topic, only.Key, $"?lease={LeaseWrite.Lease.TotalSeconds}s"),
                 JsonContent.Create(new { n = only.Number })
             ),
             _ => host.PostAsync($"api/presences?lease={LeaseWrite.Lease.TotalSeconds}s", Lines(changes)),

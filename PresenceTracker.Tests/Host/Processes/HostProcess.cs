@@ -75,14 +75,14 @@ internal sealed class HostProcess : ChildProcess
     public async Task<string> PutAsync(string topic, string key, string lease = "30s", string meta = "{}")
     {
         using var body = new StringContent(meta, Encoding.UTF8, "application/json");
-        using var response = await Http.PutAsync(EdgeServer.PathOf(topic, key, $"?lease={lease}"), body);
+        using var response = await Http.PutAsync(WebServer.PathOf(topic, key, $"?lease={lease}"), body);
         await EnsureSuccessAsync(response);
         return (await response.Content.ReadFromJsonAsync<JsonObject>())!["ref"]!.GetValue<string>();
     }
 
     public async Task DeleteAsync(string topic, string key)
     {
-        using var response = await Http.DeleteAsync(EdgeServer.PathOf(topic, key, ""));
+        using var response = await Http.DeleteAsync(WebServer.PathOf(topic, key, ""));
         await EnsureSuccessAsync(response);
     }
 
@@ -94,11 +94,11 @@ internal sealed class HostProcess : ChildProcess
 
     /// <param name="http">A client whose base address is that of a Host.</param>
     public static async Task<JsonObject> StateAsync(HttpClient http, string topic) =>
-        (await http.GetFromJsonAsync<JsonObject>(EdgeServer.PathOf(topic, "presences")))!;
+        (await http.GetFromJsonAsync<JsonObject>(WebServer.PathOf(topic, "presences")))!;
 
     public async Task<(int Keys, int Metas)> CountAsync(string topic)
     {
-        var count = await Http.GetFromJsonAsync<JsonObject>(EdgeServer.PathOf(topic, "count"));
+        var count = await Http.GetFromJsonAsync<JsonObject>(WebServer.PathOf(topic, "count"));
         return (count!["keys"]!.GetValue<int>(), count["metas"]!.GetValue<int>());
     }
 

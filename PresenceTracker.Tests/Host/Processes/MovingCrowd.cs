@@ -21,7 +21,7 @@ internal sealed class MovingCrowd(IReadOnlyList<Uri> hosts, string apiKey, int u
         Enumerable
             .Range(0, users)
             .Where(user => _tabs[user] is { Ended.IsCompleted: false })
-            .Select(user => ReceiverFold.NameOf(RoomOf(user), KeyOf(user)))
+            .Select(user => ReceiverState.NameOf(RoomOf(user), KeyOf(user)))
             .Order(StringComparer.Ordinal);
 
     public IEnumerable<string> OfflineKeys =>

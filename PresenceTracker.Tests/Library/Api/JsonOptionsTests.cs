@@ -9,7 +9,7 @@ using PresenceTracker.Tests.Clients;
 namespace PresenceTracker.Tests.Library.Api;
 
 /// <summary>The JSON options of a tracker apply to all of its typed reads, writes and messages.</summary>
-public sealed class JsonOptionsTests : EdgeTest
+public sealed class JsonOptionsTests : WebServerTest
 {
     private const string Quiet = "akka { loglevel = OFF, stdout-loglevel = OFF }";
 

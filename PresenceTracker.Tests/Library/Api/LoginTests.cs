@@ -5,7 +5,7 @@ using PresenceTracker.Tests.Cluster.Network;
 namespace PresenceTracker.Tests.Library.Api;
 
 /// <summary>One session per account through <see cref="Tracker.LogIn"/>, on real nodes.</summary>
-public sealed class LoginTests : EdgeTest
+public sealed class LoginTests : WebServerTest
 {
     private const string EndMarker = "end";
 

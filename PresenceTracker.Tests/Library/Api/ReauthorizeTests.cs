@@ -3,14 +3,14 @@ using PresenceTracker.Tests.Cluster.Network;
 namespace PresenceTracker.Tests.Library.Api;
 
 [Trait(Suite.Name, Suite.Integration)]
-public sealed class ReauthorizeTests : EdgeTest
+public sealed class ReauthorizeTests : WebServerTest
 {
     [Fact]
     public async Task Requests_made_during_a_partition_reach_the_other_node_after_it_heals()
     {
         var network = DisposeAfterTest(new ProxyNetwork());
         var (callerPort, otherPort) = (FreePorts.Take(), FreePorts.Take());
-        var caller = DisposeAfterTest(await HubApp.StartAsync(network.Serve(callerPort), add: EdgeServer.UseDefaultAnswerWait));
+        var caller = DisposeAfterTest(await HubApp.StartAsync(network.Serve(callerPort), add: WebServer.UseDefaultForwardingTimeout));
         var other = DisposeAfterTest(await HubApp.StartAsync(network.Serve(otherPort), caller));
         ConcurrentQueue<string> received = [];
         other.Tracker.ReauthorizationRequested += received.Enqueue;

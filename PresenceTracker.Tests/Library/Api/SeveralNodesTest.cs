@@ -21,7 +21,7 @@ public abstract class SeveralNodesTest(int count, string hocon = "akka.loglevel 
             {
                 NodePort = 0,
                 Hocon = hocon,
-                AnswerWait = Expect.WaitTimeout,
+                ForwardingTimeout = Expect.WaitTimeout,
             };
             if (i > 0)
                 options.Seeds.Add(A.Self.Address);

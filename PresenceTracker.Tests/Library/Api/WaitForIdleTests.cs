@@ -3,7 +3,7 @@ using Microsoft.Extensions.Time.Testing;
 namespace PresenceTracker.Tests.Library.Api;
 
 /// <summary>Applications can test timeouts with a fake clock and without polling.</summary>
-public sealed class WaitForIdleTests : EdgeTest
+public sealed class WaitForIdleTests : WebServerTest
 {
     // A missed message would only fail some of the attempts.
     private const int Attempts = 100;

@@ -6,7 +6,7 @@ namespace PresenceTracker.Tests.Library.Messages;
 
 /// <summary>Three nodes whose node ports can only be reached through relays, as with a sidecar.</summary>
 [Trait(Suite.Name, Suite.Integration)]
-public sealed class NodePortTests : EdgeTest
+public sealed class NodePortTests : WebServerTest
 {
     [Fact]
     public Task All_messages_use_the_node_port_and_a_link_that_is_reset_is_reported() => RunAsync(PartitionKind.Reset);

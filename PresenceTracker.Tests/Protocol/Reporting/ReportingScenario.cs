@@ -131,7 +131,7 @@ internal sealed class ReportingScenario : Checker
         Pass(seconds: 30);
         var expected = Enumerable
             .Range(0, Rooms)
-            .SelectMany(room => keys.Select(key => ReceiverFold.NameOf($"room:{room}", key)))
+            .SelectMany(room => keys.Select(key => ReceiverState.NameOf($"room:{room}", key)))
             .Order()
             .ToList();
         Assert.All(_cluster.Running, node => Assert.Equal(expected, node.Reporter!.Listed.Order()));

@@ -20,10 +20,10 @@ public abstract class AccessCluster : IAsyncLifetime
     internal Members Members { get; } = new();
 
     /// <summary>The node that moderators and publishers use.</summary>
-    internal EdgeServer Moderator { get; private protected set; } = null!;
+    internal WebServer Moderator { get; private protected set; } = null!;
 
     /// <summary>The node that clients connect to.</summary>
-    internal EdgeServer Edge { get; private protected set; } = null!;
+    internal WebServer Edge { get; private protected set; } = null!;
 
     /// <summary>The routes that no user can call.</summary>
     internal abstract IEnumerable<string> OperatorRoutes { get; }

@@ -8,7 +8,7 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.Tests.SignalR.Access;
 
 /// <summary>The hub with the SDK of Azure SignalR Service, which replaces the negotiate endpoint and the transport.</summary>
-public sealed class AzureSignalRTests : EdgeTest
+public sealed class AzureSignalRTests : WebServerTest
 {
     private const string WithKey = "?apikey=secret";
 

@@ -10,7 +10,7 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.Tests.SignalR.Access;
 
 /// <summary>The hub method <c>RenewPresenceToken</c>.</summary>
-public sealed class HubTokenRenewalTests : EdgeTest
+public sealed class HubTokenRenewalTests : WebServerTest
 {
     private readonly FakeTimeProvider _time = TestTokens.NewClock();
     private readonly TaskCompletionSource<Exception?> _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);

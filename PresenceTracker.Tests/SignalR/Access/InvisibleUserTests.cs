@@ -11,7 +11,7 @@ using PresenceTracker.Tests.SignalR.Hubs;
 namespace PresenceTracker.Tests.SignalR.Access;
 
 /// <summary>Users whom the authorizer makes invisible, on each endpoint that tracks presences.</summary>
-public sealed class InvisibleUserTests : EdgeTest
+public sealed class InvisibleUserTests : WebServerTest
 {
     // Supabase clients need this prefix, and the other endpoints accept it.
     private const string Topic = "realtime:lobby";

@@ -9,7 +9,7 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.Tests.SignalR.Access;
 
 /// <summary>What happens to an open connection when its token is replaced or expires, or the authorizer fails.</summary>
-public sealed class NewTokenTests : EdgeTest
+public sealed class NewTokenTests : WebServerTest
 {
     private const string Staff = "realtime-private:staff";
 

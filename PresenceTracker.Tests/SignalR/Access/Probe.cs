@@ -76,7 +76,7 @@ internal abstract partial class Probe : IAsyncDisposable
 /// <param name="User">Null for an anonymous client.</param>
 internal sealed record Visitor(AccessCluster Cluster, string Topic, string? User, DateTimeOffset? Expiry = null)
 {
-    public EdgeServer Server => Cluster.Edge;
+    public WebServer Server => Cluster.Edge;
 
     public string Token => Cluster.TokenOf(this);
 

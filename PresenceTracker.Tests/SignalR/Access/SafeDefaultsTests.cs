@@ -10,7 +10,7 @@ using PresenceTracker.Tests.Blazor;
 namespace PresenceTracker.Tests.SignalR.Access;
 
 /// <summary>Ordinary configurations that must not give a user or an anonymous caller more than the application meant to.</summary>
-public sealed class SafeDefaultsTests : EdgeTest
+public sealed class SafeDefaultsTests : WebServerTest
 {
     [Fact]
     public async Task Only_a_role_or_a_policy_makes_a_user_an_operator()
@@ -83,7 +83,7 @@ public sealed class SafeDefaultsTests : EdgeTest
     public async Task One_option_closes_every_anonymous_read()
     {
         await using var host = await HostNode.StartAsync("--api-key", "secret", "--hub-allow-anonymous", "false");
-        string[] paths = [.. from rest in (string[])["presences", "count", "events"] select EdgeServer.PathOf(Room, rest), "/api/nodes"];
+        string[] paths = [.. from rest in (string[])["presences", "count", "events"] select WebServer.PathOf(Room, rest), "/api/nodes"];
         foreach (var path in paths)
             await Problem.AssertAsync(await host.Http.GetAsync(path), HttpStatusCode.Unauthorized);
 

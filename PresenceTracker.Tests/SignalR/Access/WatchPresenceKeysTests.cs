@@ -8,7 +8,7 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.Tests.SignalR.Access;
 
 /// <summary>The hub method <c>WatchPresenceKeys</c>. Ann, Bob and Cat are online.</summary>
-public sealed class WatchPresenceKeysTests : EdgeTest
+public sealed class WatchPresenceKeysTests : WebServerTest
 {
     private readonly Channel<string> _events = Channel.CreateUnbounded<string>();
     private readonly KeyAuthorizer _authorizer = new();

@@ -10,7 +10,7 @@ namespace PresenceTracker.Tests.SignalR.Backplane;
 /// Three servers with the backplane must behave like one. Two of them also use presence. The clients use JSON and MessagePack, and one uses
 /// long polling.
 /// </summary>
-public sealed class BackplaneTests : EdgeTest
+public sealed class BackplaneTests : WebServerTest
 {
     private readonly List<HubServer> _servers = [];
     private readonly List<EchoClient> _clients = [];

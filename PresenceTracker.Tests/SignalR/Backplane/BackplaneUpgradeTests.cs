@@ -8,7 +8,7 @@ namespace PresenceTracker.Tests.SignalR.Backplane;
 
 /// <summary>One hub on a current server and on a server with the real libraries of release 0.2.0.</summary>
 [Trait(Suite.Name, Suite.Integration)]
-public sealed class BackplaneUpgradeTests : EdgeTest
+public sealed class BackplaneUpgradeTests : WebServerTest
 {
     [Fact]
     public async Task Messages_and_group_changes_cross_between_the_releases_in_both_directions()

@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.SignalR.Backplane;
 /// <summary>A client that is stalled for a second counts as slow, so this needs an idle machine.</summary>
 [Trait(Suite.Name, Suite.Integration)]
 [Collection(ProcessCollection.Name)]
-public sealed class BurstTests(ITestOutputHelper output) : EdgeTest
+public sealed class BurstTests(ITestOutputHelper output) : WebServerTest
 {
     [Fact]
     public Task A_burst_far_above_the_queue_limit_reaches_a_client_that_keeps_reading() =>

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.SignalR.Backplane;
 
-public sealed class CanceledInvocationTests : EdgeTest
+public sealed class CanceledInvocationTests : WebServerTest
 {
     [Fact]
     public async Task Canceling_an_invocation_on_another_server_leaves_no_entry_on_either()

@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.SignalR.Protocol;
 namespace PresenceTracker.Tests.SignalR.Backplane;
 
 /// <summary>One of several servers that host <see cref="EchoHub"/>.</summary>
-internal sealed class HubServer : EdgeServer
+internal sealed class HubServer : WebServer
 {
     private HubServer(WebApplication app, CountingProtocol json)
         : base(app) => Json = json;

@@ -8,7 +8,7 @@ using PresenceTracker.Messages;
 namespace PresenceTracker.Tests.SignalR.Backplane;
 
 [Trait(Suite.Name, Suite.Integration)]
-public sealed class MessageLimitTests : EdgeTest
+public sealed class MessageLimitTests : WebServerTest
 {
     [Fact]
     public async Task A_payload_of_16_MiB_arrives_and_a_message_or_result_above_the_limit_fails()

@@ -3,7 +3,7 @@ using PresenceTracker.Tests.Library.Diagnostics;
 
 namespace PresenceTracker.Tests.SignalR.Backplane;
 
-public sealed class PartitionedServerTests : EdgeTest
+public sealed class PartitionedServerTests : WebServerTest
 {
     /// <summary>Otherwise a user who was removed from a private room would keep reading it.</summary>
     [Fact]

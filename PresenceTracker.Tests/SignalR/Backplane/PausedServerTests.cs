@@ -3,7 +3,7 @@ using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.SignalR.Backplane;
 
-public sealed class PausedServerTests : EdgeTest
+public sealed class PausedServerTests : WebServerTest
 {
     /// <summary>
     /// Messages to a paused server are dropped when its queue is full. The caller of a dropped invocation must not wait forever.

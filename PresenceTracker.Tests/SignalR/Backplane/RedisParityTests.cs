@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.SignalR.Backplane;
 /// <summary>Runs the same steps against our backplane and against Redis, with two servers and a client on each.</summary>
 [Trait(Suite.Name, Suite.Integration)]
 [Collection(ProcessCollection.Name)]
-public sealed class RedisParityTests(ITestOutputHelper output) : EdgeTest
+public sealed class RedisParityTests(ITestOutputHelper output) : WebServerTest
 {
     private Action<ISignalRServerBuilder> _addBackplane = null!;
     private HubServer _first = null!;

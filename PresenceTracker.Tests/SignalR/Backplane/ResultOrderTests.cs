@@ -8,7 +8,7 @@ namespace PresenceTracker.Tests.SignalR.Backplane;
 /// Presence events wait in a connection's send queue (its outbox), but SignalR writes method results directly. If a hub's message waited
 /// behind a blocked presence event, the result of the method that sent it would arrive first.
 /// </summary>
-public sealed class ResultOrderTests : EdgeTest
+public sealed class ResultOrderTests : WebServerTest
 {
     [Fact]
     public async Task A_hub_message_does_not_wait_in_the_outbox_for_presence_where_a_result_would_overtake_it()

@@ -4,7 +4,7 @@ using PresenceTracker.Tests.Library.Diagnostics;
 namespace PresenceTracker.Tests.SignalR.Backplane;
 
 /// <summary>Disconnection of clients that stop reading, and the memory that their queued messages use.</summary>
-public sealed class SlowClientTests : EdgeTest
+public sealed class SlowClientTests : WebServerTest
 {
     private const int Budget = 512 * 1024;
 

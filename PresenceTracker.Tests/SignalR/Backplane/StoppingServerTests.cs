@@ -3,7 +3,7 @@ using PresenceTracker.Tests.Library.Diagnostics;
 
 namespace PresenceTracker.Tests.SignalR.Backplane;
 
-public sealed class StoppingServerTests : EdgeTest
+public sealed class StoppingServerTests : WebServerTest
 {
     /// <summary>If the node left the cluster before its connections closed, their last sends would succeed but be lost.</summary>
     [Fact]

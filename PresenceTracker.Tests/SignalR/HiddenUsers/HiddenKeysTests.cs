@@ -5,7 +5,7 @@ using PresenceTracker.Tests.SignalR.Access;
 
 namespace PresenceTracker.Tests.SignalR.HiddenUsers;
 
-public sealed class HiddenKeysTests : EdgeTest
+public sealed class HiddenKeysTests : WebServerTest
 {
     private readonly HidingAuthorizer _authorizer = new();
     private readonly FakeTimeProvider _time = TestTokens.NewClock();
@@ -48,9 +48,9 @@ public sealed class HiddenKeysTests : EdgeTest
             await client.AssertRejectedAsync("UnavailableHubException", method, Room);
         foreach (var method in (string[])["SubscribeKeys", "IsOnline", "SecondsSinceSeen"])
             await client.AssertRejectedAsync("UnavailableHubException", method, [keys]);
-        foreach (var path in (string[])[EdgeServer.PathOf(Room, "presences"), EdgeServer.PathOf(Room, "count"), "/api/keys/ann"])
+        foreach (var path in (string[])[WebServer.PathOf(Room, "presences"), WebServer.PathOf(Room, "count"), "/api/keys/ann"])
             Assert.Equal(HttpStatusCode.ServiceUnavailable, (await _app.Http.GetAsync(path)).StatusCode);
-        foreach (var path in (string[])[EdgeServer.PathOf(Room, "events"), "/api/events"])
+        foreach (var path in (string[])[WebServer.PathOf(Room, "events"), "/api/events"])
             Assert.Matches("^: Unavailable: .*\nretry: [0-9]+\n\n$", await _app.Http.GetStringAsync(path));
 
         _authorizer.Hide("ann");

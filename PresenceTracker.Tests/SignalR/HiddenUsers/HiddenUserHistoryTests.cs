@@ -5,7 +5,7 @@ using PresenceTracker.Tests.SignalR.Access;
 namespace PresenceTracker.Tests.SignalR.HiddenUsers;
 
 [Trait(Suite.Name, Suite.Integration)]
-public sealed class HiddenUserHistoryTests : EdgeTest
+public sealed class HiddenUserHistoryTests : WebServerTest
 {
     // The prefix lets Supabase clients join too.
     private const string Lobby = "realtime:lobby";

@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.SignalR.HiddenUsers;
 /// <summary>Runs the same steps in three rooms, in which one user never connects, is blocked, or is invisible, respectively.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
-public sealed class HiddenUserUpgradeTests : EdgeTest
+public sealed class HiddenUserUpgradeTests : WebServerTest
 {
     private const string ApiKey = "the-backends-key";
     private const string Lease = "10m";
@@ -24,7 +24,7 @@ public sealed class HiddenUserUpgradeTests : EdgeTest
         foreach (var token in (string[])[TokenOf("ann", hide: ["bob"]), TokenOf("ann", invisible: true)])
         {
             using var http = new HttpClient { BaseAddress = remote.Url, DefaultRequestHeaders = { Authorization = new("Bearer", token) } };
-            using var response = await http.GetAsync(EdgeServer.PathOf(RoomOf(Absence.Blocked), "presences"));
+            using var response = await http.GetAsync(WebServer.PathOf(RoomOf(Absence.Blocked), "presences"));
             Assert.Equal(HttpStatusCode.Unauthorized, response.StatusCode);
             Assert.Contains("Unknown member", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
         }

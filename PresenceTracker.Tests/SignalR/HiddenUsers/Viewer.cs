@@ -37,10 +37,10 @@ internal sealed class Viewer(Uri server, string token, string room, string[] fri
         await OpenSocketAsync("Supabase", supabaseJoin);
         await OpenHubAsync();
         await OpenViewsAsync();
-        _readers.Add(ReadStreamAsync(EdgeServer.PathOf(room, "events")));
+        _readers.Add(ReadStreamAsync(WebServer.PathOf(room, "events")));
         foreach (var query in (string[])["", "?offset=0&limit=50", $"?keys={string.Join(',', friends)}"])
-            AddLookup($"HTTP list{query.Split('=')[0]}", Detail.Statuses, () => GetAsync(EdgeServer.PathOf(room, $"presences{query}")));
-        AddLookup("HTTP count", Detail.Counts, () => GetAsync(EdgeServer.PathOf(room, "count")));
+            AddLookup($"HTTP list{query.Split('=')[0]}", Detail.Statuses, () => GetAsync(WebServer.PathOf(room, $"presences{query}")));
+        AddLookup("HTTP count", Detail.Counts, () => GetAsync(WebServer.PathOf(room, "count")));
     }
 
     /// <summary>Opens the endpoints that users can reach only in an application.</summary>
@@ -70,7 +70,7 @@ internal sealed class Viewer(Uri server, string token, string room, string[] fri
         AddLookup("/api/nodes", Detail.Counts, async () =>
             new
             {
-                keys = (await GetAsync(EdgeServer.PathOf(room, "count")))["keys"],
+                keys = (await GetAsync(WebServer.PathOf(room, "count")))["keys"],
                 metas = (await GetAsync("/api/nodes"))["nodes"]!.AsArray().Sum(node => (int)node!["presences"]!),
             }
         );

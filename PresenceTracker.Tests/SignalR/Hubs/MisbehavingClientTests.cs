@@ -4,7 +4,7 @@ using PresenceTracker.SignalR.Http;
 namespace PresenceTracker.Tests.SignalR.Hubs;
 
 /// <summary>On every transport, invalid requests are rejected with a reason and do not affect other clients.</summary>
-public sealed class MisbehavingClientTests : EdgeTest
+public sealed class MisbehavingClientTests : WebServerTest
 {
     private const string ApiKey = "secret";
     private const string InvalidKey = "Invalid key: __proto__. Expected any other name (option: key).";

@@ -3,7 +3,7 @@ namespace PresenceTracker.Tests.SignalR.Hubs;
 /// <summary>
 /// The events that hub clients, socket clients and friends lists on two nodes receive when a user reloads or closes a page.
 /// </summary>
-public sealed class PageReloadTests(GraceNodes nodes) : EdgeTest, IClassFixture<GraceNodes>
+public sealed class PageReloadTests(GraceNodes nodes) : WebServerTest, IClassFixture<GraceNodes>
 {
     // One hub client, one socket client and one friends list.
     private const int WatchersPerNode = 3;

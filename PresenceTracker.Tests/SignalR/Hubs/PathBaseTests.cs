@@ -83,7 +83,7 @@ public sealed class PathBaseTests(PathBaseTests.Server server) : IClassFixture<P
 
     private Task<string> SendAsync(string method, string target) => RawHttp.SendAsync(_app.Url, method, target);
 
-    private sealed class GroupApp(WebApplication app) : EdgeServer(app)
+    private sealed class GroupApp(WebApplication app) : WebServer(app)
     {
         public static async Task<GroupApp> StartAsync()
         {

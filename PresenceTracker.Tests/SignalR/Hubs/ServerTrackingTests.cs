@@ -6,7 +6,7 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.Tests.SignalR.Hubs;
 
 /// <summary>What a client can do in a topic in which the server tracks it.</summary>
-public sealed class ServerTrackingTests : EdgeTest
+public sealed class ServerTrackingTests : WebServerTest
 {
     private const string Topic = "mods";
 

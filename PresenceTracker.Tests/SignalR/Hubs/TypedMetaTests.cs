@@ -10,7 +10,7 @@ using PresenceTracker.Tests.Blazor;
 namespace PresenceTracker.Tests.SignalR.Hubs;
 
 /// <summary>Typed metas and payloads in a web application: JSON options, invalid metas from clients, and metas in responses.</summary>
-public sealed class TypedMetaTests : EdgeTest
+public sealed class TypedMetaTests : WebServerTest
 {
     [Fact]
     public async Task Metas_and_messages_from_a_hub_round_trip_to_another_node()
@@ -81,7 +81,7 @@ public sealed class TypedMetaTests : EdgeTest
         Assert.Equal(PresenceErrorCodes.InvalidMeta, rejection.GetErrorCode());
         await client.JoinAsync(Room, "ann", new Tab(Idle: true, Zoom: 2));
         Assert.Contains("is not a valid Tab", await client.GetRejectionAsync("Update", Room, invalid), StringComparison.Ordinal);
-        using var put = await app.Http.PutAsJsonAsync(EdgeServer.PathOf(Room, "bob", "?lease=1m"), invalid);
+        using var put = await app.Http.PutAsJsonAsync(WebServer.PathOf(Room, "bob", "?lease=1m"), invalid);
         Assert.Equal(HttpStatusCode.BadRequest, put.StatusCode);
         using var bulk = await app.Http.PostAsJsonAsync(
             "/api/presences?lease=1m",

@@ -6,7 +6,7 @@ using PresenceTracker.Tests.Library.Diagnostics;
 namespace PresenceTracker.Tests.SignalR.Hubs;
 
 /// <summary>How the callbacks of <c>AddPresence&lt;THub&gt;()</c> are run, and how their messages are sent.</summary>
-public sealed class UserCallbackTests : EdgeTest
+public sealed class UserCallbackTests : WebServerTest
 {
     private const string Topic = "online";
 

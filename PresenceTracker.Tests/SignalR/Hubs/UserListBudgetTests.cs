@@ -2,7 +2,7 @@ using PresenceTracker.SignalR.Sessions;
 
 namespace PresenceTracker.Tests.SignalR.Hubs;
 
-public sealed class UserListBudgetTests : EdgeTest
+public sealed class UserListBudgetTests : WebServerTest
 {
     [Fact]
     public async Task A_large_user_list_is_created_only_when_there_is_room_and_after_existing_payloads()

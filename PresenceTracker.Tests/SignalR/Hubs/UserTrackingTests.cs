@@ -6,7 +6,7 @@ using PresenceTracker.SignalR.Access;
 namespace PresenceTracker.Tests.SignalR.Hubs;
 
 /// <summary><c>AddPresence&lt;THub&gt;()</c> and <c>TrackAsync</c>: presence for a hub whose clients know nothing about it.</summary>
-public sealed class UserTrackingTests : EdgeTest
+public sealed class UserTrackingTests : WebServerTest
 {
     private const string Topic = "online";
     private const string NoGrace = "presence.leave-grace = 0 s";

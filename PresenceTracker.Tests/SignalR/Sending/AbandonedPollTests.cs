@@ -3,7 +3,7 @@ using Microsoft.Extensions.Time.Testing;
 namespace PresenceTracker.Tests.SignalR.Sending;
 
 /// <summary>A long-polling client that disappears while it receives a large response.</summary>
-public sealed class AbandonedPollTests : EdgeTest
+public sealed class AbandonedPollTests : WebServerTest
 {
     private readonly FakeTimeProvider _time = new();
     private HubApp _app = null!;

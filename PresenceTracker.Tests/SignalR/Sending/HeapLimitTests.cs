@@ -184,10 +184,10 @@ public sealed class HeapLimitTests(ITestOutputHelper output)
     {
         using var http = new HttpClient(SmallBufferConnection.NewHandler()) { BaseAddress = _host.Url };
         var lists = await ManyAsync(count, _ =>
-            http.GetAsync(EdgeServer.PathOf("big", "presences"), HttpCompletionOption.ResponseHeadersRead)
+            http.GetAsync(WebServer.PathOf("big", "presences"), HttpCompletionOption.ResponseHeadersRead)
         );
         var streams = await ManyAsync(count / 4, _ =>
-            http.GetAsync(EdgeServer.PathOf("big", "events"), HttpCompletionOption.ResponseHeadersRead)
+            http.GetAsync(WebServer.PathOf("big", "events"), HttpCompletionOption.ResponseHeadersRead)
         );
         var joiners = await ManyAsync(count / 2, n =>
             Listener.OpenAsync(_host.Url, n % 2 == 0 ? Transport.Socket : Transport.LongPoll, ["big"], hasSmallBuffer: true, key: $"j{n}")
@@ -281,7 +281,7 @@ public sealed class HeapLimitTests(ITestOutputHelper output)
 
     private async Task PostAsync(string topic, string text)
     {
-        using var response = await _host.Http.PostAsync(EdgeServer.PathOf(topic, "messages"), new StringContent($"\"{text}\""));
+        using var response = await _host.Http.PostAsync(WebServer.PathOf(topic, "messages"), new StringContent($"\"{text}\""));
         Assert.Equal(HttpStatusCode.NoContent, response.StatusCode);
     }
 }

@@ -160,7 +160,7 @@ internal sealed class Listener : IDisposable
     {
         if (_transport == Transport.EventStream)
         {
-            _body = await _http.GetStreamAsync(EdgeServer.PathOf(topic, "events?messages=true"));
+            _body = await _http.GetStreamAsync(WebServer.PathOf(topic, "events?messages=true"));
         }
         else if (_transport == Transport.LongPoll)
         {

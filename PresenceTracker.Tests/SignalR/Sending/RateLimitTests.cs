@@ -9,7 +9,7 @@ using PresenceTracker.Tests.Library.Diagnostics;
 namespace PresenceTracker.Tests.SignalR.Sending;
 
 /// <summary>Limits on what a client sends. The clock only moves when a test advances it.</summary>
-public sealed class RateLimitTests : EdgeTest
+public sealed class RateLimitTests : WebServerTest
 {
     private const string MessageRateError = "(option: MessagesBurst, MessagesPerSecond)";
     private const string ByteRateError = "(option: MessageBytesBurst, MessageBytesPerSecond)";

@@ -12,7 +12,7 @@ namespace PresenceTracker.Tests.SignalR.Sending;
 /// Two kinds of data have their own memory limit, at which further writes wait. A copy is a large payload that SignalR buffers for one
 /// connection. A catch-up is a large diff that is encoded for one client. Blockers are those that others are waiting for.
 /// </remarks>
-public sealed class SendBudgetTests : EdgeTest
+public sealed class SendBudgetTests : WebServerTest
 {
     private const int Budget = 256 * 1024;
 
@@ -293,7 +293,7 @@ public sealed class SendBudgetTests : EdgeTest
         ]);
         await using var stream = await app.WatchAsync(Room);
 
-        ClientPresenceList.Of(await app.GetAsync(EdgeServer.PathOf(Room, "presences"))).AssertEqualTo(app.Tracker.List(Room));
+        ClientPresenceList.Of(await app.GetAsync(WebServer.PathOf(Room, "presences"))).AssertEqualTo(app.Tracker.List(Room));
         ClientPresenceList.Of(await stream.NextAsync("presence_state")).AssertEqualTo(app.Tracker.List(Room));
 
         var poll = "/socket/longpoll?vsn=2.0.0&token=" + (await app.GetAsync("/socket/longpoll?vsn=2.0.0"))["token"];
@@ -304,7 +304,7 @@ public sealed class SendBudgetTests : EdgeTest
             frames.AddRange((await app.GetAsync(poll))["messages"]!.AsArray().Select(frame => JsonNode.Parse((string)frame!)!));
         }
 
-        Assert.True(JsonNode.DeepEquals(await app.GetAsync(EdgeServer.PathOf(Room, "presences")), frames[1][4]));
+        Assert.True(JsonNode.DeepEquals(await app.GetAsync(WebServer.PathOf(Room, "presences")), frames[1][4]));
     }
 
     [Fact]

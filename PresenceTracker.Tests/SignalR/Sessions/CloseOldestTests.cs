@@ -10,7 +10,7 @@ using PresenceTracker.Tests.Cluster.Network;
 namespace PresenceTracker.Tests.SignalR.Sessions;
 
 /// <summary>One session per account on each client endpoint.</summary>
-public sealed class CloseOldestTests : EdgeTest
+public sealed class CloseOldestTests : WebServerTest
 {
     private const string Reason = "This session has ended because the user logged in somewhere else.";
 

@@ -49,5 +49,5 @@ public sealed class HttpViewTests : ViewTest
             $"{(await Problem.AssertAsync(await app.Http.GetAsync(PathWith(query)), HttpStatusCode.BadRequest))["code"]}";
     }
 
-    private static string PathWith(string query) => EdgeServer.PathOf(Room, $"presences?{query}");
+    private static string PathWith(string query) => WebServer.PathOf(Room, $"presences?{query}");
 }

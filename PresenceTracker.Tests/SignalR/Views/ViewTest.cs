@@ -4,7 +4,7 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.Tests.SignalR.Views;
 
 /// <summary>Base class for tests of views, with an authorizer whose decisions a test can change.</summary>
-public abstract class ViewTest : EdgeTest
+public abstract class ViewTest : WebServerTest
 {
     private protected static readonly Owner Device = Owner.Connection("device");
 

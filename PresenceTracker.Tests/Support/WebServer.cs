@@ -9,12 +9,12 @@ using PresenceTracker.Transport;
 namespace PresenceTracker.Tests.Support;
 
 /// <summary>An in-process web server and node on free ports, with a client for its HTTP API. Disposing it shuts it down.</summary>
-internal abstract class EdgeServer : IAsyncDisposable
+internal abstract class WebServer : IAsyncDisposable
 {
     private readonly WebApplication _app;
 
     /// <param name="app">An application that is already started.</param>
-    protected EdgeServer(WebApplication app)
+    protected WebServer(WebApplication app)
     {
         _app = app;
         Url = new Uri(app.Urls.Single());
@@ -38,8 +38,8 @@ internal abstract class EdgeServer : IAsyncDisposable
     public static string PathOf(string topic, string key, string query) => PathOf(topic, $"presences/{Uri.EscapeDataString(key)}{query}");
 
     /// <summary>Restores the product's timeout for forwarded calls, for a test in which another node may not answer.</summary>
-    public static void UseDefaultAnswerWait(IServiceCollection services) =>
-        services.Configure<PresenceTrackerOptions>(options => options.AnswerWait = LeaseActor.Options.AnswerWait);
+    public static void UseDefaultForwardingTimeout(IServiceCollection services) =>
+        services.Configure<PresenceTrackerOptions>(options => options.ForwardingTimeout = LeaseActor.Options.AnswerWait);
 
     public async Task<JsonObject> GetAsync(string path) => (await Http.GetFromJsonAsync<JsonObject>(path))!;
 
@@ -82,7 +82,7 @@ internal abstract class EdgeServer : IAsyncDisposable
     /// <param name="hocon">The node's settings.</param>
     /// <param name="first">The server to use as a seed, or null to start a new cluster.</param>
     /// <param name="url">The URL to listen on.</param>
-    protected static WebApplicationBuilder NewBuilder(string hocon, EdgeServer? first, string url = "http://127.0.0.1:0")
+    protected static WebApplicationBuilder NewBuilder(string hocon, WebServer? first, string url = "http://127.0.0.1:0")
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseUrls(url);
@@ -91,7 +91,7 @@ internal abstract class EdgeServer : IAsyncDisposable
         {
             options.NodePort = 0;
             options.Hocon = hocon;
-            options.AnswerWait = Expect.WaitTimeout;
+            options.ForwardingTimeout = Expect.WaitTimeout;
             if (first is not null)
                 options.Seeds.Add(first.Tracker.Self.Address);
         });

@@ -4,11 +4,8 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.Support;
 
-/// <summary>
-/// Base class that disposes a test's servers and clients when the test ends. The edge is the client-facing part of a node: its hub, socket
-/// and HTTP API.
-/// </summary>
-public abstract class EdgeTest : IAsyncLifetime
+/// <summary>Base class that disposes a test's servers and clients when the test ends.</summary>
+public abstract class WebServerTest : IAsyncLifetime
 {
     private protected const string Room = "room:1";
 
@@ -40,7 +37,7 @@ public abstract class HubTest(
     Action<WebApplication>? map = null,
     Action<PresenceHubOptions>? configure = null,
     IPresenceAuthorizer? authorizer = null
-) : EdgeTest
+) : WebServerTest
 {
     private readonly List<HubApp> _apps = [];
 

@@ -4,7 +4,7 @@ namespace PresenceTracker.Simulator.Reporting;
 /// The records of a receiver that follows the manual of release 0.2.0. It skips known ids, keeps the latest key change of each topic and
 /// key, and on a reset closes every session that began earlier. Times are Unix milliseconds.
 /// </summary>
-internal sealed class ReceiverFold
+internal sealed class ReceiverState
 {
     private readonly SortedSet<string> _ids = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, (long At, long? OnlineSince)> _keys = new(StringComparer.Ordinal);
