@@ -132,6 +132,14 @@ internal sealed class FollowedKeys(
             PlanCorrection(last);
     }
 
+    /// <summary>Plans a correction of the listed keys whose first join was reported since this time, in Unix milliseconds.</summary>
+    public void PlanCorrectionOfJoins(long since)
+    {
+        var reports = LastEvents.Concat(_forgotten.Select(forgotten => forgotten.Last));
+        foreach (var join in reports.Where(report => report.At >= since && !report.IsLeave && IsCurrent(report)).ToList())
+            PlanCorrection(join);
+    }
+
     /// <summary>Queues the current state of the keys that the receiver may have wrong.</summary>
     public void Correct()
     {

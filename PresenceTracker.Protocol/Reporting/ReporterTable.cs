@@ -348,6 +348,9 @@ internal sealed class ReporterTable(
             reporter.BacklogSince = now + TimeSpan.FromSeconds(-behind);
         }
 
+        if (reporter.Status.ResetBefore is { } plannedAt && status.ResetBefore is null)
+            changes.ResetEnded(plannedAt);
+
         (reporter.Registration, reporter.Status) = (presence, status);
         if (status.IsStopping)
             reporter.Stopping ??= (now, stability.Time);
@@ -384,6 +387,9 @@ internal interface IReporterChanges
 
     /// <param name="jump">By how many milliseconds the reporter's registration has set this node's clock forward.</param>
     void ClockObserved(Reporter reporter, long jump);
+
+    /// <summary>Another reporter has completed or canceled the reset that it planned at this time, in Unix milliseconds.</summary>
+    void ResetEnded(long plannedAt);
 
     /// <summary>Events may be lost, so the receiver must discard its state and get a join for every presence.</summary>
     void NeedsReset(ResetCause cause);

@@ -183,6 +183,11 @@ public sealed class ReportingCore : IReporterChanges
             PlanReset(ResetCause.ClockSkew);
     }
 
+    // If this node's clock is slightly ahead, one of its joins can reach the receiver before the reset, and still be later than the joins
+    // that follow the reset. The receiver then closes that key's older session, and skips the join that should reopen it.
+    void IReporterChanges.ResetEnded(long plannedAt) =>
+        _keys.PlanCorrectionOfJoins(plannedAt + (long)ReportingOptions.ResetDelay.TotalMilliseconds - ReportingClock.ToleranceMilliseconds);
+
     void IReporterChanges.NeedsReset(ResetCause cause) => PlanReset(cause);
 
     private void Start(ReportingInput.Started started, List<ReportingEffect> effects)

@@ -383,6 +383,35 @@ public sealed class ReportingCoreTests
         Assert.InRange(Batches[^1].Events.Sum(report => report.Bytes), Options.BytesMax / 2, Options.BytesMax);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(30)]
+    public void Join_that_may_have_overtaken_the_reset_of_another_node_is_repeated_after_it(int resetSeconds)
+    {
+        Handle(new ReportingInput.ResetCompleted(IsDelivered: true));
+        var plannedAt = _seconds * 1000;
+        Join("before the reset");
+        Handle(new ReportingInput.BatchCompleted(Shard: 0, IsDelivered: true));
+        Pass(seconds: 6);
+        Join("during the reset");
+        Handle(new ReportingInput.BatchCompleted(Shard: 0, IsDelivered: true));
+        AddPeer();
+        AnnounceReset(plannedAt);
+        PassWithPeer(resetSeconds, isReplicating: true);
+        Assert.Equal(2, Batches.Count);
+
+        AnnounceReset(null);
+
+        var repeated = Assert.Single(Batches.Skip(2).SelectMany(batch => batch.Events));
+        Assert.True(repeated is { Presence.Key: "during the reset", ChangesKey: true, IsLeave: false, HasUniqueId: true });
+
+        void AnnounceReset(long? pendingSince)
+        {
+            var status = ReporterStatus.Read(_registry.Single().Meta)! with { ResetBefore = pendingSince };
+            Register(PresenceEvent.Updated(_registry.Single(), RegistrationOfPeer(status)));
+        }
+    }
+
     private Presence PresenceOf(string key, NodeId? node = null, Meta? meta = null, string owner = "connection:1") =>
         new(new ReplicaId(node ?? Self, 0, 0), ++_dot, new PresenceId("room", key, owner), $"r{_dot}", meta ?? Meta.Empty, default)
         {
