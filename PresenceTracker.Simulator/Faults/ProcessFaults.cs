@@ -24,6 +24,9 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
         var node = prng.Pick(running);
         switch (kind)
         {
+            case FaultKind.RestartAtOnce when cluster.Options.Reporting is not null && prng.Chance(0.5):
+                RestartAfterNextLocalJoinReport();
+                return true;
             case FaultKind.RestartAtOnce:
                 node.End("crash");
                 Start(node.Slot, kind);
@@ -109,6 +112,28 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
         else
         {
             StartLater(node.Slot, kind);
+        }
+    }
+
+    // A crash at a random time almost never falls between the report of a join and its replication.
+    private void RestartAfterNextLocalJoinReport()
+    {
+        cluster.Receiver.Sent += OnSent;
+
+        void OnSent(SimulatedNode node, IReadOnlyList<KeyEvent> events)
+        {
+            if (!events.Any(sent => sent is { ChangesKey: true, IsLeave: false } && sent.Presence.Node.Address == node.Address))
+                return;
+
+            cluster.Receiver.Sent -= OnSent;
+            cluster.Events.After(TimeSpan.Zero, () =>
+            {
+                if (isStopped() || !node.IsAlive)
+                    return;
+
+                node.End("crash after a report");
+                Start(node.Slot, FaultKind.RestartAtOnce);
+            });
         }
     }
 

@@ -17,6 +17,8 @@ internal sealed class SimulatedReceiver(SimulatedCluster cluster)
     private readonly SortedDictionary<string, LastReport> _lastReports = new(StringComparer.Ordinal);
     private bool _haveFaultsEnded;
 
+    public event Action<SimulatedNode, IReadOnlyList<KeyEvent>>? Sent;
+
     public ReceiverHealth Health { get; set; }
 
     public ReceiverState Fold { get; } = new();
@@ -34,8 +36,11 @@ internal sealed class SimulatedReceiver(SimulatedCluster cluster)
 
     public void EndFaults() => (_haveFaultsEnded, Health) = (true, ReceiverHealth.Healthy);
 
-    public void Send(SimulatedNode from, IReadOnlyList<KeyEvent> events, Action<bool> completed) =>
+    public void Send(SimulatedNode from, IReadOnlyList<KeyEvent> events, Action<bool> completed)
+    {
         Attempt(from, completed, () => Store(from, events));
+        Sent?.Invoke(from, events);
+    }
 
     public void SendReset(SimulatedNode from, long before, Action<bool> completed)
     {
