@@ -9,7 +9,7 @@ namespace PresenceTracker.Protocol.Reporting;
 internal sealed class HandoverCheck(FollowedKeys keys, StandbyLog standby, IReadOnlyDictionary<string, TopicView> topics)
 {
     // By the hash of the key. OtherEvent is any event of that key that this node has seen; a correction needs its topic and key.
-    private readonly SortedDictionary<ulong, (ReportFingerprint Report, KeyEvent? OtherEvent)> _unseen = [];
+    private readonly SortedDictionary<ulong, (ReportFingerprint Report, bool MustBeKnown, KeyEvent? OtherEvent)> _unseen = [];
 
     /// <summary>Until when the missing changes may still arrive.</summary>
     public MonotonicTime Deadline { get; private set; }
@@ -18,7 +18,8 @@ internal sealed class HandoverCheck(FollowedKeys keys, StandbyLog standby, IRead
     /// Starts looking for the last joins and leaves that the stopped node listed in its status. Call this before its events are resent,
     /// because resending removes the copies that the check reads.
     /// </summary>
-    public void Begin(Reporter reporter, MonotonicTime deadline)
+    /// <param name="hasOlderReporter">Whether an older node runs this check too, and so covers the events from before this one.</param>
+    public void Begin(Reporter reporter, MonotonicTime deadline, bool hasOlderReporter)
     {
         Deadline = deadline;
 
@@ -26,8 +27,10 @@ internal sealed class HandoverCheck(FollowedKeys keys, StandbyLog standby, IRead
         foreach (var report in ReportFingerprint.Decode(reporter.Status.Unstable))
         {
             // If two stopped reporters disagree about a key, the receiver may have it online.
-            if (report.IsOnline || !_unseen.ContainsKey(report.Key))
-                _unseen[report.Key] = (report, null);
+            var mustBeKnown = report.IsOnline && !(report.MayPredateReporter && hasOlderReporter);
+            var isListedTwice = _unseen.TryGetValue(report.Key, out var earlier);
+            if (report.IsOnline || !isListedTwice)
+                _unseen[report.Key] = (report with { MayPredateReporter = false }, mustBeKnown || earlier.MustBeKnown, null);
         }
 
         // A node that joined after a change has no event for it, but lists the result.
@@ -49,7 +52,7 @@ internal sealed class HandoverCheck(FollowedKeys keys, StandbyLog standby, IRead
         if (ReportFingerprint.Of(seen) == unseen.Report)
             _unseen.Remove(unseen.Report.Key);
         else
-            _unseen[unseen.Report.Key] = (unseen.Report, seen);
+            _unseen[unseen.Report.Key] = unseen with { OtherEvent = seen };
     }
 
     /// <summary>Plans to resend the current state of each key whose reported change has not arrived.</summary>
@@ -57,11 +60,11 @@ internal sealed class HandoverCheck(FollowedKeys keys, StandbyLog standby, IRead
     public bool TryCorrect()
     {
         var areAllKnown = true;
-        foreach (var (report, otherEvent) in _unseen.Values)
+        foreach (var (_, mustBeKnown, otherEvent) in _unseen.Values)
         {
             if (otherEvent is { } seen)
                 keys.PlanCorrection(seen);
-            else if (report.IsOnline)
+            else if (mustBeKnown)
                 areAllKnown = false;
         }
 

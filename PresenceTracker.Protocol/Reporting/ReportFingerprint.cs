@@ -6,11 +6,13 @@ namespace PresenceTracker.Protocol.Reporting;
 /// <summary>Hashes that identify a reported join or leave in 12 bytes. They are part of the wire contract.</summary>
 /// <param name="Key">The hash of the topic in the upper half, and that of the key in the lower half.</param>
 /// <param name="Event">
-/// The hash of the presence's ref (version id), followed by one bit for a leave and one for the key's last leave.
+/// The hash of the presence's ref (version id), followed by one bit each for <see cref="MayPredateReporter"/>, a leave, and the key's last
+/// leave.
 /// </param>
 internal readonly record struct ReportFingerprint(ulong Key, uint Event)
 {
     private const int Bytes = sizeof(ulong) + sizeof(uint);
+    private const uint PredatesBit = 4;
     private const uint LeaveBit = 2;
     private const uint OfflineBit = 1;
 
@@ -19,6 +21,13 @@ internal readonly record struct ReportFingerprint(ulong Key, uint Event)
     /// <summary>Whether the key was online after the event, in the view of its reporter.</summary>
     public bool IsOnline => (Event & OfflineBit) == 0;
 
+    /// <summary>Whether a new reporter may have joined too late to see the event, although it has replicated.</summary>
+    public bool MayPredateReporter
+    {
+        get => (Event & PredatesBit) != 0;
+        init => Event = value ? Event | PredatesBit : Event & ~PredatesBit;
+    }
+
     public static uint HashOf(string text) => (uint)StableHash.Of(text);
 
     public static ulong KeyOf(Presence presence) => ((ulong)HashOf(presence.Topic) << 32) | HashOf(presence.Key);
@@ -26,7 +35,7 @@ internal readonly record struct ReportFingerprint(ulong Key, uint Event)
     public static ReportFingerprint Of(KeyEvent report)
     {
         var flags = report.IsLeave ? LeaveBit | (report.ChangesKey ? OfflineBit : 0) : 0;
-        return new ReportFingerprint(KeyOf(report.Presence), (HashOf(report.Presence.Ref) << 2) | flags);
+        return new ReportFingerprint(KeyOf(report.Presence), (HashOf(report.Presence.Ref) << 3) | flags);
     }
 
     public static string Encode(IReadOnlyList<ReportFingerprint> reports)

@@ -38,6 +38,9 @@ internal sealed class ReporterTable(
     /// <summary>Whether a reporter runs release 0.2.0.</summary>
     public bool HasLegacyReporter => Listed.Any(reporter => reporter.Status.StartedAt is null);
 
+    /// <summary>Whether a reporter of release 0.4.0 or later started before this one, and is not stopping.</summary>
+    public bool HasOlderReporter => Listed.Any(reporter => reporter is { JoinedAt: null, Status: { Clock: not null, IsStopping: false } });
+
     /// <summary>Whether this node is about to leave.</summary>
     public bool IsStopping { get; set; }
 

@@ -168,7 +168,7 @@ public sealed class ReportingCore : IReporterChanges
 
     bool IReporterChanges.TakeOver(Reporter reporter, MonotonicTime undeliveredSince, bool isHandedOver)
     {
-        _handover.Begin(reporter, deadline: Now + _options.ReplicationLagMax);
+        _handover.Begin(reporter, deadline: Now + _options.ReplicationLagMax, _reporters.HasOlderReporter);
         return _takeover.TakeOver(reporter, undeliveredSince, isHandedOver);
     }
 
@@ -431,7 +431,7 @@ public sealed class ReportingCore : IReporterChanges
         {
             IsStopping = _reporters.IsStopping,
             IsCoalescing = _dispatch.IsCoalescing,
-            Unstable = _reporters.IsStopping ? _unstable.Encode(_stability) : null,
+            Unstable = _reporters.IsStopping ? _unstable.Encode(_stability, _members, _reporters) : null,
             Round = _stability.Round,
             View = _stability.View,
         };

@@ -10,7 +10,7 @@ internal sealed class UnstableReports(ReportingClock clock)
     // order and so loses only the last changes when a node stops.
     private const int CountMax = 200;
 
-    private readonly Queue<(ReportFingerprint Report, long At, MonotonicTime AddedAt)> _reports = [];
+    private readonly Queue<(ReportFingerprint Report, NodeId Node, long At, MonotonicTime AddedAt)> _reports = [];
 
     public void Add(KeyEvent report)
     {
@@ -19,15 +19,19 @@ internal sealed class UnstableReports(ReportingClock clock)
 
         if (_reports.Count == CountMax)
             _reports.Dequeue();
-        _reports.Enqueue((ReportFingerprint.Of(report), report.At, clock.Now));
+        _reports.Enqueue((ReportFingerprint.Of(report), report.Presence.Node, report.At, clock.Now));
     }
 
     /// <summary>Encodes the last report of each key.</summary>
-    public string Encode(Stability stability)
+    public string Encode(Stability stability, MemberHistory members, ReporterTable reporters)
     {
         SortedDictionary<ulong, ReportFingerprint> last = [];
-        foreach (var (report, _, _) in _reports.Where(entry => !stability.IsStableThrough(entry.AddedAt)).OrderBy(entry => entry.At))
-            last[report.Key] = report;
+        var lastReporterJoinedAt = reporters.Listed.Max(reporter => reporter.JoinedAt);
+        var unstable = _reports.Where(entry => !stability.IsStableThrough(entry.AddedAt));
+
+        // A new node never lists the presences that outlive an ended node for their leave grace.
+        foreach (var (report, node, _, addedAt) in unstable.OrderBy(entry => entry.At))
+            last[report.Key] = report with { MayPredateReporter = addedAt <= lastReporterJoinedAt || members.HasEnded(node) };
         return ReportFingerprint.Encode([.. last.Values]);
     }
 }

@@ -44,6 +44,27 @@ public sealed class UnreplicatedReportTests
         cluster.AssertConverges();
     }
 
+    /// <summary>The replacement of the first node never lists the presences that outlive that node for their leave grace.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Quick_rolling_restart_sends_no_reset_for_a_user_who_is_unknown_to_the_new_node(bool closesOtherTab)
+    {
+        var cluster = new ReportingScenario(nodes: 3);
+        cluster.Join(0, "ann", leaveGrace: TimeSpan.FromSeconds(5));
+        if (closesOtherTab)
+        {
+            cluster.Join(2, "ann");
+            cluster.Leave(2, "ann");
+        }
+
+        for (var slot = 0; slot < 3; slot++)
+            cluster.Replace(slot);
+
+        cluster.AssertConverges();
+        Assert.Equal(0, cluster.Resets);
+    }
+
     [Fact]
     public void Reports_of_a_node_that_never_reached_the_cluster_stay_wrong_only_until_the_next_reset()
     {
