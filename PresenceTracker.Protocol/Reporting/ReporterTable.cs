@@ -213,11 +213,14 @@ internal sealed class ReporterTable(
 
     /// <summary>
     /// The last changes on a stopping node may never reach the other reporters, which then could not report the matching leaves. So a
-    /// stopping node reports no changes of its own presences. After it has stopped, the others report the changes that did reach them.
+    /// stopping node reports no changes of its own presences, and no replacements, which those may have caused. After it has stopped, the
+    /// others report the changes that did reach them.
     /// </summary>
     /// <returns>A reporter that stays; null if this node must decide as usual.</returns>
     public Reporter? SuccessorFor(KeyEvent seen) =>
-        IsStopping && ProcessOf(seen.Presence.Node) == ProcessOf(directory.Self) && !HasLegacyReporter
+        IsStopping
+        && (ProcessOf(seen.Presence.Node) == ProcessOf(directory.Self) || seen.Change.LeaveReason == LeaveReason.Replaced)
+        && !HasLegacyReporter
             ? Listed.FirstOrDefault(reporter => !reporter.Status.IsStopping)
             : null;
 

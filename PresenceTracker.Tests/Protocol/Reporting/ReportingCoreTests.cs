@@ -412,6 +412,22 @@ public sealed class ReportingCoreTests
         }
     }
 
+    /// <summary>If the new presence never replicates, the other nodes need that shared id for the key's last leave.</summary>
+    [Fact]
+    public void Stopping_node_does_not_report_the_leave_of_a_presence_that_its_own_has_replaced()
+    {
+        Handle(new ReportingInput.ResetCompleted(IsDelivered: true));
+        var replaced = Join("ann", Member);
+        Handle(new ReportingInput.BatchCompleted(Shard: 0, IsDelivered: true));
+        AddPeer();
+        Handle(new ReportingInput.Stopping());
+
+        Change(PresenceEvent.Joined(PresenceOf("ann", owner: "connection:2")));
+        Change(PresenceEvent.Left(replaced, LeaveReason.Replaced));
+
+        Assert.Single(Batches);
+    }
+
     private Presence PresenceOf(string key, NodeId? node = null, Meta? meta = null, string owner = "connection:1") =>
         new(new ReplicaId(node ?? Self, 0, 0), ++_dot, new PresenceId("room", key, owner), $"r{_dot}", meta ?? Meta.Empty, default)
         {
