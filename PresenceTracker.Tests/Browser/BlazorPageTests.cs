@@ -12,6 +12,9 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
     // Longer than any test, so a leave that a test observes did not wait for the grace.
     private const string LongGrace = "01:00:00";
 
+    // Other tests build programs at the same time, which slows a cold start.
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
+
     // This preset detects a failed node sooner.
     private static readonly string[] LocalPreset = ["--Presence:Hocon", "presence.membership.preset = local"];
 
@@ -105,6 +108,7 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
 
         // Blazor's own script detects the restart and reloads the page.
         await using var restarted = Start("00:00:00.5", second);
+        await StartedAsync(restarted);
         await Expect(Row(bob, "ann")).ToBeVisibleAsync();
         await Expect(Row(ann, "bob")).ToBeVisibleAsync();
     }
@@ -114,7 +118,7 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
 
     private static async Task<(string Address, string Node)> StartedAsync(ConsoleProcess server)
     {
-        var line = await server.PrintsAsync(@"^Blazor on (\S+), node (\S+)");
+        var line = await server.PrintsAsync(@"^Blazor on (\S+), node (\S+)", StartTimeout);
         return (line.Groups[1].Value + "/", line.Groups[2].Value);
     }
 

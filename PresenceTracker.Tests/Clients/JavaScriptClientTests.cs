@@ -45,10 +45,11 @@ public sealed class JavaScriptClientTests
         await ann.EventsAsync();
         var killed = cluster.Hosts[0];
         await killed.KillAsync();
-        var update = ann.UpdateAsync("back");
-        await cluster.RestartAsync(killed);
-        await update;
-        await cluster.ReadyAsync();
+        await ann.UpdateAsync("back", whilePending: async () =>
+        {
+            await cluster.RestartAsync(killed);
+            await cluster.ReadyAsync();
+        });
         await ListsEqualAsync(cluster, ["ann back", "constructor online"], ann, bob);
 
         // Ann receives no event about Bob, whose presence did not change.

@@ -20,7 +20,9 @@ internal sealed class JavaScriptPerson : ChildProcess
             }
         );
 
-    public Task UpdateAsync(string status) => InvokeAsync("update", new() { ["meta"] = new JsonObject { ["status"] = status } });
+    /// <param name="whilePending">Runs after the command is sent. The timeout for the reply starts when it has completed.</param>
+    public Task UpdateAsync(string status, Func<Task>? whilePending = null) =>
+        InvokeAsync("update", new() { ["meta"] = new JsonObject { ["status"] = status } }, whilePending);
 
     public Task LeaveAsync() => InvokeAsync("leave");
 
@@ -35,11 +37,12 @@ internal sealed class JavaScriptPerson : ChildProcess
         (await Assert.ThrowsAsync<InvalidOperationException>(() => command)).Message;
 
     /// <exception cref="InvalidOperationException">The command was rejected.</exception>
-    private async Task<JsonNode?> InvokeAsync(string command, JsonObject? parameters = null)
+    private async Task<JsonNode?> InvokeAsync(string command, JsonObject? parameters = null, Func<Task>? whilePending = null)
     {
         var line = parameters ?? [];
         line["command"] = command;
         await Process.StandardInput.WriteLineAsync(line.ToJsonString());
+        await (whilePending?.Invoke() ?? Task.CompletedTask);
         var answer = await Process.StandardOutput.ReadLineAsync().InTime() ?? throw new EndOfStreamException($"{Name} has ended:\n{Log}");
         var outcome = JsonNode.Parse(answer)!;
         return outcome["error"] is { } error ? throw new InvalidOperationException($"{Name}: {command}: {error}") : outcome["value"];
