@@ -71,6 +71,7 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
         await Screenshots.TakeAsync(bob, "disconnected");
 
         await cluster.RestartAsync(nodeOfBob);
+        await cluster.ReadyAsync();
         await Expect(Row(ann, "bob once more")).ToContainTextAsync(nodeOfBob.NodeAddress, WithinFailureDetection);
         await Expect(bob.Locator("#connection")).ToBeHiddenAsync();
         await Expect(Log(bob)).ToContainTextAsync("after a restart");
