@@ -167,7 +167,7 @@ internal sealed class Simulation
         var idle = settled;
         while (_cluster.Events.Now - settled < purgeTime || _cluster.Events.Now - idle < IdleAfter + Second)
         {
-            if (_cluster.Running.Any(node => node.Reporter is { IsIdle: false }))
+            if (HasQueuedMessages(purgeTime) || _cluster.Running.Any(node => node.Reporter is { IsIdle: false }))
                 idle = _cluster.Events.Now;
 
             // Restart the wait while membership is still changing. Delayed messages can introduce a node that has since stopped, and slow
@@ -220,6 +220,19 @@ internal sealed class Simulation
         }
 
         return undetected is not null || suspected is not null || unknownReplica is not null;
+    }
+
+    /// <summary>With a tiny send window, the workload's messages can outlast it by many seconds. Throws if they are overdue.</summary>
+    private bool HasQueuedMessages(TimeSpan purgeTime)
+    {
+        var sender = _cluster.Running.FirstOrDefault(node => node.Delivery.QueuedBytes > 0);
+        if (sender is not null && _cluster.Events.Now - _faultsEndedAt > purgeTime + DownWithin + CatchesUpWithin)
+        {
+            var queued = $"{sender} has {sender.Delivery.QueuedBytes} bytes left";
+            throw new CheckFailedException(nameof(Convergence), "message queues drain in time", queued);
+        }
+
+        return sender is not null;
     }
 
     /// <summary>If all nodes use the overlay, sends empty broadcasts from two of them to test the broadcast tree.</summary>

@@ -33,6 +33,9 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
     /// <summary>The number of the last message that callers of this node have sent.</summary>
     public int LastSent { get; private set; }
 
+    /// <summary>The size of the longest queue of messages that have yet to be sent to a peer.</summary>
+    public long QueuedBytes => _part.Core.QueuedBytes;
+
     /// <summary>Whether this node has members of the group, and so receives every message to the group.</summary>
     public bool IsIn(ulong group) => _groups.Contains(group);
 
