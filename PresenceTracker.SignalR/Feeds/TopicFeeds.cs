@@ -46,6 +46,10 @@ internal sealed partial class TopicFeeds : IDisposable
     /// <summary>Computes the views of clients from these feeds. It shares the tracker's sort indexes.</summary>
     public ViewEngine Views => LazyInitializer.EnsureInitialized(ref _views, CreateViewEngine);
 
+    /// <summary>Applies the server's options to a client's query.</summary>
+    /// <exception cref="PresenceException">The options do not allow the query.</exception>
+    public ViewQuery Resolve(ViewQuery query) => query.WithDefaultSort(Options.SortBy);
+
     /// <summary>Returns a reference to the topic's feed. Pass it to a <see cref="FeedSubscriber"/>, which releases it.</summary>
     /// <inheritdoc cref="TopicFeed.StartAsync" path="/exception"/>
     public async Task<TopicFeed> AcquireAsync(string topic)

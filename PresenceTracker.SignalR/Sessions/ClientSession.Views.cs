@@ -34,7 +34,7 @@ internal sealed partial class ClientSession
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, timeout.Token);
         try
         {
-            return ViewQuery.ForCounts(await FindListableAsync(query.Topics, end.Token));
+            return query.WithTopics(await FindListableAsync(query.Topics, end.Token));
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {

@@ -32,7 +32,7 @@ internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, I
         var hidden = await session.LoadHiddenKeysAsync();
 
         // Connect before the previous view ends, so that scrolling keeps the topic's feed and sort index.
-        var sender = new ViewSender(id, allowed.WithDefaultSort(feeds.Options.SortBy), hidden, feeds, client, session.Outbox);
+        var sender = new ViewSender(id, feeds.Resolve(allowed), hidden, feeds, client, session.Outbox);
         await sender.ConnectAsync(cancellationToken);
         try
         {

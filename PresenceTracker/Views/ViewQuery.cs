@@ -78,6 +78,12 @@ public sealed class ViewQuery
         return new(ViewKind.Counts, topic: null) { Topics = distinct };
     }
 
+    /// <summary>Narrows a counts query to some of its topics.</summary>
+    internal ViewQuery WithTopics(string[] topics) => new(Kind, Topic) { Topics = topics };
+
+    /// <summary>Narrows a keys query to some of its keys.</summary>
+    internal ViewQuery WithKeys(string[] keys) => ForKeys(Topic!, keys);
+
     internal ViewQuery WithDefaultSort(string? field) => Kind == ViewKind.Page ? ForPage(Topic!, Offset, Limit, SortBy ?? field) : this;
 
     /// <exception cref="LimitExceededException">A topic or key is empty or too long.</exception>
