@@ -44,11 +44,11 @@ internal sealed class CircuitJoin(CircuitPresence circuit, Tracker tracker) : Co
             return;
         }
 
-        // The circuit runs these calls in order. The join goes first, so that friends do not see the user go offline in between.
+        // The join goes first, so that friends do not see the user go offline in between.
         _joined = (topic, key);
-        var joining = JoinAsync(topic);
-        var leaving = previous is { Topic: var left } && left != topic ? circuit.RemoveHolderAsync(this, left) : Task.CompletedTask;
-        await Task.WhenAll(joining, leaving);
+        await JoinAsync(topic);
+        if (previous is { Topic: var left } && left != _joined?.Topic)
+            await circuit.RemoveHolderAsync(this, left);
         if (previous != (topic, key))
             CheckRemoval(topic);
     }
@@ -83,14 +83,11 @@ internal sealed class CircuitJoin(CircuitPresence circuit, Tracker tracker) : Co
     private async Task ShowRemovalAndRetryAsync(string topic)
     {
         var generation = ++_retryGeneration;
-
-        // Rejoined is raised from within a CircuitPresence call, which has to return before the next call is queued.
-        await Task.Yield();
-        for (var failures = 0; await circuit.GetRemovalAsync(topic) is var removal && IsCurrent(); failures++)
+        for (var failures = 0; circuit.Find(topic) is var joined && IsCurrent(); failures++)
         {
-            _removalReason = removal?.Reason;
+            _removalReason = joined?.Removal?.Message;
             StateHasChanged();
-            if (removal is not { CanRetry: true })
+            if (joined is not { CanRetry: true })
                 return;
 
             await Task.Delay(RetryDelay.Of(failures, Random.Shared.NextDouble()));

@@ -1,14 +1,33 @@
-using System.Collections.Concurrent;
+using PresenceTracker.Diagnostics;
+using PresenceTracker.Errors;
+using PresenceTracker.Owners;
 using PresenceTracker.Protocol.Presences;
+using PresenceTracker.SignalR.Access;
+using PresenceTracker.SignalR.Errors;
+using PresenceTracker.SignalR.Sessions;
 
 namespace PresenceTracker.Blazor;
 
-/// <summary>A topic that a circuit is in, under one key. Not thread-safe.</summary>
-internal sealed class CircuitTopic(string topic, string key)
+/// <summary>
+/// A topic that a page's components want to be in, under one key. It asks the page's session for the presence, as a hub client would. Use
+/// it only from the topic's queue.
+/// </summary>
+internal sealed class CircuitTopic(CircuitPresence page, string topic, string key)
 {
-    public string Topic { get; } = topic;
+    // Long enough for a crashed shard to restart.
+    private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
-    public string Key { get; } = key;
+    private string? _userId = page.Client.Caller.UserId;
+
+    // A closed session stays until an explicit rejoin. An update must not log in again, and replace the session that replaced this one.
+    private ClientSession? _session;
+
+    // Each topic has its own owner, so that it can be kicked, or left with the leave grace, alone.
+    private Owner.ConnectionOwner? _owner;
+    private bool _isRemoved;
+    private bool _isRetryScheduled;
+
+    public string Key => key;
 
     public Meta Meta { get; set; } = Meta.Empty;
 
@@ -18,63 +37,106 @@ internal sealed class CircuitTopic(string topic, string key)
     /// <summary>The components and application code that have joined the topic. The presence ends when the last of them leaves.</summary>
     public HashSet<object> Holders { get; } = new(ReferenceEqualityComparer.Instance);
 
-    /// <summary>Whether the page was kicked or denied access. It stays out until it is explicitly joined again.</summary>
-    public bool IsRemoved { get; set; }
+    /// <summary>Whether the session has yet to accept the current meta.</summary>
+    public bool IsPending { get; set; } = true;
 
-    /// <summary>Whether a newer login has replaced the page. Set immediately, whereas the removal waits for the page's calls.</summary>
-    public bool IsReplaced { get; set; }
+    /// <summary>The removal that was last reported to the page; null once the page is listed again.</summary>
+    public Refusal? Removal { get; private set; }
 
-    /// <summary>The error code of the last removal.</summary>
-    public PresenceErrorCode RemovalCode { get; set; }
+    /// <summary>A user who was kicked, banned, replaced or signed out stays out until the page is reloaded or joins explicitly.</summary>
+    public bool CanRetry => Removal?.Code is PresenceErrorCode.Forbidden or PresenceErrorCode.LimitExceeded;
 
-    /// <summary>Whether other code has ended the presence without a kick. A reconnect must not restore it.</summary>
-    public bool IsUntracked { get; set; }
-
-    /// <summary>The result of the last visibility check.</summary>
-    public bool IsInvisible { get; set; }
-
-    public bool IsRetryScheduled { get; set; }
-
-    /// <summary>The removal reason that was last reported to the page; null once the page is listed again.</summary>
-    public string? ReportedReason { get; set; }
-
-    /// <summary>The id under which the tracker knows the circuit's current connection.</summary>
-    public string ConnectionId { get; private set; } = NewConnectionId();
-
-    /// <summary>Generates a new id, so that a late disconnect or kick of the previous connection does not affect the new one.</summary>
-    public void RenewConnectionId() => ConnectionId = NewConnectionId();
-
-    private static string NewConnectionId() => $"blazor-{Guid.NewGuid():n}";
-}
-
-/// <summary>
-/// The topics that this server's circuits have joined, indexed by the connection id that the tracker knows, so that a kick issued on any
-/// node can find the circuit. Thread-safe.
-/// </summary>
-internal sealed class CircuitTable
-{
-    private readonly ConcurrentDictionary<string, (CircuitPresence Circuit, CircuitTopic Joined)> _connections = new(
-        StringComparer.Ordinal
-    );
-
-    public CircuitTable(Tracker tracker)
+    /// <summary>Lets the page in again if it is not listed. A late kick of the previous owner does not affect the new one.</summary>
+    public void Rejoin()
     {
-        tracker.ConnectionRemoved += (connectionId, reason) =>
-        {
-            if (_connections.TryGetValue(connectionId, out var found))
-                found.Circuit.Background.Observe(
-                    nameof(CircuitTopic),
-                    found.Circuit.RemovedAsync(found.Joined, PresenceErrorCode.Disconnected, reason)
-                );
-        };
-        tracker.Events.ConnectionPresenceRemoved += (connectionId, _) =>
-        {
-            if (_connections.TryGetValue(connectionId, out var found) && found.Joined.ConnectionId == connectionId)
-                found.Joined.IsUntracked = true;
-        };
+        if (_session?.Driver.GrantOf(SlotId.OfTopic(topic)) is { } grant && _session.Registry.IsListed(grant.Spec))
+            return;
+
+        (_session, _owner, _userId) = (_isRemoved ? null : _session, null, page.Client.Caller.UserId);
+        (_isRemoved, IsPending) = (false, true);
     }
 
-    public void Add(CircuitPresence circuit, CircuitTopic joined) => _connections[joined.ConnectionId] = (circuit, joined);
+    public async Task TrackIfPendingAsync()
+    {
+        if (!IsPending || _isRemoved || page.Client is not { IsConnected: true, IsDisposed: false })
+            return;
 
-    public void Remove(string connectionId) => _connections.TryRemove(connectionId, out _);
+        _session ??= page.Client.GetOrStartSession();
+        var owner = _owner ??= new($"{_session.Id}{SessionRegistry.OwnerSeparator}{Random.Shared.NextInt64():x}");
+        var spec = new SubscriptionSpec(topic)
+        {
+            Key = key,
+            Owner = owner,
+            Meta = Meta,
+            ReportEnded = reason => OnRevoked(owner, reason),
+        };
+        try
+        {
+            await _session.CallAsync(SlotId.OfTopic(topic), page.Client.NewSubscribeCall(spec, _userId)).ConfigureAwait(false);
+            var hasRejoined = Removal is not null;
+            (IsPending, Removal) = (false, null);
+            page.OnListed(topic, key, hasRejoined);
+        }
+        catch (Exception failure) when (Refusal.IsTemporary(failure))
+        {
+            ScheduleRetry();
+        }
+        catch (PresenceRefusedException refused)
+        {
+            await RemoveAsync(Refusal.Of(refused)).ConfigureAwait(false);
+        }
+        catch (PresenceException failure)
+        {
+            page.NotListed(failure, LogText.Escape(key), LogText.Escape(topic));
+        }
+    }
+
+    public async Task LeaveAsync(bool withGrace)
+    {
+        (_isRemoved, _owner) = (true, null);
+        var leaving = _session?.CallAsync(SlotId.OfTopic(topic), new UnsubscribeCall(withGrace)) ?? Task.CompletedTask;
+
+        // It fails only if the session or the tracker has ended, and the presence with it.
+        await leaving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    // Not awaited: the topic's queue may be waiting for the session, which waits for this.
+    private Task OnRevoked(Owner.ConnectionOwner owner, Refusal reason)
+    {
+        var shown = reason with { Message = page.TextOf(reason, topic, key) };
+        page.Background.Observe(
+            nameof(CircuitTopic),
+            page.Queues.RunAsync(topic, () => owner == _owner ? RemoveAsync(shown) : Task.CompletedTask)
+        );
+        return Task.CompletedTask;
+    }
+
+    private async Task RemoveAsync(Refusal reason)
+    {
+        await LeaveAsync(withGrace: false).ConfigureAwait(false);
+        if (reason.Code == PresenceErrorCode.Unavailable)
+        {
+            // The page stays unlisted until the authorizer works again, because the user may have become invisible or lost access.
+            (_isRemoved, IsPending) = (false, true);
+            ScheduleRetry();
+        }
+        else if (Removal?.Message != (Removal = reason).Message)
+        {
+            // Each reason is reported once, or a Removed handler that rejoins would loop for as long as a ban lasts.
+            page.OnRemoved(topic, reason.Message);
+        }
+    }
+
+    private void ScheduleRetry()
+    {
+        if (!Interlocked.Exchange(ref _isRetryScheduled, true))
+            page.Background.Observe(nameof(CircuitTopic), RetryAsync());
+
+        async Task RetryAsync()
+        {
+            await Task.Delay(RetryAfter).ConfigureAwait(false);
+            _isRetryScheduled = false;
+            await page.Queues.RunAsync(topic, TrackIfPendingAsync).ConfigureAwait(false);
+        }
+    }
 }

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Text.Json;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.Logging;
-using PresenceTracker.SignalR.Access;
+using PresenceTracker.Diagnostics;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.SignalR.Client.Connections;
 using PresenceTracker.SignalR.Errors;
@@ -14,42 +14,47 @@ namespace PresenceTracker.Blazor;
 /// <summary>Serves the views of a page as the hub would, for a <see cref="CircuitViewTransport"/>. Thread-safe.</summary>
 internal sealed partial class CircuitViewConnection : IViewClient
 {
-    private readonly ClientSession _session;
+    private readonly CircuitClient _page;
+    private readonly BackgroundTasks _background;
     private readonly ConnectionViews _views;
     private readonly Action<string, JsonElement[]> _raise;
     private readonly ILogger _logger;
-    private readonly CallLock _calls = new();
-    private readonly CancellationTokenSource _end = new();
     private readonly TaskCompletionSource<Exception?> _closed = new();
-    private readonly ConcurrentDictionary<string, bool> _viewsWithData = new(concurrencyLevel: 1, capacity: 3);
+
+    // The ids of the open views, and whether each has shown data.
+    private readonly ConcurrentDictionary<string, bool> _hasDataById = new(concurrencyLevel: 1, capacity: 3);
     private Refusal? _closeReason;
 
     /// <param name="raise">Passes a hub event, with its name and arguments, to the client.</param>
-    public CircuitViewConnection(ClientSession session, TopicFeeds feeds, Action<string, JsonElement[]> raise, ILogger logger) =>
-        (_session, _views, _raise, _logger) = (session, new ConnectionViews(session, feeds, this), raise, logger);
+    public CircuitViewConnection(CircuitClient page, TopicFeeds feeds, Action<string, JsonElement[]> raise, ILogger logger)
+    {
+        var session = page.GetOrStartSession();
+        (_page, _background, _views, _raise, _logger) = (page, session.Registry.Background, new(session, feeds, this), raise, logger);
+        page.SessionClosed += Close;
+        if (session.CloseReason is { } reason)
+            Close(reason);
+    }
 
     public Task<Exception?> Closed => _closed.Task;
 
     private Refusal? CloseReason => Volatile.Read(ref _closeReason);
-
-    public IEnumerable<Grant> Grants() => CloseReason is null ? _views.Grants() : [];
 
     /// <exception cref="HubException">The call was rejected.</exception>
     public async Task<JsonElement> InvokeAsync(string method, object?[] arguments)
     {
         try
         {
-            return await _calls.RunAsync(async () =>
+            CloseReason?.Throw();
+            var id = (string)arguments[0]!;
+            _hasDataById.TryAdd(id, false);
+            var call = (method, arguments) switch
             {
-                var call = (method, arguments) switch
-                {
-                    ("WatchPresenceView", [string id, JsonElement query]) => WatchAsync(id, query),
-                    ("UnwatchPresenceView", [string id]) => UnwatchAsync(id),
-                    _ => throw new NotSupportedException($"The hub method {method} is not available in a circuit."),
-                };
-                await call;
-                return WireValues.ToJson(null);
-            });
+                ("WatchPresenceView", [_, JsonElement query]) => _views.WatchAsync(id, ViewQueryJson.Parse(query)),
+                ("UnwatchPresenceView", [_]) => UnwatchAsync(id),
+                _ => throw new NotSupportedException($"The hub method {method} is not available in a circuit."),
+            };
+            await call;
+            return WireValues.ToJson(null);
         }
         catch (Exception failure)
         {
@@ -66,15 +71,15 @@ internal sealed partial class CircuitViewConnection : IViewClient
         if (CloseReason is not null)
             return default;
 
-        _viewsWithData[message.ViewId!] = true;
+        _hasDataById[message.ViewId!] = true;
         _raise("presence_view", [WireValues.ToJson(message.ViewId), JsonElement.Parse(message.Payload.Utf8)]);
         return default;
     }
 
     public Task ReportViewClosedAsync(string id, Refusal reason)
     {
-        _viewsWithData.TryRemove(id, out _);
-        _raise("presence_view_closed", [WireValues.ToJson(id), NoticeOf(reason)]);
+        if (_hasDataById.TryRemove(id, out _))
+            _raise("presence_view_closed", [WireValues.ToJson(id), NoticeOf(reason)]);
         return Task.CompletedTask;
     }
 
@@ -83,39 +88,30 @@ internal sealed partial class CircuitViewConnection : IViewClient
     /// <summary>Stops all delivery, and then empties the views. The client reconnects unless the reason forbids it.</summary>
     public void Close(Refusal reason)
     {
-        if (Interlocked.CompareExchange(ref _closeReason, reason, null) is null)
-            _session.Registry.Background.Observe(nameof(CircuitViewConnection), Task.Run(() => EndViewsAsync(reason)));
+        if (Interlocked.CompareExchange(ref _closeReason, reason, null) is not null)
+            return;
+
+        _page.SessionClosed -= Close;
+        var unwatching = Task.WhenAll(_hasDataById.Keys.Select(_views.UnwatchAsync));
+        _background.Observe(nameof(CircuitViewConnection), ReportClosedAsync(unwatching, reason));
     }
 
     private static JsonElement NoticeOf(Refusal reason) => JsonElement.Parse(PresencePayload.Notice(reason).Utf8);
 
-    private async Task WatchAsync(string id, JsonElement query)
-    {
-        var authorizationVersion = _session.AuthorizationVersion;
-        _session.ThrowIfClosed();
-        await _views.WatchAsync(id, ViewQueryJson.Parse(query), _end.Token);
-        _session.RecheckAccessIfChangedSince(authorizationVersion);
-    }
-
     private async Task UnwatchAsync(string id)
     {
         await _views.UnwatchAsync(id);
-        _viewsWithData.TryRemove(id, out _);
+        _hasDataById.TryRemove(id, out _);
     }
 
-    private async Task EndViewsAsync(Refusal reason)
+    // Unwatching fails if the session has closed, which has ended the views too.
+    private async Task ReportClosedAsync(Task unwatching, Refusal reason)
     {
-        try
-        {
-            await Task.WhenAll(_end.CancelAsync(), _views.CloseAsync());
-        }
-        finally
-        {
-            foreach (var id in _viewsWithData.Keys)
-                await ReportViewClosedAsync(id, reason);
-            _raise("presence_closing", [NoticeOf(reason)]);
-            _closed.SetResult(null);
-        }
+        await unwatching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
+        foreach (var (id, _) in _hasDataById.Where(view => view.Value))
+            await ReportViewClosedAsync(id, reason);
+        _raise("presence_closing", [NoticeOf(reason)]);
+        _closed.SetResult(null);
     }
 
     [LoggerMessage(3410, LogLevel.Error, "Failed to open a presence view for a Blazor page")]

@@ -16,7 +16,7 @@ internal sealed class CircuitViewSource(CircuitPresence circuit, Tracker tracker
 
     private bool IsWatchOnly => View.WatchOnly || (_hasUserId == false && string.IsNullOrEmpty(View.Key));
 
-    protected override async Task OnParametersSetAsync() => _hasUserId = await circuit.HasUserIdAsync();
+    protected override async Task OnParametersSetAsync() => _hasUserId = (await circuit.Client.ReadUserAsync()).UserId is not null;
 
     protected override void BuildRenderTree(RenderTreeBuilder builder)
     {

@@ -32,7 +32,8 @@ internal sealed class CircuitViewTransport(CircuitClient page, TopicFeeds feeds,
     public Task<Task<Exception?>> ConnectAsync(CancellationToken cancellationToken) =>
         RunOnThreadPool(async () =>
         {
-            var connection = await page.ConnectViewsAsync(session => new(session, feeds, Raise, logger));
+            await page.ReadUserAsync();
+            var connection = new CircuitViewConnection(page, feeds, Raise, logger);
             if (cancellationToken.IsCancellationRequested)
                 connection.Abort();
             else

@@ -18,7 +18,7 @@ internal sealed class PresenceCircuitHandler(CircuitPresence presence) : Circuit
     public override Task OnConnectionDownAsync(Circuit circuit, CancellationToken cancellationToken)
     {
         var silence = ClientActivity.Current?.Silence ?? TimeSpan.Zero;
-        presence.Background.Observe(nameof(PresenceCircuitHandler), presence.DisconnectedAsync(silence));
+        presence.Client.SetConnected(false, silence);
         return Task.CompletedTask;
     }
 

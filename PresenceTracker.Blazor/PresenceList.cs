@@ -6,6 +6,7 @@ using PresenceTracker.Errors;
 using PresenceTracker.Protocol.Presences;
 using PresenceTracker.SignalR.Errors;
 using PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Sessions;
 
 namespace PresenceTracker.Blazor;
 
@@ -31,6 +32,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     private static readonly TimeSpan RetryDelayMin = TimeSpan.FromSeconds(1);
 
     private CancellationTokenSource? _end;
+    private HiddenKeysSource? _hiddenKeys;
     private (string Topic, string? Key)? _watched;
     private string? _joined;
     private string? _removalReason;
@@ -84,7 +86,6 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
         Circuit.Rejoined -= HideRemoval;
         StopLiveUpdates();
         _watched = null;
-        Circuit.Client.Unsubscribe(this);
         var joined = _joined;
         _joined = null;
         await (joined is null ? Task.CompletedTask : Circuit.RemoveHolderAsync(this, joined));
@@ -128,10 +129,9 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
         var (before, joined) = (_joined, WatchOnly ? null : Topic);
         _joined = joined;
 
-        // The circuit runs these calls in order. The join goes first, so that friends do not see the user go offline in between.
-        var joining = joined is null ? Task.CompletedTask : JoinAsync(joined);
-        var leaving = before is null || before == joined ? Task.CompletedTask : Circuit.RemoveHolderAsync(this, before);
-        await Task.WhenAll(joining, leaving);
+        // The join goes first, so that friends do not see the user go offline in between.
+        await (joined is null ? Task.CompletedTask : JoinAsync(joined));
+        await (before is null || before == _joined ? Task.CompletedTask : Circuit.RemoveHolderAsync(this, before));
     }
 
     protected override void BuildRenderTree(RenderTreeBuilder builder)
@@ -160,13 +160,12 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
         StopLiveUpdates();
         (_watched, _room, _removalReason) = (watched, null, null);
         var end = (_end = new CancellationTokenSource()).Token;
-        var refusal = await Circuit.Client.SubscribeAsync(this, watched.Topic, watched.Key, revoked => InvokeAsync(() =>
+        var refusal = await SubscribeAsync(watched.Topic, watched.Key, end, revoked => InvokeAsync(() =>
             {
                 if (end.IsCancellationRequested)
                     return;
 
                 StopLiveUpdates();
-                Circuit.Client.Unsubscribe(this);
                 (_room, _removalReason) = (null, TextOf(Circuit.TextOf(revoked, watched.Topic, watched.Key)));
                 RetryIfTemporary(revoked, watched);
                 StateHasChanged();
@@ -186,7 +185,34 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
             Circuit.Background.Observe(nameof(PresenceList), ShowLiveUpdatesAsync(watched.Topic, end));
     }
 
-    private TopicView ListVisible(string topic) => Circuit.Client.HiddenKeys.Current.Filter(Tracker.List(topic));
+    /// <summary>Asks the page's session for the right to show the topic, until <paramref name="end"/> is canceled.</summary>
+    /// <returns>Null if it is granted.</returns>
+    private async Task<Refusal?> SubscribeAsync(string topic, string? key, CancellationToken end, Func<Refusal, Task> revoke)
+    {
+        var (page, userId) = (Circuit.Client, Circuit.Client.Caller.UserId);
+        await page.ReadUserAsync();
+        var (session, slot) = (page.GetOrStartSession(), new SlotId(SlotKind.Reader, $"{Guid.NewGuid():n}"));
+        var spec = new SubscriptionSpec(topic)
+        {
+            Key = key,
+            List = new FeedSource(),
+            ReportEnded = revoke,
+        };
+        var subscribing = session.CallAsync(slot, page.NewSubscribeCall(spec, userId));
+        end.Register(() => session.Driver.Apply(new SessionInput.Called(slot, new UnsubscribeCall())));
+        try
+        {
+            await subscribing;
+            _hiddenKeys = end.IsCancellationRequested ? _hiddenKeys : session.HiddenKeys;
+            return null;
+        }
+        catch (PresenceException rejected)
+        {
+            return Refusal.Of(rejected);
+        }
+    }
+
+    private TopicView ListVisible(string topic) => _hiddenKeys!.Current.Filter(Tracker.List(topic));
 
     private void RetryIfTemporary(Refusal refusal, (string Topic, string? Key) watched)
     {
@@ -271,7 +297,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
         {
             await using var subscriber = new PageSubscriber(await AcquireFeedAsync(topic, end));
             subscriber.Start();
-            var hiddenKeys = Circuit.Client.HiddenKeys;
+            var hiddenKeys = _hiddenKeys!;
             var changes = hiddenKeys.MergeWith(subscriber.States.ReadAllAsync(end), hiddenKeys.Current, end);
             await ShowChangesAsync(topic, end);
             await foreach (var _ in changes)
@@ -330,7 +356,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
         room == _room
         || (
             room.MetaCount == _room!.MetaCount
-            && (room.MetaCount == 0 || (!Circuit.Client.HiddenKeys.Current.IsEmpty && TopicDiff.Between(_room, room).Events.IsEmpty))
+            && (room.MetaCount == 0 || (!_hiddenKeys!.Current.IsEmpty && TopicDiff.Between(_room, room).Events.IsEmpty))
         );
 
     private void ShowRemoval(string topic, string reason) =>

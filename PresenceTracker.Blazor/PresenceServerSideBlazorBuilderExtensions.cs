@@ -1,4 +1,3 @@
-using Microsoft.AspNetCore.Components.Authorization;
 using Microsoft.AspNetCore.Components.Server.Circuits;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -47,14 +46,11 @@ public static class PresenceServerSideBlazorBuilderExtensions
         builder.Services.Replace(
             ServiceDescriptor.Scoped(services => new PageConnection(() => CreateViewClient(services)) { IsInProcess = true })
         );
-        builder.Services.TryAddSingleton<CircuitTable>();
         builder.Services.TryAddSingleton<PagesLoading>();
         builder.Services.TryAddScoped(services => new CircuitPresence(
             services.GetRequiredService<Tracker>(),
-            services.GetRequiredService<CircuitTable>(),
             services.GetRequiredService<PagesLoading>(),
             services.GetRequiredService<CircuitClient>(),
-            services.GetService<AuthenticationStateProvider>(),
             services.GetRequiredService<ILogger<CircuitPresence>>()
         ));
         builder.Services.TryAddEnumerable(ServiceDescriptor.Scoped<CircuitHandler, PresenceCircuitHandler>());

@@ -244,6 +244,7 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
             Off,
             "Send Phoenix and Supabase clients a payload that is not an object as the `value` of an object"
         ),
+        new("hub.withhold-hidden-messages", null, Off, "Withhold all messages of invisible and hidden senders, not only `typing`"),
         new("hub.enricher-timeout", "TIME", "500 ms", "Maximum time that clients wait for the enricher"),
         new("hub.enricher-cache-time", "TIME", "30 s", "Time to cache the enricher's results"),
     ];

@@ -14,9 +14,9 @@ internal static class TokenCommand
 
     public const string Usage =
         "presence-tracker token --user ID [--join PATTERN,...] [--list PATTERN,...] [--friends PATTERN,...] [--meta JSON]\n"
-        + "    [--hide KEY,...] [--invisible] [--expires 1h]";
+        + "    [--track PATTERN,...] [--watch PATTERN,...] [--hide KEY,...] [--invisible] [--expires 1h]";
 
-    private static readonly string[] ListOptions = ["join", "list", "friends", "hide"];
+    private static readonly string[] ListOptions = ["join", "list", "track", "watch", "friends", "hide"];
     private static readonly string[] OwnOptions = ["user", "meta", "invisible", "expires", .. ListOptions];
 
     /// <param name="arguments">The arguments after <c>token</c>: the command's own options, and those of the Host.</param>

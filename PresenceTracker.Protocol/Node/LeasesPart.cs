@@ -212,7 +212,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
         Serve(
             new IncomingRequest(from, call.ToOperations(nextRef), respond)
             {
-                DisconnectCall = call.Action == HolderAction.Disconnect ? call : null,
+                DisconnectCall = call.Action is HolderAction.Disconnect or HolderAction.Remove ? call : null,
             },
             context
         );
@@ -280,7 +280,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
 
         public TrackResult[] Results { get; } = new TrackResult[operations.Length];
 
-        /// <summary>The call, if it also closes connections; otherwise null.</summary>
+        /// <summary>The call, if it also ends connections or their subscriptions; otherwise null.</summary>
         public HolderCall? DisconnectCall { get; init; }
 
         /// <summary>How many shards have yet to answer.</summary>
@@ -334,6 +334,6 @@ public abstract class ForwardedStep(WriteStep.AtHolders step)
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record HolderRequestFailed(NodeId From, int Count, RequestFault Fault);
 
-/// <summary>A caller has ended presences of this node, and the connections that own them must close too.</summary>
+/// <summary>A caller has ended presences of this node, and their owners must be disconnected: entirely, or from those topics.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record OwnersDisconnected(HolderCall Call);

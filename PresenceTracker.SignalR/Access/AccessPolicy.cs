@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.Extensions.Options;
 using PresenceTracker.SignalR.Hubs;
@@ -16,29 +18,18 @@ internal sealed class AccessPolicy(
     IAuthenticationSchemeProvider? schemes = null
 )
 {
-    // A connection's other calls wait for the one that is being authorized.
+    private const int ParallelChecksMax = 8;
+
+    // A connection's other calls in the same topic wait for the one that is being authorized.
     private static readonly TimeSpan AuthorizerTimeout = TimeSpan.FromSeconds(30);
 
-    private static readonly Refusal Anonymous = new(PresenceErrorCode.Unauthenticated, "This request requires authentication.");
+    public static readonly Refusal Anonymous = new(PresenceErrorCode.Unauthenticated, "This request requires authentication.");
 
     /// <summary>Whether the application has registered an authorizer.</summary>
     public bool HasAuthorizer => authorizer is not UserIdAuthorizer;
 
     /// <summary>Whether the application has an authentication scheme, so that a token can change the outcome.</summary>
     public async ValueTask<bool> CanAuthenticateAsync() => schemes is not null && (await schemes.GetAllSchemesAsync()).Any();
-
-    public async ValueTask<Refusal?> CheckAsync(Requester requester, Grant grant, CancellationToken cancellationToken) =>
-        grant switch
-        {
-            { Topic: null } => await CheckKeysAsync(requester, grant.Keys!, cancellationToken),
-            { Key: null } => await CheckListAsync(requester, grant.Topic, cancellationToken),
-            _ => await CheckJoinAsync(
-                grant.IsServerTracking ? requester.ForServerTracking() : requester,
-                grant.Topic,
-                grant.Key,
-                cancellationToken
-            ) ?? (grant.NeedsList ? await CheckListAsync(requester, grant.Topic, cancellationToken) : null),
-        };
 
     public async ValueTask<Refusal?> CheckJoinAsync(Requester requester, string topic, string key, CancellationToken cancellationToken) =>
         CheckRules(requester, topic, key)
@@ -47,6 +38,24 @@ internal sealed class AccessPolicy(
     public async ValueTask<Refusal?> CheckListAsync(Requester requester, string topic, CancellationToken cancellationToken) =>
         CheckRules(requester, topic, key: null)
         ?? await AskAsync(requester, authorizer.MayListAsync(requester.Caller, topic, cancellationToken), cancellationToken);
+
+    /// <summary>Returns the topics that the client may not list. Throws if it may not read anything at all.</summary>
+    public async Task<ImmutableDictionary<string, Refusal>> FindUnlistableAsync(
+        Requester requester,
+        string[] topics,
+        CancellationToken cancellationToken
+    )
+    {
+        CheckRules(requester, topic: null, key: null)?.Throw();
+        var rejected = new ConcurrentDictionary<string, Refusal>();
+        var parallel = new ParallelOptions { MaxDegreeOfParallelism = ParallelChecksMax, CancellationToken = cancellationToken };
+        await Parallel.ForEachAsync(topics, parallel, async (topic, token) =>
+        {
+            if (await Refusal.CatchAsync(CheckListAsync(requester, topic, token)) is { } refusal)
+                rejected[topic] = refusal;
+        });
+        return rejected.ToImmutableDictionary();
+    }
 
     public async ValueTask<Refusal?> CheckKeysAsync(
         Requester requester,
@@ -137,21 +146,8 @@ internal sealed class AccessPolicy(
     /// <summary>The rules that hold regardless of the authorizer.</summary>
     /// <param name="topic">Null for a request that is not about one topic.</param>
     public Refusal? CheckRules(Requester requester, string? topic, string? key) =>
-        BanOf(requester, topic, key) ?? (requester.IsAnonymous && !requester.HasApiKey && !options.Value.AllowAnonymous ? Anonymous : null);
-
-    /// <summary>Rejects a reserved topic, a banned key, and a connection that has ever been authenticated as a banned user.</summary>
-    /// <param name="topic">Null to consider only bans from all topics.</param>
-    public Refusal? BanOf(Requester requester, string? topic, string? key)
-    {
-        var refusal = Bans.RefusalOf(tracker, topic ?? "", key);
-        foreach (var userId in requester.UserIds)
-        {
-            if (userId != key)
-                refusal ??= Bans.RefusalOf(tracker, topic ?? "", userId);
-        }
-
-        return refusal;
-    }
+        Bans.RefusalOf(tracker, requester.UserIds, topic, key)
+        ?? (requester.IsAnonymous && !requester.HasApiKey && !options.Value.AllowAnonymous ? Anonymous : null);
 
     // An authorizer may ignore its token.
     private static ValueTask<T> WaitAsync<T>(ValueTask<T> answer, CancellationToken cancellationToken) =>

@@ -10,6 +10,20 @@ internal static class Bans
         : key is not null && tracker.FindBan(topic, key) is { } ban ? new(PresenceErrorCode.Banned, ban.ToString())
         : null;
 
+    /// <summary>Also rejects a connection that has ever been authenticated as a banned user.</summary>
+    /// <param name="topic">Null to consider only bans from all topics.</param>
+    public static Refusal? RefusalOf(Tracker tracker, string[] userIds, string? topic, string? key)
+    {
+        var refusal = RefusalOf(tracker, topic ?? "", key);
+        foreach (var userId in userIds)
+        {
+            if (userId != key)
+                refusal ??= RefusalOf(tracker, topic ?? "", userId);
+        }
+
+        return refusal;
+    }
+
     /// <summary>Whether the key is banned from all topics.</summary>
     public static bool IsBannedEverywhere(Tracker tracker, string key) => tracker.FindBan("", key) is not null;
 

@@ -8,6 +8,7 @@ namespace PresenceTracker;
 /// <para>The claim is a JSON object: <c>{"join":["room:7","team:3:*"],"list":["lobby"],"friends":["*"],"meta":{"name":"Ann"}}</c>.
 /// <c>join</c> allows joining, listing, listening and sending. <c>list</c> allows listing and listening. <c>friends</c> names the keys
 /// whose online state the user may read. The fields of <c>meta</c> override those that the client sends.
+/// <c>track</c> allows being present without reading. <c>watch</c> allows keys views that show only the user's <c>friends</c>.
 /// <c>"invisible":true</c> makes the user appear offline. <c>hide</c> lists the exact keys that appear offline to the user.</para>
 /// <para>A pattern matches exactly, or by prefix if it ends in <c>*</c>. <c>{sub}</c> stands for the user id, taken literally. A user can
 /// only join under their user id.</para>
@@ -23,7 +24,8 @@ public sealed class ClaimsPresenceAuthorizer : IPresenceAuthorizer
     );
 
     // Parsed once for each token, because a user can send many messages.
-    private readonly ConditionalWeakTable<Claim, PresenceClaim> _parsed = [];
+    private static readonly ConditionalWeakTable<Claim, PresenceClaim> Parsed = [];
+
     private readonly PresenceClaim _default;
 
     /// <summary>Creates an authorizer. Register it as a singleton <see cref="IPresenceAuthorizer"/>.</summary>
@@ -39,13 +41,16 @@ public sealed class ClaimsPresenceAuthorizer : IPresenceAuthorizer
 
     /// <inheritdoc/>
     public ValueTask<PresenceAccess> MayJoinAsync(PresenceCaller caller, string topic, string key, CancellationToken cancellationToken) =>
-        Decide(caller, (claim, user) => key != user ? $"User {user} cannot join as {key}: the key must be the token's user id."
-            : claim.MayJoin(topic, user) ? null
-            : $"The token does not allow joining {topic}.");
+        Decide(caller, (claim, user) => key != user ? Deny($"User {user} cannot join as {key}: the key must be the token's user id.")
+            : claim.MayJoin(topic, user) ? PresenceAccess.Allowed
+            : claim.MayTrack(topic, user) ? PresenceAccess.PublishOnly
+            : Deny($"The token does not allow joining {topic}."));
 
     /// <inheritdoc/>
     public ValueTask<PresenceAccess> MayListAsync(PresenceCaller caller, string topic, CancellationToken cancellationToken) =>
-        Decide(caller, (claim, user) => claim.MayList(topic, user) ? null : $"The token does not allow reading {topic}.");
+        Decide(caller, (claim, user) => claim.MayList(topic, user) ? PresenceAccess.Allowed
+            : claim.MayWatchFriendsIn(topic, user) ? PresenceAccess.WatchedKeysOnly
+            : Deny($"The token does not allow reading {topic}."));
 
     /// <inheritdoc/>
     public ValueTask<PresenceAccess> MayWatchAsync(
@@ -54,7 +59,9 @@ public sealed class ClaimsPresenceAuthorizer : IPresenceAuthorizer
         CancellationToken cancellationToken
     ) =>
         Decide(caller, (claim, user) =>
-            keys.FirstOrDefault(key => !claim.MayWatch(key, user)) is { } denied ? $"The token does not allow watching {denied}." : null
+            keys.FirstOrDefault(key => !claim.MayWatch(key, user)) is { } denied
+                ? Deny($"The token does not allow watching {denied}.")
+                : PresenceAccess.Allowed
         );
 
     /// <inheritdoc/>
@@ -64,10 +71,10 @@ public sealed class ClaimsPresenceAuthorizer : IPresenceAuthorizer
         string? key,
         string name,
         CancellationToken cancellationToken
-    ) => Decide(caller, (claim, user) => !claim.MayJoin(topic, user) ? $"The token does not allow sending to {topic}."
+    ) => Decide(caller, (claim, user) => !claim.MayJoin(topic, user) ? Deny($"The token does not allow sending to {topic}.")
             // A message without a sender would look like one from the backend.
-            : key != user ? "Join the topic before you send messages to it."
-            : null);
+            : key != user ? Deny("Join the topic before you send messages to it.")
+            : PresenceAccess.Allowed);
 
     /// <inheritdoc/>
     public ValueTask<Meta> StampMetaAsync(
@@ -88,17 +95,27 @@ public sealed class ClaimsPresenceAuthorizer : IPresenceAuthorizer
     public ValueTask<IReadOnlyCollection<string>> GetHiddenKeysAsync(PresenceCaller caller, CancellationToken cancellationToken) =>
         new(ValidClaimOf(caller).HiddenKeys);
 
+    /// <summary>
+    /// The caller's claim, for an authorizer that wraps this one but does not forward the methods for visibility. A claim in another format
+    /// hides nothing.
+    /// </summary>
+    internal static PresenceClaim? FindClaim(PresenceCaller caller) => caller.User?.FindFirst(ClaimType) is { } claim ? Parse(claim) : null;
+
+    private static PresenceClaim Parse(Claim claim) => Parsed.GetValue(claim, static claim => PresenceClaim.Parse(claim.Value));
+
+    private static PresenceAccess Deny(string reason) => PresenceAccess.Refused(reason);
+
     private PresenceClaim ValidClaimOf(PresenceCaller caller) =>
         ClaimOf(caller.User) is var claim && claim.Error is { } error ? throw new PresenceRefusedException(error) : claim;
 
-    /// <param name="reasonAgainst">Receives the claim and the user id. Returns null to allow.</param>
-    private ValueTask<PresenceAccess> Decide(PresenceCaller caller, Func<PresenceClaim, string, string?> reasonAgainst)
+    /// <param name="decide">Receives the claim and the user id.</param>
+    private ValueTask<PresenceAccess> Decide(PresenceCaller caller, Func<PresenceClaim, string, PresenceAccess> decide)
     {
         if (caller.UserId is not { } user)
             return new(Anonymous);
 
         var claim = ClaimOf(caller.User);
-        return new((claim.Error ?? reasonAgainst(claim, user)) is { } reason ? PresenceAccess.Refused(reason) : PresenceAccess.Allowed);
+        return new(claim.Error is { } error ? Deny(error) : decide(claim, user));
     }
 
     // A JSON array in the token becomes several claims.
@@ -106,7 +123,7 @@ public sealed class ClaimsPresenceAuthorizer : IPresenceAuthorizer
         user?.FindAll(ClaimType).Take(2).ToList() switch
         {
             null or [] => _default,
-            [var claim] => _parsed.GetValue(claim, static claim => PresenceClaim.Parse(claim.Value)),
+            [var claim] => Parse(claim),
             _ => PresenceClaim.Invalid("Expected one JSON object."),
         };
 }

@@ -9,7 +9,8 @@ namespace PresenceTracker.SignalR.Access;
 /// <remarks>
 /// <para><see cref="MayJoinAsync"/>, <see cref="MayListAsync"/> and <see cref="MayWatchAsync"/> are called again for a client's open
 /// subscriptions when it sends a new token and after <see cref="Tracker.ReauthorizeAsync"/>. A subscription that is rejected then, or is
-/// not decided within 5 seconds, ends.</para>
+/// not decided within 5 seconds, ends. A call that is in progress at that moment is canceled and repeated. Up to 16 topics of one
+/// connection are authorized at the same time.</para>
 /// <para>Without an authorizer, every client can read everything, and an authenticated user can only join under their user id. An anonymous
 /// client can join under any key if the application has no authentication scheme, and cannot join otherwise.</para>
 /// </remarks>
@@ -17,7 +18,8 @@ public interface IPresenceAuthorizer
 {
     /// <summary>
     /// Decides whether the caller may join the topic under this key. A client that has joined also receives the topic's presences and
-    /// messages. Called for every join, including a repeated one, but not for updates.
+    /// messages, unless the answer is <see cref="PresenceAccess.PublishOnly"/>. Called for every join, including a repeated one, but not
+    /// for updates.
     /// </summary>
     ValueTask<PresenceAccess> MayJoinAsync(PresenceCaller caller, string topic, string key, CancellationToken cancellationToken);
 
@@ -49,6 +51,7 @@ public interface IPresenceAuthorizer
     /// <summary>
     /// Decides whether the caller may read the topic's presences and messages without joining it. Called for lists, counts, watches and
     /// event streams, and when a client listens to a topic that it has not joined. <c>GET /api/events</c> calls it once for each topic.
+    /// Return <see cref="PresenceAccess.WatchedKeysOnly"/> to let the caller see only their friends in the topic.
     /// </summary>
     ValueTask<PresenceAccess> MayListAsync(PresenceCaller caller, string topic, CancellationToken cancellationToken);
 
@@ -69,20 +72,24 @@ public interface IPresenceAuthorizer
 
     /// <summary>
     /// Decides whether the caller's presence in the topic is invisible: the user joins, reads and sends, but appears offline to all
-    /// clients. Called for every join, for a new token and after <see cref="Tracker.ReauthorizeAsync"/>. False by default.
+    /// clients. Called for every join, for a new token and after <see cref="Tracker.ReauthorizeAsync"/>.
     /// </summary>
-    ValueTask<bool> IsInvisibleAsync(PresenceCaller caller, string topic, string key, CancellationToken cancellationToken) => new(false);
+    /// <remarks>False by default, unless the caller's <see cref="ClaimsPresenceAuthorizer">presence claim</see> has <c>invisible</c>.</remarks>
+    ValueTask<bool> IsInvisibleAsync(PresenceCaller caller, string topic, string key, CancellationToken cancellationToken) =>
+        new(ClaimsPresenceAuthorizer.FindClaim(caller)?.IsInvisible == true);
 
     /// <summary>
     /// Returns the keys that appear offline to the caller in every topic, such as the users who have blocked them. Their messages are
-    /// still delivered. The caller can be anonymous. Empty by default.
+    /// still delivered, except for <c>typing</c>. The caller can be anonymous. Empty by default, unless the caller's
+    /// <see cref="ClaimsPresenceAuthorizer">presence claim</see> has <c>hide</c>.
     /// </summary>
     /// <remarks>
     /// Called before a connection's first read, for each HTTP read, for a new token and after <see cref="Tracker.ReauthorizeAsync"/>.
-    /// If it throws or takes more than 5 seconds, the read is rejected, or a connection that is already reading is closed.
+    /// If it throws or takes more than 5 seconds, the read is rejected, and the connection's open lists, views and listeners end.
     /// </remarks>
     /// <returns>At most <c>HiddenKeysMax</c> keys, which are compared exactly. The collection is copied.</returns>
-    ValueTask<IReadOnlyCollection<string>> GetHiddenKeysAsync(PresenceCaller caller, CancellationToken cancellationToken) => new([]);
+    ValueTask<IReadOnlyCollection<string>> GetHiddenKeysAsync(PresenceCaller caller, CancellationToken cancellationToken) =>
+        new(ClaimsPresenceAuthorizer.FindClaim(caller)?.HiddenKeys ?? []);
 }
 
 /// <summary>The result of an authorization check.</summary>
@@ -93,10 +100,24 @@ public sealed class PresenceAccess
     /// <summary>The caller is authorized.</summary>
     public static PresenceAccess Allowed { get; } = new(null);
 
-    /// <summary>Why the caller is not authorized; null if it is.</summary>
+    /// <summary>
+    /// An answer of <see cref="IPresenceAuthorizer.MayJoinAsync"/>: the caller may be present in the topic, but reads it only as far as
+    /// <see cref="IPresenceAuthorizer.MayListAsync"/> allows. From any other method, it denies access.
+    /// </summary>
+    public static PresenceAccess PublishOnly { get; } =
+        Scoped(GrantScope.PublishOnly, "You may publish your presence in this topic, but not read it. Join it without a list.");
+
+    /// <summary>
+    /// An answer of <see cref="IPresenceAuthorizer.MayListAsync"/>: the caller may open only keys views of the topic, and sees only the
+    /// keys that <see cref="IPresenceAuthorizer.MayWatchAsync"/> allows. From any other method, it denies access.
+    /// </summary>
+    public static PresenceAccess WatchedKeysOnly { get; } =
+        Scoped(GrantScope.WatchedKeysOnly, "You may read only selected keys of this topic. Use a keys view.");
+
+    /// <summary>Why the caller is not authorized, or only in part; null if it is fully authorized.</summary>
     public string? Reason => Refusal?.Message;
 
-    /// <summary>The error code that the caller receives; null if it is authorized.</summary>
+    /// <summary>The error code that the caller receives; null if it is fully authorized.</summary>
     public PresenceErrorCode? Code => Refusal?.Code;
 
     internal Refusal? Refusal { get; }
@@ -118,6 +139,9 @@ public sealed class PresenceAccess
             throw new ArgumentOutOfRangeException(nameof(code), code, "Unknown error code.");
         return new PresenceAccess(new Refusal(code, reason));
     }
+
+    private static PresenceAccess Scoped(GrantScope scope, string reason) =>
+        new(new(PresenceErrorCode.Forbidden, reason) { Scope = scope });
 }
 
 /// <summary>The client that an <see cref="IPresenceAuthorizer"/> decides about.</summary>

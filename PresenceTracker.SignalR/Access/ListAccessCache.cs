@@ -21,13 +21,12 @@ internal sealed class ListAccessCache(BytePool pool) : IDisposable
     /// <summary>Can be read from any thread.</summary>
     public IEnumerable<string> Allowed => _topics.Where(entry => entry.Value).Select(entry => entry.Key);
 
-    /// <param name="authorize">Called if the answer is not cached.</param>
-    public async ValueTask<bool> MayListAsync(string topic, Func<string, ValueTask<bool>> authorize)
-    {
-        if (_topics.TryGetValue(topic, out var isAllowed))
-            return isAllowed;
+    /// <returns>Null if the answer is not cached.</returns>
+    public bool? MayList(string topic) => _topics.TryGetValue(topic, out var isAllowed) ? isAllowed : null;
 
-        isAllowed = await authorize(topic);
+    /// <returns><paramref name="isAllowed"/>.</returns>
+    public bool Add(string topic, bool isAllowed)
+    {
         var bytes = EntryBytes + (sizeof(char) * topic.Length);
         if (_bytes + bytes > (pool.IsFull ? SmallBytesMax : BytesMax))
             Clear();

@@ -9,6 +9,8 @@ internal sealed class PresenceClaim
 
     private string[] _join = [];
     private string[] _list = [];
+    private string[] _track = [];
+    private string[] _watch = [];
     private string[] _friends = [];
 
     public Meta? Meta { get; private set; }
@@ -40,13 +42,17 @@ internal sealed class PresenceClaim
         }
         catch (Exception invalid) when (invalid is JsonException or InvalidOperationException)
         {
-            return Invalid("Expected a JSON object in which join, list and friends are arrays of strings or integers.");
+            return Invalid("Expected a JSON object in which join, list, track, watch and friends are arrays of strings or integers.");
         }
     }
 
     public bool MayJoin(string topic, string user) => Matches(_join, topic, user);
 
     public bool MayList(string topic, string user) => Matches(_list, topic, user) || MayJoin(topic, user);
+
+    public bool MayTrack(string topic, string user) => Matches(_track, topic, user);
+
+    public bool MayWatchFriendsIn(string topic, string user) => Matches(_watch, topic, user);
 
     public bool MayWatch(string key, string user) => Matches(_friends, key, user);
 
@@ -129,6 +135,12 @@ internal sealed class PresenceClaim
             case "list":
                 _list = PatternsOf(member.Value);
                 break;
+            case "track":
+                _track = PatternsOf(member.Value);
+                break;
+            case "watch":
+                _watch = PatternsOf(member.Value);
+                break;
             case "friends":
                 _friends = PatternsOf(member.Value);
                 break;
@@ -142,7 +154,9 @@ internal sealed class PresenceClaim
                 HiddenKeys = HiddenKeysOf(member.Value);
                 break;
             default:
-                throw new FormatException($"Unknown member '{member.Name}'. Expected join, list, friends, meta, invisible or hide.");
+                throw new FormatException(
+                    $"Unknown member '{member.Name}'. Expected join, list, track, watch, friends, meta, invisible or hide."
+                );
         }
     }
 }

@@ -26,6 +26,12 @@ public sealed class PresenceHubOptions
     /// </summary>
     public bool WrapSocketPayloads { get; set; }
 
+    /// <summary>
+    /// Whether clients receive no messages at all from a sender who is invisible or hidden from them. Messages named <c>typing</c> are
+    /// always withheld. An invisible client's withheld messages are not published, so server code does not get them either. Default: false.
+    /// </summary>
+    public bool WithholdHiddenMessages { get; set; }
+
     /// <summary>The most topics that a connection can join at a time. At least 1. Default: 100, as in Phoenix.</summary>
     public int TopicsMax { get; set; } = 100;
 

@@ -16,6 +16,8 @@ internal sealed record Refusal(PresenceErrorCode Code, string Message)
 
     public static Refusal ConnectionClosed { get; } = new(PresenceErrorCode.Unavailable, "The connection is closed.");
 
+    public static Refusal CheckFailed { get; } = new(PresenceErrorCode.Unavailable, "The server could not check access. Subscribe again.");
+
     public static Refusal Stopping { get; } = new(PresenceErrorCode.Unavailable, "The node is stopping.");
 
     public static Refusal NotReady { get; } =
@@ -24,6 +26,9 @@ internal sealed record Refusal(PresenceErrorCode Code, string Message)
             "The node is not ready: it is still synchronizing with the cluster, it has stopped, "
                 + "or one of its shards (which each handle a subset of the topics) is down."
         );
+
+    /// <summary>The part of the access that is granted nevertheless. Code that does not know the scope denies everything.</summary>
+    public GrantScope Scope { get; init; }
 
     /// <summary>The HTTP status.</summary>
     public int Status =>
@@ -62,9 +67,32 @@ internal sealed record Refusal(PresenceErrorCode Code, string Message)
             ? new(down.Code, $"Shard {down.Shard}{LegacyFragments.ShardDown} after repeated crashes, so use another node for this topic.")
             : new(failure.Code, failure.Message);
 
+    /// <summary>Whether a tracker call failed because its shard is restarting.</summary>
+    public static bool IsTemporary(Exception failure) =>
+        failure is ShardUnavailableException { IsForGood: false } or LimitExceededException { IsTemporary: true };
+
+    /// <summary>Awaits a check. An authorizer can also reject by throwing.</summary>
+    public static async ValueTask<Refusal?> CatchAsync(ValueTask<Refusal?> check)
+    {
+        try
+        {
+            return await check;
+        }
+        catch (PresenceRefusedException rejected)
+        {
+            return Of(rejected);
+        }
+    }
+
     public PresenceRefusedException ToException() => new(Message, Code);
 
     public void Throw() => throw ToException();
+
+    public void ThrowUnless(GrantScope scope)
+    {
+        if (Scope != scope)
+            Throw();
+    }
 
     public HubException ToHubException() => CodedHubExceptions.Create(Code, Message);
 

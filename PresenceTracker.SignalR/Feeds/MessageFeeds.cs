@@ -1,23 +1,30 @@
 using PresenceTracker.Messages;
+using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>
 /// Subscribes to a topic's messages once for all clients of this node, and puts each into their send queues. Thread-safe.
 /// </summary>
-internal sealed class MessageFeeds(Tracker tracker, SendBudget budget)
+internal sealed class MessageFeeds(Tracker tracker, SendBudget budget, PresenceHubOptions options)
 {
+    // The name that the typing indicator of our clients uses.
+    private const string Typing = "typing";
+
     private readonly Dictionary<string, Feed> _feeds = new(StringComparer.Ordinal);
 
+    /// <summary>Whether a message with this name is withheld from clients to whom its sender appears offline.</summary>
+    public bool RevealsSender(string name) => name == Typing || options.WithholdHiddenMessages;
+
     /// <summary>Subscribes the node to the topic. The listener receives nothing until it is started, and must be ended.</summary>
-    public MessageListener Add(string topic, Outbox outbox, IMessageSink sink)
+    public MessageListener Add(string topic, ClientSession session, IMessageSink sink)
     {
         lock (_feeds)
         {
             if (!_feeds.TryGetValue(topic, out var feed))
-                _feeds[topic] = feed = new Feed(tracker, topic, budget);
+                _feeds[topic] = feed = new Feed(tracker, topic, Deliver);
             feed.References++;
-            return new MessageListener(this, feed, outbox, sink);
+            return new MessageListener(this, feed, session.Outbox, session.HiddenKeys, sink);
         }
     }
 
@@ -34,15 +41,30 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget)
         tracker.Background.Observe(nameof(MessageFeeds), feed.EndAsync());
     }
 
+    private void Deliver(Feed feed, TopicMessage message)
+    {
+        var sender = RevealsSender(message.Name) ? message.Sender : null;
+        if (sender is not null && tracker.ListInvisible(feed.Topic).Contains(sender) && !tracker.List(feed.Topic).Contains(sender))
+            return;
+
+        var shared = new SharedMessage(message);
+        foreach (var listener in feed.Listeners.All)
+        {
+            if (sender is null || !listener.Hides(sender))
+                listener.Offer(shared);
+        }
+
+        budget.FreeMemoryIfFull();
+    }
+
     internal sealed class Feed
     {
-        private readonly SendBudget _budget;
         private readonly Task<IAsyncDisposable> _subscribing;
 
-        public Feed(Tracker tracker, string topic, SendBudget budget)
+        public Feed(Tracker tracker, string topic, Action<Feed, TopicMessage> deliver)
         {
-            (Topic, _budget) = (topic, budget);
-            _subscribing = tracker.HandleMessagesAsync(topic, Deliver);
+            Topic = topic;
+            _subscribing = tracker.HandleMessagesAsync(topic, message => deliver(this, message));
         }
 
         public string Topic { get; }
@@ -59,17 +81,6 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget)
             await Ready.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (_subscribing.IsCompletedSuccessfully)
                 await _subscribing.Result.DisposeAsync();
-        }
-
-        private void Deliver(TopicMessage message)
-        {
-            var shared = new SharedMessage(message);
-            foreach (var listener in Listeners.All)
-            {
-                listener.Offer(shared);
-            }
-
-            _budget.FreeMemoryIfFull();
         }
     }
 }

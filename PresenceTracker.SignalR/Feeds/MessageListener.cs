@@ -3,8 +3,13 @@ using PresenceTracker.Messages;
 namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>One client's subscription to the messages of one topic. Thread-safe.</summary>
-internal sealed class MessageListener(MessageFeeds feeds, MessageFeeds.Feed feed, Outbox outbox, IMessageSink sink)
-    : OutboxSource(Overflow.ReportGap, outbox.Budget.Messages)
+internal sealed class MessageListener(
+    MessageFeeds feeds,
+    MessageFeeds.Feed feed,
+    Outbox outbox,
+    HiddenKeysSource hiddenKeys,
+    IMessageSink sink
+) : OutboxSource(Overflow.ReportGap, outbox.Budget.Messages), ITopicFollower
 {
     private bool _isReleased;
 
@@ -20,6 +25,8 @@ internal sealed class MessageListener(MessageFeeds feeds, MessageFeeds.Feed feed
         if (Volatile.Read(ref _isReleased))
             feed.Listeners.Remove(this);
     }
+
+    public bool Hides(string sender) => hiddenKeys.Current.Contains(sender);
 
     public void Offer(SharedMessage message)
     {

@@ -15,13 +15,8 @@ namespace PresenceTracker.SignalR.Http;
 /// <param name="events">Disposed at the end.</param>
 /// <param name="accessCache">Caches which topics the client may list.</param>
 /// <param name="slots">One slot has been acquired, and is released when the stream ends.</param>
-internal sealed class ClusterEventStream(
-    EventSubscription events,
-    StreamClient client,
-    ListAccessCache accessCache,
-    AccessPolicy policy,
-    EventStreamSlots slots
-) : IResult
+internal sealed class ClusterEventStream(EventSubscription events, StreamClient client, ListAccessCache accessCache, EventStreamSlots slots)
+    : IResult
 {
     private const int ChunkBytes = 16 * 1024;
     private const int BannedTopicsMax = 10_000;
@@ -31,6 +26,18 @@ internal sealed class ClusterEventStream(
     // What the client knows from the events so far: these topics, minus the keys that must appear offline to it.
     private readonly IEnumerable<TopicView>[] _topicsByShard = events.TopicsByShard();
     private HiddenKeys _hidden = client.Session.HiddenKeys.Current;
+
+    /// <summary>Describes the stream to its session. It ends when the client loses access to a topic that it has received.</summary>
+    public static FeedSource SourceOf(ClientSession session, ListAccessCache accessCache) =>
+        new()
+        {
+            Topics = accessCache.Allowed,
+            Authorize = async (_, token) =>
+            {
+                var lost = await session.Policy.FindUnlistableAsync(session.Requester, [.. accessCache.Allowed], token);
+                return lost.IsEmpty ? lost : throw lost.Values.First().ToException();
+            },
+        };
 
     public Task ExecuteAsync(HttpContext httpContext) => EventStream.ServeAsync(httpContext, client, slots, async (writer, end) =>
         {
@@ -111,7 +118,6 @@ internal sealed class ClusterEventStream(
             return true;
 
         var session = client.Session;
-        var authorizationVersion = session.AuthorizationVersion;
         if (session.IsBannedFrom(topic, key: null))
         {
             if (_skippedWhileBanned.Count < BannedTopicsMax)
@@ -123,11 +129,18 @@ internal sealed class ClusterEventStream(
         if (_skippedWhileBanned.Contains(topic))
             throw new OperationCanceledException($"The client missed changes while banned from {topic}, and must reconnect to catch up.");
 
-        var isAllowed = await accessCache.MayListAsync(topic, async topic =>
-            await policy.CheckListAsync(session.Requester, topic, end) is null
+        return accessCache.MayList(topic) ?? await AuthorizeAsync(session, topic).WaitAsync(end);
+    }
+
+    // The answer is cached as part of the reply, so that no recheck can miss the topic.
+    private async Task<bool> AuthorizeAsync(ClientSession session, string topic)
+    {
+        var request = new SessionRequest(
+            Topic: null,
+            async (_, token) => await session.Policy.CheckListAsync(session.Requester, topic, token),
+            SessionRequest.KeepResult
         );
-        session.RecheckAccessIfChangedSince(authorizationVersion);
-        return isAllowed;
+        return await session.CallAsync(new(SlotKind.Requests), request, refusal => accessCache.Add(topic, refusal is null)) is true;
     }
 
     private static void Write(ArrayBufferWriter<byte> frame, PresenceEvent change, KeyChange key, string? name)

@@ -23,7 +23,6 @@ internal static class EventEndpoint
         Tracker tracker,
         EventStreamSlots slots,
         HttpAccess access,
-        AccessPolicy policy,
         IHostApplicationLifetime lifetime,
         SessionRegistry sessions,
         HttpContext context
@@ -36,7 +35,7 @@ internal static class EventEndpoint
 
         var accessCache = new ListAccessCache(sessions.AuthorizerResults);
         context.Response.RegisterForDispose(accessCache);
-        var client = access.OpenStream(context, () => accessCache.Allowed);
+        var client = access.OpenStream(context);
         access.CheckCaller(context);
 
         // Respond with 200 and a retry delay, because an EventSource never reconnects after an error status.
@@ -45,17 +44,11 @@ internal static class EventEndpoint
             return new EventStreamRetry(tracker.WhyNotReady is { } why ? Refusal.NotReady with { Message = why } : Refusal.Stopping);
         }
 
-        if (await client.TryLoadHiddenKeysAsync() is { } retry)
+        if (await client.TrySubscribeAsync(topic: null, ClusterEventStream.SourceOf(client.Session, accessCache)) is { } retry)
             return retry;
 
         return await slots.OpenAsync(async () =>
-            new ClusterEventStream(
-                await tracker.SubscribeEventsAsync(prefix ?? "", context.RequestAborted),
-                client,
-                accessCache,
-                policy,
-                slots
-            )
+            new ClusterEventStream(await tracker.SubscribeEventsAsync(prefix ?? "", context.RequestAborted), client, accessCache, slots)
         );
     }
 }

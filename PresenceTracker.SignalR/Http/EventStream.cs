@@ -41,12 +41,12 @@ internal sealed class EventStream(
             try
             {
                 // A node that was not ready did not know the bans when it authorized this request, so check them now.
-                if (feed is null)
-                    session.EnforceBans();
+                if (feed is null && !client.Credentials.IsBackend && session.Driver.Core.BanOf(topic, key: null) is { } ban)
+                    session.Close(ban);
 
                 if (withMessages)
                 {
-                    sink.Listener = session.Registry.Messages.Add(topic, session.Outbox, sink);
+                    sink.Listener = session.Registry.Messages.Add(topic, session, sink);
                     await sink.Listener.Ready.WaitAsync(end.Token);
                 }
 
@@ -123,7 +123,13 @@ internal sealed class EventStream(
     }
 
     private static bool IsEnd(Exception failure) =>
-        failure is OperationCanceledException or TimeoutException or IOException or TrackerStoppedException or ShardUnavailableException;
+        failure
+            is OperationCanceledException
+                or TimeoutException
+                or IOException
+                or TrackerStoppedException
+                or ShardUnavailableException
+                or PresenceRefusedException;
 
     /// <summary>Backends expect every change, so a stream is not batched, and has the queue limit of a tracker subscription.</summary>
     private sealed class Subscriber(TopicFeed feed, Sink sink, ClientSession session, Tracker tracker)

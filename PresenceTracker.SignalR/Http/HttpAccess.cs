@@ -42,11 +42,27 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
     public async Task CheckTopicAsync(HttpContext context, string topic) => (await RefusalToListAsync(context, topic))?.Throw();
 
     /// <summary>The keys that appear offline to the caller. Nothing is hidden from a backend, or on the admin page.</summary>
-    /// <inheritdoc cref="ClientSession.FetchHiddenKeysAsync" path="/exception"/>
-    public ValueTask<HiddenKeys> HiddenKeysAsync(HttpContext context) =>
+    /// <exception cref="PresenceRefusedException">The authorizer rejected the caller, failed, timed out or returned too many keys.</exception>
+    public async Task<HiddenKeys> HiddenKeysAsync(HttpContext context) =>
         HasApiKey(context) || IsAdminPage(context)
-            ? new(HiddenKeys.None)
-            : ClientSession.FetchHiddenKeysAsync(sessions, policy, CallerOf(context));
+            ? HiddenKeys.None
+            : (await RequestAsync(context, reads: true, (_, _) => Task.FromResult(true))).Hidden;
+
+    /// <summary>Authorizes a read of the topic, and returns the keys that appear offline to the caller.</summary>
+    /// <param name="query">Null for the whole topic.</param>
+    /// <exception cref="PresenceRefusedException">The caller may not read the topic.</exception>
+    public async Task<HiddenKeys> ReadTopicAsync(HttpContext context, string topic, ViewQuery? query = null)
+    {
+        return HasApiKey(context) ? HiddenKeys.None : (await RequestAsync(context, reads: true, AuthorizeAsync)).Hidden;
+
+        async Task<bool> AuthorizeAsync(Requester requester, CancellationToken token)
+        {
+            var refusal = await policy.CheckListAsync(requester, topic, token);
+            if (refusal?.Scope == GrantScope.WatchedKeysOnly && query?.Kind == ViewKind.Keys)
+                refusal = await policy.CheckKeysAsync(requester, query.Keys, token);
+            return refusal is null ? true : throw refusal.ToException();
+        }
+    }
 
     /// <summary>The rate limiter of the user or, for an anonymous caller, of the IP address.</summary>
     /// <returns>Null for a backend.</returns>
@@ -66,7 +82,9 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
 
         var requester = RequesterOf(context);
         var key = requester.Caller.UserId is { } user && tracker.GetAllByKey(topic, user).Count > 0 ? user : null;
-        (await policy.CheckSendAsync(requester, topic, key, name, context.RequestAborted))?.Throw();
+        (
+            await RequestAsync(context, reads: false, (current, token) => policy.CheckSendAsync(current, topic, key, name, token).AsTask())
+        ).Result?.Throw();
         if (sender is not null && sender != key)
             throw new PresenceRefusedException("Setting the query parameter 'sender' requires the API key.");
         return key;
@@ -81,11 +99,20 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
         && !HasApiKey(context)
         && (!policy.HasAuthorizer || (RequesterOf(context).IsAnonymous && await policy.CanAuthenticateAsync()));
 
+    /// <returns>Those of the key's topics that the caller may list; null if the key appears offline to the caller.</returns>
     /// <exception cref="PresenceRefusedException">The caller may not see whether the key is online.</exception>
-    public async Task CheckKeyAsync(HttpContext context, string key)
+    public async Task<IReadOnlyList<string>?> ReadKeyAsync(HttpContext context, string key)
     {
-        if (!HasApiKey(context))
-            (await policy.CheckKeysAsync(RequesterOf(context), [key], context.RequestAborted))?.Throw();
+        if (HasApiKey(context))
+            return [.. tracker.TopicsOf(key)];
+
+        var (topics, hidden) = await RequestAsync(context, reads: true, async (requester, token) =>
+        {
+            (await policy.CheckKeysAsync(requester, [key], token))?.Throw();
+            string[] all = [.. tracker.TopicsOf(key)];
+            return all.Except((await policy.FindUnlistableAsync(requester, all, token)).Keys).ToList();
+        });
+        return hidden.Contains(key) ? null : topics;
     }
 
     /// <returns>Those of the topics that the caller may list.</returns>
@@ -102,11 +129,8 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
     }
 
     /// <summary>Starts the session of an event stream. It ends with the request.</summary>
-    /// <param name="topics">
-    /// Lists the topics that the stream sends. They are only rechecked later, so the caller must authorize each one first.
-    /// </param>
     /// <exception cref="PresenceRefusedException">The caller's token has expired.</exception>
-    public StreamClient OpenStream(HttpContext context, Func<IEnumerable<string>> topics)
+    public StreamClient OpenStream(HttpContext context)
     {
         var isBackend = HasApiKey(context);
         var credentials = new Credentials(HasApiKey: true, IsBackend: true, ExpiresAt: null);
@@ -115,11 +139,30 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
 
         // A backend has no user id and no topics to recheck, so bans and reauthorization do not affect its stream.
         var client = isBackend
-            ? new StreamClient(sessions, policy, new PresenceCaller(context.Connection.Id, null, null), credentials, () => [])
-            : new StreamClient(sessions, policy, CallerOf(context), credentials with { HasApiKey = false }, topics);
+            ? new StreamClient(sessions, policy, new PresenceCaller(context.Connection.Id, null, null), credentials, context.RequestAborted)
+            : new StreamClient(sessions, policy, CallerOf(context), credentials with { HasApiKey = false }, context.RequestAborted);
         context.Response.RegisterForDispose(client.Session);
         client.Session.Start();
         return client;
+    }
+
+    /// <summary>Runs a check in a session of its own, so that it is repeated after a ban or a reauthorization of the caller.</summary>
+    /// <param name="reads">Whether to load the hidden keys.</param>
+    private async Task<(T Result, HiddenKeys Hidden)> RequestAsync<T>(
+        HttpContext context,
+        bool reads,
+        Func<Requester, CancellationToken, Task<T>> check
+    )
+    {
+        using var session = new StreamClient(sessions, policy, CallerOf(context), credentials: default, context.RequestAborted).Session;
+        session.Identify();
+        var request = new SessionRequest(
+            Topic: null,
+            async (_, token) => await check(session.Requester, token),
+            reads ? SessionRequest.KeepResult : null
+        );
+        var result = (T)(await session.CallAsync(new(SlotKind.Requests), request))!;
+        return (result, reads ? session.HiddenKeys.Current : HiddenKeys.None);
     }
 
     private static void CheckToken(HttpContext context)

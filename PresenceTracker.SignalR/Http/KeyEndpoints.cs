@@ -28,11 +28,9 @@ internal static class KeyEndpoints
 
         // Reject an invalid key, because an empty result would hide the mistake.
         tracker.Settings.CheckKey(key.Value);
-        await access.CheckKeyAsync(context, key.Value);
-        if ((await access.HiddenKeysAsync(context)).Contains(key.Value))
+        if (await access.ReadKeyAsync(context, key.Value) is not { } topics)
             return TypedResults.Ok(new KeyTopicList(key.Value, [], LastSeen: null));
 
-        var topics = await access.ListableAsync(context, tracker.TopicsOf(key.Value));
         return TypedResults.Ok(new KeyTopicList(key.Value, topics, tracker.LastSeen(key.Value)));
     }
 }

@@ -30,7 +30,7 @@ internal readonly record struct ListParameters(string[]? Keys, string? Offset, s
         [
             .. values.SelectMany(value => value.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)),
         ];
-        ClientSession.CheckCount("keys of a request", keys.Length, keysMax, nameof(PresenceHubOptions.KeysMax));
+        SessionLimits.CheckCount("keys of a request", keys.Length, keysMax, nameof(PresenceHubOptions.KeysMax));
 
         // A key can contain commas and spaces, and URL builders escape a separator in the same way. So each whole value is looked up too.
         return [.. keys, .. values.Where(value => value != "" && Encoding.UTF8.GetByteCount(value) <= keyBytesMax)];

@@ -1,6 +1,6 @@
 namespace PresenceTracker.SignalR.Http;
 
-/// <summary>The session of an event stream. A stream cannot unsubscribe from a single topic, so any revocation closes it.</summary>
+/// <summary>The session of an HTTP request. An event stream cannot unsubscribe from a single topic, so any revocation closes it.</summary>
 internal sealed class StreamClient : ISessionClient
 {
     // Not disposed: it has no timer, and the session may be closed after the request has ended.
@@ -11,15 +11,13 @@ internal sealed class StreamClient : ISessionClient
         AccessPolicy policy,
         PresenceCaller caller,
         Credentials credentials,
-        Func<IEnumerable<string>> topics
+        CancellationToken aborted
     )
     {
-        (Caller, Credentials) = (caller, credentials);
+        (Caller, Credentials, Aborted) = (caller, credentials, aborted);
 
         // An id of its own, because several streams can share an HTTP/2 connection.
-        Session = new ClientSession(sessions, Guid.NewGuid().ToString("N"), this, policy, () =>
-            topics().Select(topic => new Grant(RevokeAsync) { Topic = topic })
-        );
+        Session = new ClientSession(sessions, Guid.NewGuid().ToString("N"), this, policy);
     }
 
     public ClientSession Session { get; }
@@ -30,22 +28,24 @@ internal sealed class StreamClient : ISessionClient
 
     public Credentials Credentials { get; }
 
+    public CancellationToken Aborted { get; }
+
     /// <summary>Canceled when the session is closed.</summary>
     public CancellationToken Closed => _closed.Token;
 
-    /// <summary>
-    /// Loads the keys that must appear offline to the client. Call it before the stream starts. Nothing is hidden from a backend.
-    /// </summary>
+    /// <summary>Authorizes the stream. Call it before the stream starts. Nothing is checked for a backend, or hidden from it.</summary>
+    /// <param name="topic">Null for a stream of many topics.</param>
     /// <returns>Null on success; otherwise a response that makes the client retry.</returns>
     /// <exception cref="PresenceRefusedException">The failure is not temporary.</exception>
-    public async Task<EventStreamRetry?> TryLoadHiddenKeysAsync()
+    public async Task<EventStreamRetry?> TrySubscribeAsync(string? topic, FeedSource source)
     {
+        var spec = new SubscriptionSpec(topic) { List = source, ReportEnded = RevokeAsync };
         try
         {
             if (Credentials.IsBackend)
-                Session.HiddenKeys.Set(HiddenKeys.None, sequence: 0);
+                Session.HiddenKeys.Set(HiddenKeys.None);
             else
-                await Session.LoadHiddenKeysAsync();
+                await Session.CallAsync(new(SlotKind.Reader), new SubscribeCall(spec));
             return null;
         }
         catch (PresenceRefusedException failure) when (failure.Code == PresenceErrorCode.Unavailable)

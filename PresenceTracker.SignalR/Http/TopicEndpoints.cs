@@ -50,8 +50,7 @@ internal static class TopicEndpoints
     {
         var (name, extras) = (NameOf(topic, tracker), ExtrasOf(nodes, since));
         var query = new ListParameters(keys, offset, limit).ToQuery(name, feeds.Options, tracker.Settings);
-        await access.CheckTopicAsync(context, name);
-        var hidden = await access.HiddenKeysAsync(context);
+        var hidden = await access.ReadTopicAsync(context, name, query);
         if (query is not null)
             return await ListViewAsync(query, hidden, extras, feeds, context);
 
@@ -117,8 +116,7 @@ internal static class TopicEndpoints
     private static async Task<Ok<TopicCount>> CountAsync(PathName topic, Tracker tracker, HttpAccess access, HttpContext context)
     {
         var name = NameOf(topic, tracker);
-        await access.CheckTopicAsync(context, name);
-        return TypedResults.Ok((await access.HiddenKeysAsync(context)).CountVisible(tracker.List(name)));
+        return TypedResults.Ok((await access.ReadTopicAsync(context, name)).CountVisible(tracker.List(name)));
     }
 
     private static async Task<IResult> EventsAsync(
@@ -140,10 +138,8 @@ internal static class TopicEndpoints
             return new EventStreamRetry(Refusal.Stopping);
         }
 
-        // Before the check, so that a ban during the check finds the session.
-        var client = access.OpenStream(context, () => [name]);
-        await access.CheckTopicAsync(context, name);
-        if (await client.TryLoadHiddenKeysAsync() is { } retry)
+        var client = access.OpenStream(context);
+        if (await client.TrySubscribeAsync(name, new FeedSource()) is { } retry)
             return retry;
 
         return await slots.OpenAsync(async () =>

@@ -20,7 +20,7 @@ internal sealed partial class HubClient
         var tokens = _tokens ?? throw HubTokenValidator.NotRenewable.ToException();
         if (token is not null)
         {
-            await Presences.EnforceCallRateLimitAsync();
+            Session.Limits.TakeCall();
             Accept(await tokens.ValidateAsync(token, Aborted));
             await Presences.IdentityChangedAsync();
         }

@@ -46,7 +46,7 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewCl
             _user?.User ?? connection.User
         );
         WantsJoinTimes = bool.TryParse(connection.GetHttpContext()?.Request.Query["since"], out var wants) && wants;
-        Presences = new ConnectionPresences(tracker, sessions, feeds, policy, this);
+        Presences = new ConnectionPresences(sessions, feeds, policy, this);
     }
 
     public ConnectionPresences Presences { get; }
@@ -174,12 +174,16 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewCl
 
     public async Task<bool> ReportEndedAsync(SubscriptionKind kind, string? topic, Refusal reason)
     {
-        if (!WantsNotices)
+        // A moderator who removes a presence without a disconnect wants the connection to stay open.
+        if (!WantsNotices && reason.Code != PresenceErrorCode.Disconnected)
             return false;
 
         await NotifyAsync("presence_ended", topic, PresencePayload.Notice(reason, JsonNamingPolicy.CamelCase.ConvertName($"{kind}")));
         return true;
     }
+
+    public Task ReportUpdateRejectedAsync(string topic, Refusal reason) =>
+        NotifyAsync("presence_update_rejected", topic, PresencePayload.Notice(reason)).AsTask();
 
     public Task ReportViewClosedAsync(string id, Refusal reason) =>
         NotifyAsync("presence_view_closed", id, PresencePayload.Notice(reason)).AsTask();

@@ -14,13 +14,15 @@ public sealed partial class HubPresence
     /// <param name="key">Null for the id of the authenticated user.</param>
     /// <returns>The ref of the presence.</returns>
     public Task<string> JoinWithoutListAsync(HubCallerContext connection, string topic, string? key, Meta? meta = null) =>
-        CallAsync(connection, () => OfAnyProtocol(connection).JoinWithoutListAsync(topic, key, meta ?? Meta.Empty, CallOrigin.Application));
+        CallAsync(connection, () =>
+            OfAnyProtocol(connection).JoinAsync(topic, key, meta ?? Meta.Empty, CallOrigin.Application, FeedKind.None)
+        );
 
     /// <summary>Joins the topic without sending the client its presence list. The meta is serialized from an object.</summary>
     /// <inheritdoc cref="JoinWithoutListAsync(HubCallerContext, string, string?, Meta?)"/>
     public Task<string> JoinWithoutListAsync<TMeta>(HubCallerContext connection, string topic, string? key, TMeta meta) =>
         CallAsync(connection, () =>
-            OfAnyProtocol(connection).JoinWithoutListAsync(topic, key, _tracker.CreateMeta(meta), CallOrigin.Application)
+            OfAnyProtocol(connection).JoinAsync(topic, key, _tracker.CreateMeta(meta), CallOrigin.Application, FeedKind.None)
         );
 
     /// <summary>
@@ -31,18 +33,18 @@ public sealed partial class HubPresence
     /// <param name="id">The name of the view on this connection: 1 to 64 characters.</param>
     /// <param name="query">A page without a sort field is sorted by <see cref="PresenceHubOptions.SortBy"/>.</param>
     public Task WatchViewAsync(HubCallerContext connection, string id, ViewQuery query) =>
-        CallAsync(connection, () => Of(connection).WatchViewAsync(id, query, _connections.Of(connection)));
+        CallAsync(connection, () => Of(connection).Views.WatchAsync(id, query));
 
     /// <inheritdoc cref="WatchViewAsync(HubCallerContext, string, ViewQuery)" path="/summary"/>
     /// <param name="id">The name of the view on this connection: 1 to 64 characters.</param>
     /// <param name="query">A client's query: <c>{topic, keys}</c>, <c>{topic, offset, limit}</c> or <c>{topics}</c>.</param>
     public Task WatchViewAsync(HubCallerContext connection, string id, JsonElement query) =>
-        CallAsync(connection, () => Of(connection).WatchViewAsync(id, ViewQueryJson.Parse(query), _connections.Of(connection)));
+        CallAsync(connection, () => Of(connection).Views.WatchAsync(id, ViewQueryJson.Parse(query)));
 
     /// <summary>Closes a view. Does nothing if the connection has no view with this id.</summary>
     public Task UnwatchViewAsync(HubCallerContext connection, string id) =>
-        CallAsync(connection, () => Of(connection).UnwatchViewAsync(id));
+        CallAsync(connection, () => Of(connection).Views.UnwatchAsync(id));
 
     internal Task<string> JoinWithoutListAsClientAsync(HubCallerContext connection, string topic, string? key, Meta meta) =>
-        CallAsync(connection, () => OfAnyProtocol(connection).JoinWithoutListAsync(topic, key, meta, CallOrigin.Client));
+        CallAsync(connection, () => OfAnyProtocol(connection).JoinAsync(topic, key, meta, CallOrigin.Client, FeedKind.None));
 }

@@ -105,7 +105,7 @@ public sealed partial class HubPresence
     /// <c>keys_diff({online, offline})</c>. Another call replaces the keys, and an empty list ends the subscription.
     /// </summary>
     public Task SubscribeKeysAsync(HubCallerContext connection, IReadOnlyCollection<string> keys) =>
-        CallAsync(connection, () => Of(connection).WatchAsync(keys));
+        CallAsync(connection, () => Of(connection).Keys.WatchAsync(keys));
 
     /// <summary>
     /// Like <see cref="SubscribeKeysAsync"/>, for a list that arrives in parts. Keys that the authorizer rejects appear offline instead of
@@ -114,17 +114,17 @@ public sealed partial class HubPresence
     /// <param name="offset">The number of keys in the earlier parts. 0 starts a new list.</param>
     /// <param name="total">The length of the whole list, at most <see cref="PresenceHubOptions.KeysMax"/>.</param>
     public Task WatchKeysAsync(HubCallerContext connection, IReadOnlyCollection<string> keys, int offset, int total) =>
-        CallAsync(connection, () => Of(connection).WatchKeysAsync(keys, offset, total));
+        CallAsync(connection, () => Of(connection).Keys.WatchAsync(keys, offset, total));
 
     /// <summary>Returns whether each key is online in any topic.</summary>
     public Task<IReadOnlyDictionary<string, bool>> IsOnlineAsync(HubCallerContext connection, IReadOnlyCollection<string> keys) =>
-        CallAsync(connection, () => Of(connection).AskAsync(keys, _tracker.IsOnline));
+        CallAsync(connection, () => Of(connection).Keys.LookUpAsync(keys, _tracker.IsOnline));
 
     /// <summary>
     /// Returns the seconds since each key was last online: 0 if it is online, null if unknown. See <see cref="Tracker.LastSeen"/>.
     /// </summary>
     public Task<IReadOnlyDictionary<string, long?>> SecondsSinceSeenAsync(HubCallerContext connection, IReadOnlyCollection<string> keys) =>
-        CallAsync(connection, () => Of(connection).AskAsync(keys, SecondsSinceSeen));
+        CallAsync(connection, () => Of(connection).Keys.LookUpAsync(keys, SecondsSinceSeen));
 
     /// <summary>
     /// Sends a message to the topic's listeners on every node, subject to the authorizer and the message rate limits. The sender is the
@@ -144,7 +144,7 @@ public sealed partial class HubPresence
 
     /// <summary>Stops sending the topic's messages to the connection.</summary>
     public Task UnlistenAsync(HubCallerContext connection, string topic) =>
-        CallAsync(connection, () => Of(connection).UnlistenAsync(topic));
+        CallAsync(connection, () => Of(connection).CallAsync(topic, new UnlistenCall()));
 
     /// <summary>
     /// Enables three events for this client: <c>presence_ended(topic, {subscription, reason, code})</c>, <c>presence_missed(topic)</c> and

@@ -80,8 +80,12 @@ internal sealed class UserTrackingFilter<THub>(
         && connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested.IsCancellationRequested != true;
 
     // With the leave grace, a rejected user who keeps retrying would stay online.
-    private static async Task RemoveRejectedAsync(HubClient client) =>
-        await client.Presences.LeaveAllAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    private static Task RemoveRejectedAsync(HubClient client)
+    {
+        var rejected = new Refusal(PresenceErrorCode.Disconnected, "The hub has rejected the connection.");
+        client.Session.Driver.Apply(new SessionInput.Revoked(_ => true, rejected, IncludesServerTracking: true));
+        return client.Session.WhenSettledAsync();
+    }
 
     private async Task RetryAndRunCallbacksAsync(HubClient client, Attempt attempt)
     {
@@ -141,13 +145,13 @@ internal sealed class UserTrackingFilter<THub>(
             _log.NotListed("NoUserId", topic, "The user has no id. Add a NameIdentifier claim, or register an IUserIdProvider.");
         }
 
-        UserEventSubscriber? events = null;
-        await client.Presences.TrackUserAsync(
-            topic,
-            _options.HasCallbacks
-                ? feed => events = new UserEventSubscriber(feed, client, services, _options, _log, tracker.Settings.SubscriberQueue)
-                : null
-        );
+        var events = (UserEventSubscriber?)
+            await client.Presences.TrackUserAsync(
+                topic,
+                _options.HasCallbacks
+                    ? feed => new UserEventSubscriber(feed, client, services, _options, _log, tracker.Settings.SubscriberQueue)
+                    : null
+            );
 
         // Wait, so that no change falls between a list that the hub's OnConnectedAsync sends and the first event.
         await (events?.Started.WaitAsync(client.Aborted) ?? Task.CompletedTask);

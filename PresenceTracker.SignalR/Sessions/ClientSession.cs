@@ -1,225 +1,131 @@
-using PresenceTracker.SignalR.Hubs;
-
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>
-/// One connected client, on any endpoint: its identity, its grants (the subscriptions and presences that it was allowed) and its rate and
-/// memory limits. A new token, a ban and a request to reauthorize all check the grants again and revoke those that fail. Expiry and a kick
-/// close the session. Thread-safe.
+/// One connected client, on any endpoint. It passes the endpoint's calls and the node's events to a <see cref="SessionCore"/>, and reports
+/// the core's decisions to the client. Thread-safe.
 /// </summary>
-internal sealed partial class ClientSession : IOutboxOwner, IDisposable
+internal sealed class ClientSession : IOutboxOwner, IDisposable
 {
-    // A Supabase client can switch users on one connection, and each of them is remembered.
-    private const int UsersMax = 16;
+    private readonly SessionExpiry _expiry;
+    private RejectedKeyFinder? _rejectedKeys;
+    private SessionLogins? _logins;
+    private long _viewBytes;
 
-    private static readonly ParallelOptions ParallelChecks = new() { MaxDegreeOfParallelism = 8 };
-
-    private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(5);
-
-    // A revocation waits for the client's current call and write. If those take longer, the whole connection is closed.
-    public static readonly TimeSpan RevokeTimeout = TimeSpan.FromSeconds(1);
-
-    // A Supabase client connects first and authenticates later. If it must authenticate, it cannot put that off for long.
-    private static readonly TimeSpan AuthenticateWithin = TimeSpan.FromSeconds(30);
-
-    // Timers accept at most 49 days.
-    private static readonly TimeSpan TimerMax = TimeSpan.FromDays(30);
-
-    private static readonly Refusal CheckFailed = new(PresenceErrorCode.Unavailable, "The server could not check access. Subscribe again.");
-
-    private readonly SessionRegistry _registry;
-    private readonly ISessionClient _client;
-    private readonly AccessPolicy _policy;
-    private readonly PresenceHubOptions _options;
-    private readonly Func<IEnumerable<Grant>> _grants;
-
-    // The authorizer sees the same ambient state in a later check as in the first, and never that of the moderator.
-    private readonly ExecutionContext? _context = ExecutionContext.Capture();
-    private readonly Lock _gate = new();
-    private volatile string[] _userIds = [];
-    private HashSet<string>? _keys;
-    private ITimer? _expiryTimer;
-    private ITimer? _authenticationTimer;
-    private Refusal? _closeReason;
-    private int _authorizationVersion;
-    private bool _isDisposed;
-    private volatile bool _hasLostSocket;
-
-    /// <param name="grants">Lists what the client receives at the time of the call, from any thread.</param>
-    public ClientSession(SessionRegistry registry, string id, ISessionClient client, AccessPolicy policy, Func<IEnumerable<Grant>> grants)
+    /// <param name="time">The clock for the update interval. It is not the application's, whose fake clock must not stop updates.</param>
+    public ClientSession(SessionRegistry registry, string id, ISessionClient client, AccessPolicy policy, TimeProvider? time = null)
     {
-        (_registry, Id, _client, _policy, _options, _grants) = (registry, id, client, policy, registry.Options, grants);
-        _began = registry.Time.GetTimestamp();
-        Outbox = new Outbox(_options.ConnectionQueueBytesMax, this);
+        (Registry, Id, Client, Policy) = (registry, id, client, policy);
+        Outbox = new Outbox(registry.Options.ConnectionQueueBytesMax, this);
+        Limits = new SessionLimits(registry.Options, registry.Time);
+        Driver = new SessionDriver(this, time ?? TimeProvider.System);
+        _expiry = new SessionExpiry(this);
     }
 
     public string Id { get; }
 
-    public ClientKind Kind => _client.Kind;
+    public SessionRegistry Registry { get; }
+
+    public ISessionClient Client { get; }
+
+    public AccessPolicy Policy { get; }
+
+    public SessionDriver Driver { get; }
 
     public Outbox Outbox { get; }
 
-    public SessionRegistry Registry => _registry;
+    public SessionLimits Limits { get; }
 
-    public SendBudget Budget => _registry.Budget;
+    public SessionWaits Waits { get; } = new();
+
+    /// <summary>Usable once the session has allowed a read.</summary>
+    public HiddenKeysSource HiddenKeys { get; } = new();
+
+    public RejectedKeyFinder RejectedKeys => LazyInitializer.EnsureInitialized(ref _rejectedKeys, () => new(this));
+
+    public SessionLogins Logins => _logins ??= new(this);
+
+    public SessionAuthorizer Authorizer => new(this);
+
+    public ClientKind Kind => Client.Kind;
+
+    public Tracker Tracker => Registry.Tracker;
+
+    public SendBudget Budget => Registry.Budget;
+
+    public Requester Requester => new(Client.Caller, Client.Credentials.HasApiKey, Driver.Core.UserIds);
+
+    /// <inheritdoc cref="SessionCore.CloseReason"/>
+    public Refusal? CloseReason => Driver.Core.CloseReason;
+
+    /// <summary>Whether the connection is broken. It may resume on another socket.</summary>
+    public bool HasLostSocket => Driver.Core.HasLostSocket;
+
+    public bool IsAborted => Client.Aborted.IsCancellationRequested;
 
     // Diffs that do not fit are merged into a later one, so a small part of the queue is enough. An event stream's diffs are not batched,
     // and need more.
-    public long DiffBytesMax => _options.ConnectionQueueBytesMax / (Kind == ClientKind.EventStream ? 4 : 8);
+    public long DiffBytesMax => Registry.Options.ConnectionQueueBytesMax / (Kind == ClientKind.EventStream ? 4 : 8);
 
-    /// <summary>Called with the topic when a presence of this connection has been untracked or removed. Must not block.</summary>
-    public Action<string>? PresenceRemoved { get; init; }
+    public long RetainedBytes => HiddenKeys.Bytes + Volatile.Read(ref _viewBytes);
 
-    /// <summary>Why the session was closed; null while it is open.</summary>
-    public Refusal? CloseReason => Volatile.Read(ref _closeReason);
+    public long? WriteProgress => Client.WriteProgress;
 
-    /// <summary>Changes whenever the grants are checked again. See <see cref="RecheckAccessIfChangedSince"/>.</summary>
-    public int AuthorizationVersion => Volatile.Read(ref _authorizationVersion);
+    /// <summary>Charges a view to the connection's byte budget. A negative amount releases it.</summary>
+    public void AddViewBytes(long bytes) => Interlocked.Add(ref _viewBytes, bytes);
 
-    /// <summary>Whether the connection is broken, and may resume on another socket.</summary>
-    public bool HasLostSocket
-    {
-        get => _hasLostSocket;
-        set => _hasLostSocket = value;
-    }
+    public bool IsBannedFrom(string topic, string? key) => Driver.Core.BanOf(topic, key) is not null;
 
-    public bool IsAborted => _client.Aborted.IsCancellationRequested;
+    public void ThrowIfClosed() => CloseReason?.Throw();
 
-    public long? WriteProgress => _client.WriteProgress;
-
-    private bool IsStillAnonymous => _userIds.Length == 0 && Requester is { IsAnonymous: true, HasApiKey: false };
-
-    /// <summary>Registers the session. From now on it can be closed, and its grants can be listed.</summary>
+    /// <summary>Registers the session. From now on it can be closed.</summary>
     public void Start()
     {
-        _registry.Add(this);
-        RegisterUserAndScheduleExpiry();
-        if (!_options.AllowAnonymous && Kind is (ClientKind.Socket or ClientKind.LongPoll) && IsStillAnonymous)
-        {
-            _authenticationTimer = _registry.Time.CreateTimer(
-                static session => ((ClientSession)session!).CloseIfStillAnonymous(),
-                this,
-                AuthenticateWithin,
-                Timeout.InfiniteTimeSpan
-            );
-            _registry.Unauthenticated.Add(this);
-        }
+        Registry.Add(this);
+        Identify();
     }
 
-    /// <summary>
-    /// Registers the session for bans and kicks of a key. Needed for sessions that stay open when their presence is removed.
-    /// </summary>
-    public void RegisterForBansAndKicks(string key)
+    /// <summary>Call it after the client's principal or token has changed. Every subscription is checked again.</summary>
+    public void Identify()
     {
-        lock (_gate)
-        {
-            if (!_isDisposed && (_keys ??= []).Add(key))
-                _registry.AddUser(key, this);
-        }
+        Driver.Apply(new SessionInput.Identified(Client.Caller.UserId));
+        _expiry.Schedule();
     }
 
-    /// <summary>Call it after the client's principal or token has changed.</summary>
-    public Task IdentityChangedAsync()
+    /// <summary>Reloads the hidden keys, checks every subscription again, and revokes those that fail.</summary>
+    public void Reauthorize() => Driver.Apply(new SessionInput.AccessChanged());
+
+    /// <inheritdoc cref="SessionInput.AwaitSettled"/>
+    public Task WhenSettledAsync()
     {
-        RegisterUserAndScheduleExpiry();
-        if (_authenticationTimer is not null && !IsStillAnonymous)
-            _registry.Unauthenticated.Remove(this);
-        return ReauthorizeAsync();
+        var reply = new PendingReply();
+        Driver.Apply(new SessionInput.AwaitSettled(reply));
+        return reply.Task;
     }
 
-    /// <summary>Starts work that calls the authorizer, with the ambient state that the connection began with.</summary>
-    public Task RunInContextAsync(Func<Task> work)
+    /// <summary>Runs a call after the slot's earlier calls.</summary>
+    /// <param name="onSuccess">See <see cref="PendingReply"/>.</param>
+    /// <returns>The slot's <see cref="Grant"/>, or the result of a request.</returns>
+    /// <exception cref="PresenceException">The call was rejected. Exceptions of the authorizer pass through too.</exception>
+    public Task<object?> CallAsync(SlotId slot, SessionCall call, Func<object?, object?>? onSuccess = null)
     {
-        var running = Task.CompletedTask;
-        if (_context is null)
-            return work();
-
-        ExecutionContext.Run(_context, _ => running = work(), null);
-        return running;
-    }
-
-    /// <summary>Reloads the hidden keys, checks all grants again, and revokes those that fail. Never throws.</summary>
-    public async Task ReauthorizeAsync()
-    {
-        Interlocked.Increment(ref _authorizationVersion);
-
-        // The reload starts first, because a check that restores access waits for the new hidden keys.
-        var grantsChecked = new TaskCompletionSource();
-        var reload = RunInContextAsync(() => ReloadHiddenKeysAsync(grantsChecked.Task));
-        await CheckAgainAsync(_grants());
-        grantsChecked.SetResult();
-        await reload;
-    }
-
-    /// <summary>Checks the grants of one topic again, and revokes those that fail.</summary>
-    public Task ReauthorizeAsync(string topic) => CheckAgainAsync(_grants().Where(grant => grant.Topic == topic));
-
-    /// <returns>Null if the client may have the grant. Fails closed: an authorizer that throws or times out refuses.</returns>
-    public Task<Refusal?> CheckAsync(Grant grant) => CheckAsync(grant, grant.RecheckAsync);
-
-    /// <summary>Like the other overload, but runs <paramref name="check"/> instead of the policy's check, if it is not null.</summary>
-    private async Task<Refusal?> CheckAsync(Grant grant, Func<CancellationToken, Task>? check)
-    {
-        using var timeout = new CancellationTokenSource(CheckTimeout, _registry.Time);
-        try
-        {
-            if (check is null)
-                return await _policy.CheckAsync(Requester, grant, timeout.Token);
-
-            await check(timeout.Token);
-            return null;
-        }
-        catch (PresenceRefusedException refused)
-        {
-            return Refusal.Of(refused);
-        }
-        catch (Exception failure)
-        {
-            if (CloseReason is null)
-                _registry.LogCheckFailed(failure, LogText.Escape(grant.Topic ?? ""));
-            return CheckFailed;
-        }
-    }
-
-    /// <summary>Revokes the grants that a ban covers. Does not wait for the authorizer, or call it.</summary>
-    public void EnforceBans()
-    {
-        Interlocked.Increment(ref _authorizationVersion);
-        foreach (var grant in _grants())
-        {
-            if (_policy.BanOf(Requester, grant.Topic, grant.Key) is { } banned)
-                _ = RevokeAsync(grant, banned);
-        }
-    }
-
-    /// <summary>
-    /// Call it after adding a grant, with the <see cref="AuthorizationVersion"/> from before the grant was authorized. A check that ran in
-    /// between did not see the grant.
-    /// </summary>
-    public void RecheckAccessIfChangedSince(int authorizationVersion)
-    {
-        if (AuthorizationVersion != authorizationVersion)
-            _registry.Background.Observe(nameof(ClientSession), CheckAgainAsync(_grants()));
+        var reply = new PendingReply(onSuccess);
+        call.ReplyTo = reply;
+        Driver.Apply(new SessionInput.Called(slot, call), call);
+        return reply.Task;
     }
 
     /// <summary>Stops all delivery, rejects further calls and closes the connection. The first reason counts.</summary>
-    public void Close(Refusal reason)
-    {
-        if (Interlocked.CompareExchange(ref _closeReason, reason, null) is not null)
-            return;
+    public void Close(Refusal reason) => Driver.Apply(new SessionInput.CloseRequested(reason));
 
-        Outbox.Close();
-        _registry.Metrics.Ended(reason.Code);
-        _ = CloseClientAsync(reason);
-    }
+    /// <summary>The connection has ended. Stops the feeds and starts the leave grace.</summary>
+    public void Dispose() => Driver.Apply(new SessionInput.Disconnected());
 
-    /// <summary>As <see cref="Close"/>, without waiting for the client to read the reason.</summary>
     public void Drop(Refusal reason)
     {
         Close(reason);
         try
         {
-            _client.Drop();
+            Client.Drop();
         }
         catch (ObjectDisposedException)
         {
@@ -227,147 +133,73 @@ internal sealed partial class ClientSession : IOutboxOwner, IDisposable
         }
     }
 
-    public void OnMessagesDropped(int count) => _registry.Metrics.Missed(count);
+    public void OnMessagesDropped(int count) => Registry.Metrics.Missed(count);
 
     public void OnSendFailed(Exception failure)
     {
         if (CloseReason is null && !IsAborted)
-            _registry.LogSendFailed(failure);
+            Registry.LogSendFailed(failure);
         Close(Refusal.Internal);
     }
 
-    /// <summary>The connection has ended.</summary>
-    public void Dispose()
+    /// <summary>Executes <see cref="SessionEffect.Unregister"/>.</summary>
+    public void OnDisconnected(string[] names)
     {
-        lock (_gate)
-        {
-            if (_isDisposed)
-                return;
-
-            _isDisposed = true;
-            _expiryTimer?.Dispose();
-            _authenticationTimer?.Dispose();
-            _logins?.ForEach(login => login.Dispose());
-            _registry.Remove(this, _userIds.Union(_keys ?? []));
-        }
-
-        if (_authenticationTimer is not null)
-            _registry.Unauthenticated.Remove(this);
-        Interlocked.CompareExchange(ref _closeReason, Refusal.ConnectionClosed, null);
         Outbox.Close();
+        _expiry.Dispose();
+        _logins?.Dispose();
+        Registry.Remove(this, names);
     }
 
-    private Task CheckAgainAsync(IEnumerable<Grant> grants) =>
-        RunInContextAsync(() => Parallel.ForEachAsync(grants.ToList(), ParallelChecks, async (grant, _) =>
-            {
-                var refusal = CloseReason is null ? await CheckAsync(grant) : null;
-                if (CloseReason is null && grant.UpdateVisibilityAsync is { } update)
-                    refusal ??= await CheckAsync(grant, timeout => update(timeout).WaitAsync(timeout));
-                if (refusal is not null)
-                    await RevokeAsync(grant, refusal);
-            }));
-
-    private void RegisterUserAndScheduleExpiry()
+    /// <summary>Executes <see cref="SessionEffect.Close"/>.</summary>
+    public async Task CloseClientAsync(Refusal reason)
     {
-        var (userId, expiresAt) = (_client.Caller.UserId, _client.Credentials.ExpiresAt);
-        lock (_gate)
-        {
-            if (_isDisposed)
-                return;
-
-            if (userId is not null && !_userIds.Contains(userId))
-            {
-                _userIds = [.. _userIds, userId];
-                _registry.AddUser(userId, this);
-            }
-
-            if (expiresAt is not null && _expiryTimer is null)
-            {
-                using var unlinked = ExecutionContext.SuppressFlow();
-                _expiryTimer = _registry.Time.CreateTimer(
-                    static session => ((ClientSession)session!).CheckExpiry(),
-                    this,
-                    Timeout.InfiniteTimeSpan,
-                    Timeout.InfiniteTimeSpan
-                );
-            }
-        }
-
-        if (_userIds.Length > UsersMax)
-        {
-            Close(
-                new(
-                    PresenceErrorCode.LimitExceeded,
-                    $"This connection has sent tokens for more than {UsersMax} different users. Connect again."
-                )
-            );
-        }
-
-        if (expiresAt is not null)
-            CheckExpiry();
-    }
-
-    private void CloseIfStillAnonymous()
-    {
-        if (IsStillAnonymous && _policy.CheckRules(Requester, topic: null, key: null) is { } refusal)
-            Close(refusal);
-    }
-
-    private void CheckExpiry()
-    {
-        // Read again: the token may have been renewed since the timer was set.
-        if (_client.Credentials.ExpiresAt - _registry.Time.GetUtcNow() is not { } left)
-            return;
-
-        if (left > TimeSpan.Zero)
-        {
-            lock (_gate)
-            {
-                var due = TimeSpan.FromMilliseconds(Math.Ceiling(Math.Min(left.TotalMilliseconds, TimerMax.TotalMilliseconds)));
-                if (!_isDisposed)
-                    _expiryTimer?.Change(due, Timeout.InfiniteTimeSpan);
-            }
-        }
-        else if (_options.CloseOnAuthenticationExpiration)
-        {
-            Close(Credentials.Expired);
-        }
-        else
-        {
-            _client.DropExpiredToken();
-            _registry.Background.Observe(nameof(ClientSession), ReauthorizeAsync());
-        }
-    }
-
-    private async Task RevokeAsync(Grant grant, Refusal reason)
-    {
+        Outbox.Close();
+        Registry.Metrics.Ended(reason.Code);
         try
         {
-            await grant.RevokeAsync(reason).WaitAsync(RevokeTimeout, _registry.Time);
-            if (CloseReason is null)
-                _registry.Metrics.Ended(reason.Code);
+            await Client.CloseAsync(reason);
         }
         catch (Exception failure)
         {
-            if (failure is not (TimeoutException or PresenceException or OperationCanceledException))
-                _registry.LogEndFailed(failure);
+            // A disposed connection has ended by itself at the same moment.
+            if (failure is not ObjectDisposedException)
+                Registry.LogEndFailed(failure);
+        }
+    }
+
+    public Task ReportUpdateRejectedAsync(string topic, Refusal reason)
+    {
+        Registry.Metrics.Refused(reason.Code);
+        return ((IPresenceClient)Client).ReportUpdateRejectedAsync(topic, reason);
+    }
+
+    public async Task ReportEndedAsync(SessionEffect.ReportEnded ended)
+    {
+        var (_, spec, reason, keepsPresence) = ended;
+        var kind =
+            spec.Topic is null ? SubscriptionKind.Keys
+            : spec.JoinedWith is null ? SubscriptionKind.Messages
+            : SubscriptionKind.Presence;
+
+        // The tracker closes the connection of a banned key that is present. Doing the same gives one outcome, whichever is first.
+        var kick = reason.Code == PresenceErrorCode.Banned && spec.Key is { } key ? Tracker.FindBan(spec.Topic!, key) : null;
+
+        // A client cannot retry what the server has tracked, except by reconnecting. Unless it reads the topic, it knows nothing of it.
+        if (spec.IsServerTracked && !keepsPresence && reason.Code is PresenceErrorCode.Unavailable or PresenceErrorCode.InternalError)
             Close(reason);
-        }
-    }
+        else if (spec.ReportEnded is { } report)
+            await report(reason);
+        else if (kick is not null)
+            Close(SessionRegistry.Kicked(kick.Reason ?? ""));
+        else if (
+            CloseReason is null
+            && (!spec.IsServerTracked || spec.Reads)
+            && !await ((IPresenceClient)Client).ReportEndedAsync(kind, spec.Topic, reason)
+        )
+            Close(reason);
 
-    private async Task CloseClientAsync(Refusal reason)
-    {
-        try
-        {
-            await _client.CloseAsync(reason);
-        }
-        catch (ObjectDisposedException)
-        {
-            // The connection ended by itself at the same moment.
-        }
-        catch (Exception failure)
-        {
-            _registry.LogEndFailed(failure);
-        }
+        if (CloseReason is null)
+            Registry.Metrics.Ended(reason.Code);
     }
 }

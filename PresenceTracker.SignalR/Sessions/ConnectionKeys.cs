@@ -1,54 +1,130 @@
 using System.Collections.Immutable;
 using PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Sessions;
 
-/// <summary>A connection's friends list.</summary>
-/// <param name="Keys">All requested keys, including the rejected ones.</param>
-/// <param name="Rejected">The keys that appear offline; null if the list is authorized only as a whole.</param>
-internal sealed record WatchedKeys(string[] Keys, ImmutableDictionary<string, Refusal>? Rejected = null)
+/// <summary>Turns a connection's friends list and its lookups of keys into calls of its session. Thread-safe.</summary>
+internal sealed class ConnectionKeys(ClientSession session, IFeedClient client)
 {
-    public static WatchedKeys None { get; } = new([]);
-}
+    private static readonly SlotId Friends = new(SlotKind.Friends);
 
-/// <summary>Sends one connection the changes of the keys that it watches. Not thread-safe.</summary>
-internal sealed class ConnectionKeys(Tracker tracker, IFeedClient client, ClientSession session) : IAsyncDisposable
-{
-    private volatile WatchedKeys _watched = WatchedKeys.None;
-    private KeyFeed? _feed;
+    private volatile Upload? _upload;
 
-    /// <summary>Can be read from any thread.</summary>
-    public WatchedKeys Watched => _watched;
-
-    /// <summary>Replaces the list. Does not wait until the node is ready, because the connection's other calls wait for this one.</summary>
-    /// <param name="reportsRejected">Whether to send the client the rejected keys before the new state.</param>
-    public async Task WatchAsync(WatchedKeys watched, bool reportsRejected = false)
+    /// <summary>Looks up a value for each key, if the client may watch them. A key that must appear offline gets the default value.</summary>
+    /// <param name="read">Receives the distinct keys that are not hidden.</param>
+    public async Task<IReadOnlyDictionary<string, T>> LookUpAsync<T>(
+        IReadOnlyCollection<string> keys,
+        Func<IReadOnlyCollection<string>, CancellationToken, Task<IReadOnlyDictionary<string, T>>> read
+    )
     {
-        foreach (var key in watched.Keys)
-            tracker.Settings.CheckKey(key);
-
-        var allowed = watched.Rejected is { IsEmpty: false } rejected ? [.. watched.Keys.Except(rejected.Keys)] : watched.Keys;
-        var feed =
-            allowed.Length == 0
-                ? null
-                : new KeyFeed(tracker, allowed, new PresenceSource(client, session.Outbox), await session.LoadHiddenKeysAsync());
-        if (feed is not null && tracker.Ready.IsCompleted)
-            await feed.SubscribeAsync();
-
-        var before = _feed;
-        (_feed, _watched) = (feed, watched);
-        await (before?.DisposeAsync() ?? ValueTask.CompletedTask);
-        if (reportsRejected)
-        {
-            var source = new PresenceSource(client, session.Outbox);
-            await source.SendAsync(FeedMessage.KeysRejected(watched.Rejected!));
-            if (feed is null)
-                await source.SendAsync(FeedMessage.KeysState([]));
-        }
-
-        feed?.Start();
+        CheckLimits(keys, keys?.Count ?? 0);
+        string[] distinct = [.. keys!.Distinct()];
+        var request = new SessionRequest(
+            Topic: null,
+            async (_, token) => await AuthorizeAllAsync(keys!, token),
+            async (_, token) =>
+            {
+                await session.Tracker.Ready.WaitAsync(token);
+                var found = await read(session.HiddenKeys.Current.Filter(distinct), token);
+                return distinct.ToDictionary(key => key, key => found.GetValueOrDefault(key)!);
+            }
+        );
+        return (IReadOnlyDictionary<string, T>)(await session.CallAsync(new(SlotKind.Requests), request))!;
     }
 
-    /// <summary>Stops watching. Nothing is sent after the task has completed.</summary>
-    public ValueTask DisposeAsync() => _feed?.DisposeAsync() ?? ValueTask.CompletedTask;
+    /// <summary>Like the other overload, for values that are in memory.</summary>
+    public Task<IReadOnlyDictionary<string, T>> LookUpAsync<T>(IReadOnlyCollection<string> keys, Func<string, T> read) =>
+        LookUpAsync(keys, (visible, _) => Task.FromResult<IReadOnlyDictionary<string, T>>(visible.ToDictionary(key => key, read)));
+
+    /// <summary>Watches these keys and no others. The authorizer must allow all of them.</summary>
+    public Task WatchAsync(IReadOnlyCollection<string> keys)
+    {
+        CheckLimits(keys, keys?.Count ?? 0);
+        string[] all = [.. keys!];
+        Array.ForEach(all, session.Tracker.Settings.CheckKey);
+        return SubscribeAsync(all, (_, token) => AuthorizeAllAsync(all, token));
+    }
+
+    /// <summary>Receives one part of a list. The last part replaces the watched keys with those that the authorizer allows.</summary>
+    public Task WatchAsync(IReadOnlyCollection<string> keys, int offset, int total)
+    {
+        CheckLimits(keys, total);
+        var upload = offset == 0 ? new Upload([], total) : _upload;
+        if (upload is null || upload.Keys.Count != offset || upload.Total != total || keys.Count > total - offset)
+        {
+            var invalid = $"Invalid part: {keys.Count} keys at offset {offset} of {total}.";
+            throw Refusal.Invalid($"{invalid} Send the parts in order from offset 0, with the same total.").ToException();
+        }
+
+        foreach (var key in keys)
+            session.Tracker.Settings.CheckKey(key);
+        var received = upload.Keys.AddRange(keys);
+        _upload = received.Count < total ? new Upload(received, total) : null;
+        if (received.Count < total)
+            return Task.CompletedTask;
+
+        string[] all = [.. received.Distinct()];
+        return SubscribeAsync(all, (attempt, token) => session.RejectedKeys.FindAsync(all, attempt.Answer.Omitted, token));
+    }
+
+    private void CheckLimits(IReadOnlyCollection<string>? keys, int total)
+    {
+        ArgumentNullException.ThrowIfNull(keys);
+        session.Limits.TakeCall();
+        SessionLimits.CheckCount("keys of a connection", total, session.Registry.Options.KeysMax, nameof(PresenceHubOptions.KeysMax));
+        if (keys.Contains(null!))
+            throw Refusal.Invalid("The list of keys must not contain null.").ToException();
+    }
+
+    private async Task<ImmutableDictionary<string, Refusal>> AuthorizeAllAsync(IReadOnlyCollection<string> keys, CancellationToken token) =>
+        await session.Policy.CheckKeysAsync(session.Requester, keys, token) is { } refusal
+            ? throw refusal.ToException()
+            : AuthorizerAnswer.Empty.Omitted;
+
+    private async Task SubscribeAsync(string[] keys, Func<Attempt, CancellationToken, Task<ImmutableDictionary<string, Refusal>>> authorize)
+    {
+        var spec = new SubscriptionSpec(Topic: null)
+        {
+            List = new FeedSource((attempt, _) => OpenAsync(keys, attempt)) { Authorize = authorize },
+        };
+        if (
+            await session.CallAsync(Friends, keys.Length == 0 ? new UnsubscribeCall() : new SubscribeCall(spec)) is Grant
+            {
+                List: Feed feed
+            }
+        )
+            await feed.RejectedKeysSent;
+    }
+
+    private async Task<ITopicFollower> OpenAsync(string[] keys, Attempt attempt)
+    {
+        var (rejected, source) = (attempt.Answer.Omitted, new PresenceSource(client, session.Outbox));
+        var allowed = rejected.IsEmpty ? keys : [.. keys.Except(rejected.Keys)];
+        var feed = allowed.Length == 0 ? null : new KeyFeed(session.Tracker, allowed, source, session.HiddenKeys);
+
+        // On a node that is not ready, the feed subscribes later, so that the call does not wait.
+        if (feed is not null && session.Tracker.Ready.IsCompleted)
+            await feed.SubscribeAsync();
+        return new Feed(feed, source, attempt.Call is null || !rejected.IsEmpty ? rejected : null);
+    }
+
+    private sealed record Upload(ImmutableList<string> Keys, int Total);
+
+    /// <param name="rejected">The keys to report before the state; null for no report.</param>
+    private sealed class Feed(KeyFeed? keys, PresenceSource source, ImmutableDictionary<string, Refusal>? rejected) : ITopicFollower
+    {
+        public Task RejectedKeysSent { get; private set; } = Task.CompletedTask;
+
+        public void Start()
+        {
+            if (rejected is not null)
+                RejectedKeysSent = source.SendAsync(FeedMessage.KeysRejected(rejected));
+            if (keys is null)
+                RejectedKeysSent = source.SendAsync(FeedMessage.KeysState([]));
+            keys?.Start();
+        }
+
+        public Task EndAsync() => keys?.DisposeAsync().AsTask() ?? source.EndAsync();
+    }
 }

@@ -1,241 +1,170 @@
-using System.Collections.Concurrent;
-using PresenceTracker.Owners;
+using PresenceTracker.Messages;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Phoenix;
 
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>
-/// The topics that a hub or socket connection has joined, and the keys that it watches. Thread-safe: calls run one at a time.
+/// Turns the calls of a hub or socket connection about topics into calls of its session, which holds all their state. Thread-safe. Joins
+/// take effect at once. Reads wait until the node is ready, because they would be incomplete.
 /// </summary>
-/// <remarks>
-/// The <see cref="Session"/> authorizes each call, and a rejected call changes nothing. Joins take effect at once. Reads wait until the
-/// node is ready, because they would be incomplete.
-/// </remarks>
-internal sealed partial class ConnectionPresences
+internal sealed class ConnectionPresences(
+    SessionRegistry sessions,
+    TopicFeeds feeds,
+    AccessPolicy policy,
+    IPresenceClient client,
+    TimeProvider? time = null
+)
 {
-    private readonly Tracker _tracker;
-    private readonly TopicFeeds _feeds;
-    private readonly IPresenceClient _client;
-    private readonly TimeProvider _time;
-    private readonly CallLock _calls = new();
-
-    // Also read outside the call lock. Small, because most connections are in a few topics.
-    private readonly ConcurrentDictionary<string, JoinedTopic> _topics = new(concurrencyLevel: 1, capacity: 3, StringComparer.Ordinal);
-    private readonly Owner _owner;
-    private readonly ConnectionKeys _keys;
-    private readonly CancellationTokenSource _end;
-    private volatile bool _hasLostSocket;
-
-    /// <param name="time">The clock for the update interval; null for that of the system.</param>
-    public ConnectionPresences(
-        Tracker tracker,
-        SessionRegistry sessions,
-        TopicFeeds feeds,
-        AccessPolicy policy,
-        IPresenceClient client,
-        TimeProvider? time = null
-    )
-    {
-        (_tracker, _feeds, _client, _time) = (tracker, feeds, client, time ?? TimeProvider.System);
-        _owner = Owner.Connection(client.Caller.ConnectionId);
-        _end = CancellationTokenSource.CreateLinkedTokenSource(client.Aborted);
-        Session = new ClientSession(sessions, client.Caller.ConnectionId, client, policy, Grants) { PresenceRemoved = OnPresenceRemoved };
-        _keys = new ConnectionKeys(tracker, client, Session);
-    }
+    private ConnectionKeys? _keys;
 
     /// <summary>The endpoint starts it, and <see cref="CloseAsync"/> ends it.</summary>
-    public ClientSession Session { get; }
+    public ClientSession Session { get; } = new(sessions, client.Caller.ConnectionId, client, policy, time);
 
-    /// <summary>Whether the connection is still present in the topic, and not banned from it. Does not wait for other calls.</summary>
-    /// <returns>Null if it only watches the topic, and may go on doing so.</returns>
-    public bool? IsListedIn(string topic)
+    public ConnectionKeys Keys => LazyInitializer.EnsureInitialized(ref _keys, () => new(Session, Client));
+
+    public ConnectionViews Views => new(Session, feeds, (IViewClient)Client);
+
+    private IPresenceClient Client => (IPresenceClient)Session.Client;
+
+    private Tracker Tracker => Session.Tracker;
+
+    /// <inheritdoc cref="JoinCall" path="/summary"/>
+    public async Task<Grant> JoinAsync(JoinRequest request)
     {
-        var key = _topics.GetValueOrDefault(topic)?.Key;
-        return Session.IsBannedFrom(topic, key) ? false
-            : key is null ? null
-            : FindOwnPresence(topic) is not null;
+        Validate(request.Topic, request.Key, request.Meta);
+        using var activity = request.Key is null ? null : PresenceActivities.Join(request.Topic);
+        return (Grant)(await CallAsync(request.Topic, new JoinCall(request, NewList) { Origin = request.Origin }))!;
     }
 
-    public Task<PresencePayload> ListAsync(string topic) =>
-        ExclusiveAsync(async () =>
+    /// <param name="key">Null for the id of the authenticated user.</param>
+    /// <returns>The ref of the presence.</returns>
+    public async Task<string> JoinAsync(
+        string topic,
+        string? key,
+        Meta meta,
+        CallOrigin origin = CallOrigin.Client,
+        FeedKind? feed = FeedKind.Members
+    )
+    {
+        key ??= Client.Caller.UserId
+            ?? throw new PresenceRefusedException($"The argument {LegacyFragments.NoUser}.", PresenceErrorCode.Unauthenticated);
+        return (await JoinAsync(new(topic, key, meta, origin == CallOrigin.ServerTracking ? null : feed) { Origin = origin })).Ref!;
+    }
+
+    /// <inheritdoc cref="TrackCall" path="/summary"/>
+    public Task TrackAsync(string topic, string key, Meta meta, FeedKind addedFeed)
+    {
+        Validate(topic, key, meta);
+        return CallAsync(topic, new TrackCall(key, meta, NewList(addedFeed)));
+    }
+
+    /// <summary>Lists the connection under its user id, if it has one, and subscribes the application's callbacks.</summary>
+    /// <param name="subscribe">Null if there are no callbacks.</param>
+    public async Task<ITopicFollower?> TrackUserAsync(string topic, Func<TopicFeed, FeedSubscriber>? subscribe)
+    {
+        // The hub's OnConnectedAsync may have set a meta already.
+        var (key, meta) = (Client.Caller.UserId, GrantOf(topic)?.Spec.Meta ?? Meta.Empty);
+        var joined = key is null ? null : await JoinAsync(new(topic, key, meta, Feed: null) { Origin = CallOrigin.ServerTracking });
+        if (subscribe is null)
+            return null;
+
+        // A slot of their own, so that the callbacks continue if the connection leaves or joins the topic.
+        var list = new FeedSource(async (_, _) => subscribe(await feeds.AcquireAsync(topic)));
+        var spec = new SubscriptionSpec(topic)
         {
-            ArgumentNullException.ThrowIfNull(topic);
-            await _tracker.Ready.WaitAsync(_end.Token);
-            await Session.CheckListAsync(topic, _end.Token);
-            var view = (await Session.LoadHiddenKeysAsync()).Current.Filter(_tracker.List(topic));
-            var fields = await _feeds.Enricher.FetchAsync(topic, view.Keys);
-            var extras = _client.WantsJoinTimes ? MetaExtras.Since : MetaExtras.None;
-            var state = await _client.CreateResultAsync(topic, PhoenixJson.EstimateBytes(view), () =>
+            Key = key,
+            IsServerTracked = true,
+            List = list,
+            ReportEnded = static _ => Task.CompletedTask,
+        };
+        var call = new SubscribeCall(spec) { AuthorizedIn = joined is { Answer.JoinGrantsRead: true } ? joined.Epoch : null };
+        return ((Grant)(await Session.CallAsync(new(SlotKind.Reader, topic), call))!).List;
+    }
+
+    /// <summary>Publishes the meta now, or at the end of the update interval if no later update replaces it.</summary>
+    /// <returns>The ref of the presence, which is a new one only if the meta has been published.</returns>
+    public async Task<string> UpdateAsync(string topic, Meta meta, CallOrigin origin = CallOrigin.Client)
+    {
+        Tracker.Settings.CheckMeta(meta);
+        return ((Grant)(await CallAsync(topic, new UpdateCall(meta) { Origin = origin }))!).Ref!;
+    }
+
+    public Task LeaveAsync(string topic, CallOrigin origin = CallOrigin.Client) => CallAsync(topic, new LeaveCall { Origin = origin });
+
+    public async Task<PresencePayload> ListAsync(string topic)
+    {
+        Session.Limits.TakeCall();
+        return (PresencePayload)(await CallAsync(topic, new SessionRequest(topic, AuthorizeAsync, ReadAsync)))!;
+
+        async Task<object?> AuthorizeAsync(Grant? _, CancellationToken token) =>
+            await Session.Policy.CheckListAsync(Session.Requester, topic, token) is { } refusal ? throw refusal.ToException() : null;
+
+        async Task<object?> ReadAsync(object? _, CancellationToken token)
+        {
+            await Tracker.Ready.WaitAsync(token);
+            var view = Session.HiddenKeys.Current.Filter(Tracker.List(topic));
+            var fields = await feeds.Enricher.FetchAsync(topic, view.Keys);
+            var extras = Client.WantsJoinTimes ? MetaExtras.Since : MetaExtras.None;
+            return await Client.CreateResultAsync(topic, PhoenixJson.EstimateBytes(view), () =>
                 PresencePayload.State(view, fields, extras)
             );
-            Session.ThrowIfClosedOrBanned(topic, key: null);
-            return state;
-        });
+        }
+    }
 
-    /// <summary>
-    /// Looks up a value for each key, if the client may watch them. A key that must appear offline gets the default value.
-    /// </summary>
-    public Task<IReadOnlyDictionary<string, T>> AskAsync<T>(IReadOnlyCollection<string> keys, Func<string, T> answer) =>
-        ExclusiveAsync(async () =>
-        {
-            ArgumentNullException.ThrowIfNull(keys);
-            await Session.CheckKeysAsync(keys, _end.Token);
-            await _tracker.Ready.WaitAsync(_end.Token);
-            var hidden = (await Session.LoadHiddenKeysAsync()).Current;
-            return (IReadOnlyDictionary<string, T>)
-                keys.Distinct(StringComparer.Ordinal)
-                    .ToDictionary(key => key, key => hidden.Contains(key) ? default! : answer(key), StringComparer.Ordinal);
-        });
+    // Serialized here and not by the tracker, because the rate limit needs the size first.
+    public Task SendAsync<TPayload>(string topic, string name, TPayload payload) =>
+        new MessageSend(Session, topic, name, MessageCheck.Serialize(payload, Tracker.JsonSerializerOptions)).RunAsync();
 
-    /// <summary>Watches these keys and no others.</summary>
-    public Task WatchAsync(IReadOnlyCollection<string> keys) =>
-        ExclusiveAsync(async () =>
-        {
-            ArgumentNullException.ThrowIfNull(keys);
-            await Session.CheckKeysAsync(keys, _end.Token);
-            await _keys.WatchAsync(new WatchedKeys([.. keys]));
-            return keys;
-        });
+    /// <inheritdoc cref="ListenCall"/>
+    public async Task ListenAsync(string topic, IMessageSink sink)
+    {
+        Validate(topic, key: null, Meta.Empty);
+        var source = new FeedSource((_, _) => Task.FromResult<ITopicFollower>(Session.Registry.Messages.Add(topic, Session, sink)));
+        var grant = (Grant)(await CallAsync(topic, new ListenCall(source)))!;
+        await ((MessageListener)grant.Messages!).Ready.WaitAsync(Client.Aborted);
+    }
 
-    /// <summary>Applies the rate limit to a call that otherwise runs outside the call lock.</summary>
-    public Task EnforceCallRateLimitAsync() =>
-        ExclusiveAsync(() =>
-        {
-            Session.EnforceCallRateLimit();
-            return Task.FromResult(true);
-        });
+    public Task<object?> CallAsync(string topic, SessionCall call) => Session.CallAsync(SlotId.OfTopic(topic), call);
+
+    public Grant? GrantOf(string topic) => Session.Driver.GrantOf(SlotId.OfTopic(topic));
+
+    /// <summary>Opens the topic's list or counts. The feed is silent for a client that may only publish.</summary>
+    public async Task<ITopicFollower> OpenListAsync(Attempt attempt, FeedKind kind) =>
+        attempt.Answer.ReadRefusal is not null || kind == FeedKind.None ? NoFeed.Instance
+        : kind == FeedKind.Members
+            ? new ListSubscriber(await feeds.AcquireAsync(attempt.Slot.Id.Name), Client, Session.Outbox, Session.HiddenKeys)
+        : new ViewSender(id: null, ViewQuery.ForCounts([attempt.Slot.Id.Name]), Session.HiddenKeys, feeds, Client, Session.Outbox);
+
+    /// <summary>The client has a new token. Reauthorizes its subscriptions, and applies the token's fields to its metas.</summary>
+    public async Task IdentityChangedAsync()
+    {
+        Session.Identify();
+        await Session.WhenSettledAsync().WaitAsync(Client.Aborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
 
     /// <summary>Starts the leave grace because the socket has broken. With stateful reconnect, the connection can still resume.</summary>
-    public void SocketLost()
+    public void SocketLost() => Session.Driver.Apply(new SessionInput.SocketLost());
+
+    /// <inheritdoc cref="ResumeCall"/>
+    public void SocketReturned() => Session.Driver.Apply(new SessionInput.SocketReturned());
+
+    /// <summary>The connection has ended. Nothing is written to it after the task has completed.</summary>
+    public Task CloseAsync()
     {
-        _hasLostSocket = true;
-        StartLeaveGrace();
+        Session.Dispose();
+        return Session.WhenSettledAsync();
     }
 
-    /// <summary>The connection has resumed. Lists its presences again, even after the leave grace, unless they were removed.</summary>
-    public void SocketReturned()
-    {
-        _hasLostSocket = false;
+    private FeedSource? NewList(FeedKind kind) => kind == FeedKind.None ? null : new((attempt, _) => OpenListAsync(attempt, kind));
 
-        // Set before waiting for the current call, or another connection of the user could take this one's place under
-        // ConnectionsPerKeyMax.
-        Session.HasLostSocket = false;
-        _tracker.Background.Observe(nameof(ConnectionPresences), TrackAgainAsync());
-    }
-
-    /// <summary>The connection broke. No call after this has an effect.</summary>
-    public async Task CloseAsync()
-    {
-        await _end.CancelAsync();
-        await _calls.EndAsync(() =>
-        {
-            // After the last call, because a later track would mark the connection as alive again.
-            Session.Dispose();
-            _tracker.ConnectionTimedOut(_client.Caller.ConnectionId, _client.Silence);
-
-            // Concurrently, so that one failure does not leave the others running.
-            return Task.WhenAll([
-                .. _topics.Values.Select(joined => joined.Follower.EndAsync()),
-                .. (_listeners?.Keys ?? []).Select(EndListenerAsync),
-                _keys.DisposeAsync().AsTask(),
-                EndUserFeedAsync(),
-                _views?.CloseAsync() ?? Task.CompletedTask,
-            ]);
-        });
-    }
-
-    private static PresenceRefusedException NotJoined(string topic) =>
-        new($"This connection {LegacyFragments.NotJoined} {topic}.", PresenceErrorCode.NotJoined);
-
-    internal static PresenceRefusedException NotPresent() =>
-        new("This connection is not present in the topic: it joined without a key, or has left.", PresenceErrorCode.NotJoined);
-
-    /// <returns>
-    /// Null if the connection is not present in the topic. Its presence may have been removed without closing the connection.
-    /// </returns>
-    private JoinedTopic? FindOwnPresence(string topic)
+    // The limits come before the authorizer, so that a client cannot overload the application.
+    private void Validate(string topic, string? key, Meta meta)
     {
         ArgumentNullException.ThrowIfNull(topic);
-        return
-            _topics.GetValueOrDefault(topic) is { Key: { } key } joined
-            && _tracker.GetAllByKey(topic, key).Exists(presence => presence.IsOwnedBy(_owner.Id))
-            ? joined
-            : null;
-    }
-
-    private JoinedTopic TopicOf(string topic)
-    {
-        ArgumentNullException.ThrowIfNull(topic);
-        return _topics.GetValueOrDefault(topic) ?? throw NotJoined(topic);
-    }
-
-    private void OnPresenceRemoved(string topic)
-    {
-        if (_topics.TryGetValue(topic, out var joined))
-            _tracker.Background.Observe(nameof(ConnectionPresences), MarkRemovedAsync(topic, joined));
-    }
-
-    private async Task MarkRemovedAsync(string topic, JoinedTopic joined)
-    {
-        try
-        {
-            // The removal may concern an earlier join, such as one that the connection itself has left.
-            await _calls.RunAsync(() => Task.FromResult(joined.IsRemoved = FindOwnPresence(topic) is null));
-        }
-        catch (PresenceRefusedException)
-        {
-            // The connection has ended.
-        }
-    }
-
-    private async Task TrackAgainAsync()
-    {
-        try
-        {
-            await ExclusiveAsync(async () =>
-            {
-                // A call that was in progress may have set it again.
-                Session.HasLostSocket = false;
-                foreach (var (topic, joined) in _topics.Where(entry => entry.Value is { Key: not null, IsRemoved: false }))
-                {
-                    joined.Ref = await TrackPresenceAsync(topic, joined.Key!, joined.Meta, joined.IsInvisible);
-                }
-
-                return true;
-            });
-        }
-        catch (Exception failure) when (failure is PresenceException or OperationCanceledException)
-        {
-            // No caller would receive the error, so make the client reconnect.
-            _client.Abort();
-        }
-    }
-
-    private Task<T> ExclusiveAsync<T>(Func<Task<T>> call) =>
-        _calls.RunAsync(async () =>
-        {
-            var authorizationVersion = Session.AuthorizationVersion;
-            try
-            {
-                Session.ThrowIfClosed();
-                return await call();
-            }
-            finally
-            {
-                Session.RecheckAccessIfChangedSince(authorizationVersion);
-                if (_hasLostSocket)
-                {
-                    // The socket broke during the call, and anything that it tracked has marked the connection as alive again.
-                    StartLeaveGrace();
-                }
-            }
-        });
-
-    // The user may return on a new connection, so this one must not count toward their limits.
-    private void StartLeaveGrace()
-    {
-        Session.HasLostSocket = true;
-        _tracker.ConnectionTimedOut(_client.Caller.ConnectionId, _client.Silence);
+        Tracker.Settings.CheckTopic(topic);
+        Tracker.Settings.CheckMeta(meta);
+        if (key is not null)
+            Tracker.Settings.CheckKey(key);
     }
 }

@@ -16,7 +16,8 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
     private static readonly TimeSpan CloseDetectionTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
 
-    // Joins wait for each other only if they can compete for a limit: for the same key, then for the same topic. The locks are striped.
+    // Joins wait for each other only if they share a login or a limit: by session, then key, then topic. The locks are striped.
+    private readonly SemaphoreSlim[] _sessionLocks = NewLocks();
     private readonly SemaphoreSlim[] _keyLocks = NewLocks();
     private readonly SemaphoreSlim[] _topicLocks = NewLocks();
 
@@ -27,75 +28,34 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
 
     private bool HasLimits => (RejectAtConnections ?? options.TopicsPerKeyMax ?? options.KeysPerTopicMax) is not null;
 
-    /// <returns>The ref of the presence.</returns>
-    /// <exception cref="LimitExceededException">A limit has been reached; no presence is tracked.</exception>
-    /// <exception cref="PresenceRefusedException">The key is banned, or the session was replaced; no presence is tracked.</exception>
-    public async Task<string> TrackAsync(ClientSession session, TrackRequest request, CancellationToken cancellationToken)
+    /// <summary>Waits until the attempt's presence can be written without further delay.</summary>
+    /// <returns>Keeps competing joins waiting. Dispose it after the write.</returns>
+    /// <exception cref="LimitExceededException">A limit has been reached.</exception>
+    public async ValueTask<IDisposable?> AdmitAsync(ClientSession session, Attempt attempt, CancellationToken cancellationToken)
     {
-        var (topic, key, owner, _, _) = request;
+        // The limits are for clients that choose their own topics. A Blazor page runs the application's code.
+        var hasLimits = HasLimits && session.Kind != ClientKind.Blazor;
+        if (!hasLimits && !ClosesOldest)
+            return null;
+
+        // A login is certain to be newer only than the sessions that this node has seen.
         if (ClosesOldest)
-        {
-            // A login is certain to be newer only than the sessions that this node has seen.
-            await tracker.Synced.WaitAsync(cancellationToken).ConfigureAwait(false);
-            session.LogIn(tracker, key, owner, options.ConnectionsPerKeyMax!.Value);
-        }
+            await tracker.Synced.WaitAsync(cancellationToken);
 
-        string tracked;
-        try
-        {
-            // The limits are for clients that choose their own topics. A Blazor page runs the application's code.
-            tracked =
-                HasLimits && session.Kind != ClientKind.Blazor
-                    ? await TrackWithinLimitsAsync(request, cancellationToken).ConfigureAwait(false)
-                    : (await tracker.TrackOrUpdateAsync(request).ConfigureAwait(false)).Ref!;
-        }
-        catch (LoginReplacedException replaced)
-        {
-            // Close before replying, or a Phoenix client would retry the join on its next connection.
-            session.Close(Refusal.Of(replaced));
-            throw Refusal.Of(replaced).ToException();
-        }
-
-        if (Bans.RefusalOf(tracker, topic, key) is not { } banned)
-            return tracked;
-
-        // A ban that arrived during the join found no presence to remove.
-        await tracker.UntrackAsync(topic, key, owner).ConfigureAwait(false);
-        throw banned.ToException();
-    }
-
-    /// <exception cref="PresenceRefusedException">The presence would become visible in a full room; it stays invisible.</exception>
-    public async Task<TrackResult> SetInvisibleAsync(
-        string topic,
-        string key,
-        Owner owner,
-        bool isInvisible,
-        CancellationToken cancellationToken
-    )
-    {
-        using (await LockAsync(_topicLocks, topic, cancellationToken))
-        {
-            if (!isInvisible && FindExceededRoomLimit(topic, key) is { } exceeded)
-                throw Refusal.Of(exceeded.ToException()).ToException();
-            return await tracker.SetInvisibleAsync(topic, key, owner, isInvisible, CancellationToken.None);
-        }
-    }
-
-    private async Task<string> TrackWithinLimitsAsync(TrackRequest request, CancellationToken cancellationToken)
-    {
-        var (topic, key) = (request.Topic, request.Key);
-        var closed = new HashSet<string>(StringComparer.Ordinal);
+        var (request, closed) = (RequestOf(session, attempt), new HashSet<string>(StringComparer.Ordinal));
+        SemaphoreSlim[] locks = hasLimits ? [LockOf(_keyLocks, request.Key), LockOf(_topicLocks, request.Topic)] : [];
+        var admission = new Admission(ClosesOldest ? [LockOf(_sessionLocks, session.Id), .. locks] : locks);
         for (var waited = TimeSpan.Zero; ; waited += RetryInterval)
         {
-            ExceededLimit? exceeded;
-            using (await LockAsync(_keyLocks, key, cancellationToken))
-            using (await LockAsync(_topicLocks, topic, cancellationToken))
-            {
-                exceeded = FindExceededLimit(request, closed);
-                if (exceeded is null)
-                    return (await tracker.TrackOrUpdateAsync(request)).Ref!;
-            }
+            await admission.EnterAsync();
+            var exceeded =
+                !hasLimits ? null
+                : attempt.Call is null ? FindExceededRoomLimit(request.Topic, request.Key)
+                : FindExceededLimit(request, closed);
+            if (exceeded is null)
+                return admission;
 
+            admission.Dispose();
             closed.UnionWith((await connections.ClosedAsync(exceeded.Others, cancellationToken)).Select(presence => presence.Owner));
             if (FindExceededLimit(request, closed) is null)
                 continue;
@@ -109,14 +69,68 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
         }
     }
 
+    /// <returns>The ref of the presence.</returns>
+    public async ValueTask<string?> WriteAsync(ClientSession session, Attempt attempt)
+    {
+        if (attempt.Change.Write == PresenceWrite.Track)
+            return await TrackAsync(session, RequestOf(session, attempt)).ConfigureAwait(false);
+
+        // The visibility changes first, so that a user who turns invisible shows no new meta.
+        var (spec, answer, @ref) = (attempt.Change.Next!, attempt.Answer, attempt.Before!.Ref);
+        if (attempt.ChangesVisibility)
+            @ref = (await tracker.SetInvisibleAsync(spec.Topic!, spec.Key!, spec.Owner!, answer.IsInvisible).ConfigureAwait(false)).Ref
+                ?? @ref;
+        if (attempt.Call is null && !attempt.ChangesMeta)
+            return @ref;
+
+        var updated = await tracker.UpdateAsync(spec.Topic!, spec.Key!, spec.Owner!, answer.Meta).ConfigureAwait(false);
+        return updated.Status == TrackStatus.NotTracked && attempt.Call is not null
+            ? throw TopicCall.NotJoined(spec.Topic!)
+            : updated.Ref ?? @ref;
+    }
+
+    public async Task UntrackAsync(ClientSession session, SubscriptionSpec spec)
+    {
+        try
+        {
+            await tracker.UntrackAsync(spec.Topic!, spec.Key!, spec.Owner!).ConfigureAwait(false);
+        }
+        catch (PresenceException)
+        {
+            // Clients consider a leave done whatever the reply, so the presence has to end with its owner.
+            tracker.ConnectionLost(spec.Owner!.ConnectionId);
+            (session.Client as IPresenceClient)?.Abort();
+            throw;
+        }
+    }
+
+    private async Task<string?> TrackAsync(ClientSession session, TrackRequest request)
+    {
+        if (ClosesOldest)
+            session.Logins.LogIn(request.Key, request.Owner, options.ConnectionsPerKeyMax!.Value);
+        try
+        {
+            return (await tracker.TrackOrUpdateAsync(request).ConfigureAwait(false)).Ref;
+        }
+        catch (LoginReplacedException)
+        {
+            // Close before replying, or a Phoenix client would retry the join on its next connection.
+            session.Close(SessionLogins.Replaced);
+            throw SessionLogins.Replaced.ToException();
+        }
+    }
+
+    private static TrackRequest RequestOf(ClientSession session, Attempt attempt)
+    {
+        var spec = attempt.Change.Next!;
+        var leaveGrace = (session.Client as IPresenceClient)?.LeaveGraceOf(spec.Topic!, spec.Key!);
+        return new(spec.Topic!, spec.Key!, spec.Owner!, attempt.Answer.Meta, leaveGrace) { IsInvisible = attempt.Answer.IsInvisible };
+    }
+
     private static SemaphoreSlim[] NewLocks() => [.. Enumerable.Range(0, 64).Select(_ => new SemaphoreSlim(1, 1))];
 
-    private static async Task<Releaser> LockAsync(SemaphoreSlim[] locks, string name, CancellationToken cancellationToken)
-    {
-        var gate = locks[(uint)name.GetHashCode(StringComparison.Ordinal) % locks.Length];
-        await gate.WaitAsync(cancellationToken);
-        return new Releaser(gate);
-    }
+    private static SemaphoreSlim LockOf(SemaphoreSlim[] locks, string name) =>
+        locks[(uint)name.GetHashCode(StringComparison.Ordinal) % locks.Length];
 
     /// <param name="closed">Owners that are listed and do not count.</param>
     /// <returns>The limit that the connection would exceed, or null.</returns>
@@ -173,9 +187,15 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
         others.RemoveAll(presence => replaced.Contains(LoginId.Of(presence)));
     }
 
-    private readonly struct Releaser(SemaphoreSlim gate) : IDisposable
+    private sealed class Admission(SemaphoreSlim[] locks) : IDisposable
     {
-        public void Dispose() => gate.Release();
+        public async Task EnterAsync()
+        {
+            foreach (var gate in locks)
+                await gate.WaitAsync();
+        }
+
+        public void Dispose() => Array.ForEach(locks, gate => gate.Release());
     }
 
     /// <param name="Others">The presences that count toward the limit.</param>

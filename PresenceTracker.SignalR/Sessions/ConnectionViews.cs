@@ -1,181 +1,106 @@
-using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Sessions;
 
-/// <summary>
-/// The open views (live queries for keys, a page or counts) of one client, with their limits and access checks. Thread-safe, except that
-/// <see cref="WatchAsync"/> must not overlap the client's other calls.
-/// </summary>
+/// <summary>Turns a client's views (live queries for keys, a page or counts) into calls of its session. It holds no state.</summary>
 internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, IViewClient client)
 {
     private const int IdLengthMax = 64;
 
-    // Guards every change of the views. It is never held while the authorizer runs.
-    private readonly CallLock _changes = new();
-    private readonly ConcurrentDictionary<string, OpenView> _views = new(concurrencyLevel: 1, capacity: 3, StringComparer.Ordinal);
-    private int _rechecks;
-
-    // The counted topics that the client is banned from. Guarded by _changes; null while there are none.
-    private HashSet<string>? _bannedTopics;
-
     /// <summary>Opens a view, or replaces its query.</summary>
     /// <exception cref="PresenceException">The query was rejected. The previous view stays in place.</exception>
-    public async Task WatchAsync(string id, ViewQuery query, CancellationToken cancellationToken)
+    public Task WatchAsync(string id, ViewQuery query)
     {
-        CheckId(id);
+        ArgumentNullException.ThrowIfNull(id);
         ArgumentNullException.ThrowIfNull(query);
-        query.CheckNames(feeds.Tracker.Settings);
-        var others = _views.Where(view => view.Key != id).Select(view => view.Value.Requested);
-        var banned = Array.FindAll(query.Topics, IsBanned);
-        var allowed = await session.CheckViewAsync(query, [.. others], cancellationToken);
-        var hidden = await session.LoadHiddenKeysAsync();
+        if (id.Length is 0 or > IdLengthMax)
+            throw new LimitExceededException("view id", $"{id.Length} characters", $"1 to {IdLengthMax} characters", "the parameter id");
 
-        // Connect before the previous view ends, so that scrolling keeps the topic's feed and sort index.
-        var sender = new ViewSender(id, feeds.Resolve(allowed), hidden, feeds, client, session.Outbox);
-        await sender.ConnectAsync(cancellationToken);
-        try
+        query.CheckNames(feeds.Tracker.Settings);
+        query = feeds.Resolve(query);
+        session.Limits.TakeCall();
+        session.Limits.TakeCountedTopics(query.Topics.Length);
+        var source = new FeedSource((attempt, token) => OpenAsync(id, query, attempt.Answer, token))
         {
-            await ChangeAsync(async () =>
-            {
-                await EndAsync(id);
-                _views[id] = new OpenView(query, sender);
-                session.AddViewBytes(query.Bytes);
-                feeds.Metrics.ViewOpened();
-                sender.Start();
-                RecheckWhenUnbanned(banned);
-            });
-        }
-        catch
-        {
-            sender.Close();
-            throw;
-        }
+            Authorize = (attempt, token) => AuthorizeAsync(query, attempt, token),
+            Query = query,
+            Topics = query.Topics,
+        };
+        var spec = new SubscriptionSpec(query.Topic) { List = source, ReportEnded = reason => client.ReportViewClosedAsync(id, reason) };
+        return session.CallAsync(new(SlotKind.View, id), new WatchCall(spec, query));
     }
 
     /// <summary>Does nothing if there is no such view.</summary>
-    public Task UnwatchAsync(string id) => ChangeAsync(() => EndAsync(id));
+    public Task UnwatchAsync(string id) =>
+        session.CallAsync(new(SlotKind.View, id ?? throw new ArgumentNullException(nameof(id))), new UnsubscribeCall());
 
-    /// <summary>Ends all views, and rejects later calls.</summary>
-    public Task CloseAsync() => _changes.EndAsync(() => Task.WhenAll(_views.Keys.Select(EndAsync)));
-
-    /// <summary>Lists the rights that each view needs, so that the session can recheck and revoke them.</summary>
-    public IEnumerable<Grant> Grants()
+    private async Task<ImmutableDictionary<string, Refusal>> AuthorizeAsync(ViewQuery query, Attempt attempt, CancellationToken token)
     {
-        foreach (var (id, view) in _views)
-        {
-            yield return new Grant(reason => RevokeAsync(id, view, reason))
-            {
-                Topic = view.Requested.Topic,
-                RecheckAsync = view.Requested.Kind == ViewKind.Counts ? timeout => RecheckTopicsAsync(view, timeout) : null,
-            };
+        if (query.Topic is null)
+            return await session.Policy.FindUnlistableAsync(session.Requester, query.Topics, token);
 
-            // A ban is enforced without the authorizer, by revoking the grants of its topic. Here that removes only the banned topics.
-            if (Array.Find(view.Requested.Topics, IsBanned) is { } banned)
-                yield return new Grant(_ => SetTopicsAsync(view, shown => shown)) { Topic = banned };
+        var previous = attempt.Before?.Spec.Topic == query.Topic ? attempt.Answer : AuthorizerAnswer.Empty;
+        return await session.Policy.CheckListAsync(session.Requester, query.Topic, token) switch
+        {
+            null => AuthorizerAnswer.Empty.Omitted,
+            { Scope: GrantScope.WatchedKeysOnly } when query.Kind == ViewKind.Keys => await session.RejectedKeys.FindAsync(
+                query.Keys,
+                previous.Omitted,
+                token
+            ),
+            var refusal => throw refusal.ToException(),
+        };
+    }
+
+    // This runs before the previous view ends, so scrolling keeps the topic's feed and sort index.
+    private async Task<ITopicFollower> OpenAsync(string id, ViewQuery query, AuthorizerAnswer answer, CancellationToken token)
+    {
+        var allowed =
+            answer.Omitted.IsEmpty ? query
+            : query.Topic is null ? query.WithTopics([.. query.Topics.Except(answer.Omitted.Keys)])
+            : query.WithKeys([.. query.Keys.Except(answer.Omitted.Keys)]);
+        var sender = new ViewSender(id, allowed, session.HiddenKeys, feeds, client, session.Outbox);
+        await sender.ConnectAsync(token);
+        session.AddViewBytes(query.Bytes);
+        feeds.Metrics.ViewOpened();
+        return new OpenView(sender, session, feeds.Metrics, query.Bytes);
+    }
+
+    private sealed class OpenView(ViewSender sender, ClientSession session, FeedMetrics metrics, long bytes) : ITopicFollower
+    {
+        public void Start() => sender.Start();
+
+        public Task EndAsync()
+        {
+            session.AddViewBytes(-bytes);
+            metrics.ViewClosed();
+            return sender.EndAsync();
         }
     }
 
-    private static void CheckId(string id)
+    private sealed record WatchCall(SubscriptionSpec Spec, ViewQuery Query) : SubscribeCall(Spec)
     {
-        ArgumentNullException.ThrowIfNull(id);
-        if (id.Length is 0 or > IdLengthMax)
-            throw new LimitExceededException("view id", $"{id.Length} characters", $"1 to {IdLengthMax} characters", "the parameter id");
-    }
-
-    private bool IsBanned(string topic) => session.IsBannedFrom(topic, key: null);
-
-    private Task EndAsync(string id)
-    {
-        ArgumentNullException.ThrowIfNull(id);
-        if (!_views.TryRemove(id, out var view))
-            return Task.CompletedTask;
-
-        session.AddViewBytes(-view.Requested.Bytes);
-        feeds.Metrics.ViewClosed();
-        return view.Sender.EndAsync();
-    }
-
-    private Task RevokeAsync(string id, OpenView view, Refusal reason) =>
-        ChangeAsync(async () =>
+        public override Change Plan(Slot slot)
         {
-            // A query that has replaced this one gets its own check.
-            if (_views.GetValueOrDefault(id) != view)
-                return;
+            var (options, items) = (slot.Core.Rules.Options, Sum(view => view.ItemsMax));
+            SessionLimits.CheckCount("views of a connection", Sum(_ => 1), options.ViewsMax, nameof(PresenceHubOptions.ViewsMax));
+            SessionLimits.CheckCount("keys of a view", Query.Keys.Length, options.KeysMax, nameof(PresenceHubOptions.KeysMax));
+            SessionLimits.CheckCount("keys, page rows and topics in all views", items, options.ViewKeysMax, nameof(options.ViewKeysMax));
 
-            await EndAsync(id);
-            await client.ReportViewClosedAsync(id, reason);
-        });
+            // Hidden keys can use half of the budget, so at least a quarter is left for the send queue.
+            var (bytes, bytesMax) = (Sum(view => view.Bytes), options.ConnectionQueueBytesMax / 4);
+            return bytes <= bytesMax
+                ? base.Plan(slot)
+                : throw new PresenceRefusedException(
+                    $"This connection's views would use {bytes} bytes, which exceeds the limit of {bytesMax} "
+                        + "(a quarter of the option ConnectionQueueBytesMax).",
+                    PresenceErrorCode.LimitExceeded
+                );
 
-    private async Task RecheckTopicsAsync(OpenView view, CancellationToken cancellationToken)
-    {
-        var recheck = Interlocked.Increment(ref _rechecks);
-        var allowed = await session.FindListableAsync(view.Requested.Topics, cancellationToken);
-
-        // A topic that is allowed again must not be counted with outdated hidden keys.
-        await session.LoadHiddenKeysAsync();
-        var applied = SetTopicsAsync(view, shown =>
-        {
-            // Checks can finish out of order, and an outdated one changes nothing.
-            view.AppliedRecheck = Math.Max(view.AppliedRecheck, recheck);
-            return view.AppliedRecheck == recheck ? allowed : shown;
-        });
-        await applied.WaitAsync(cancellationToken);
-    }
-
-    /// <param name="select">Maps the topics that a counts view shows to those that it should show. Banned topics are then removed.</param>
-    private Task SetTopicsAsync(OpenView view, Func<string[], string[]> select) =>
-        ChangeAsync(() =>
-        {
-            var banned = Array.FindAll(view.Requested.Topics, IsBanned);
-            view.Sender.SetCountedTopics([.. select(view.Sender.CountedTopics).Except(banned)]);
-            RecheckWhenUnbanned(banned);
-            return Task.CompletedTask;
-        });
-
-    private void RecheckWhenUnbanned(string[] topics)
-    {
-        if (_bannedTopics is not null)
-        {
-            _bannedTopics.UnionWith(topics);
+            long Sum(Func<ViewQuery, long> measure) =>
+                measure(Query) + SumOfOthers(slot, other => other?.List is FeedSource { Query: { } view } ? measure(view) : 0);
         }
-        else if (topics.Length > 0)
-        {
-            _bannedTopics = [.. topics];
-            feeds.Tracker.Background.Observe(nameof(ConnectionViews), PollBansAsync());
-        }
-    }
-
-    // No event reports that a ban has expired or was lifted. When the connection closes, ChangeAsync throws and ends the loop.
-    private async Task PollBansAsync()
-    {
-        var (hasBans, hasBanEnded) = (true, false);
-        while (hasBans)
-        {
-            await Task.Delay(feeds.Options.CountInterval, feeds.Time);
-            await ChangeAsync(() =>
-            {
-                hasBanEnded = _bannedTopics!.RemoveWhere(topic => !IsBanned(topic)) > 0;
-                hasBans = _bannedTopics.Count > 0;
-                if (!hasBans)
-                    _bannedTopics = null;
-                return Task.CompletedTask;
-            });
-            if (hasBanEnded)
-                await session.ReauthorizeAsync();
-        }
-    }
-
-    private Task ChangeAsync(Func<Task> change) =>
-        _changes.RunAsync(async () =>
-        {
-            await change();
-            return true;
-        });
-
-    /// <param name="Requested">The client's query, including the topics that it may not count at present.</param>
-    private sealed record OpenView(ViewQuery Requested, ViewSender Sender)
-    {
-        public int AppliedRecheck { get; set; }
     }
 }

@@ -8,17 +8,8 @@ internal interface IPresenceClient : ISessionClient, IFeedClient
     /// <summary>Whether the client has requested the join time (<c>phx_since</c>) of each presence.</summary>
     bool WantsJoinTimes => false;
 
-    /// <summary>For a lost connection, the time since the client's last sign of life.</summary>
-    TimeSpan Silence => TimeSpan.Zero;
-
     /// <summary>How long the presence stays listed after the connection breaks; null for the configured leave grace.</summary>
     TimeSpan? LeaveGraceOf(string topic, string key) => null;
-
-    /// <summary>
-    /// Whether a client that has joined also needs the right to list the topic. True for a Supabase channel, which reads the topic before
-    /// it tracks a presence.
-    /// </summary>
-    bool NeedsListAccess(string topic) => false;
 
     /// <summary>Creates the result of a call, when the node has the memory to send it.</summary>
     /// <param name="bytes">An estimate of its size.</param>
@@ -28,6 +19,9 @@ internal interface IPresenceClient : ISessionClient, IFeedClient
     /// <param name="topic">Null for <see cref="SubscriptionKind.Keys"/>.</param>
     /// <returns>False if the protocol cannot say so, and the connection must close.</returns>
     Task<bool> ReportEndedAsync(SubscriptionKind kind, string? topic, Refusal reason);
+
+    /// <inheritdoc cref="SessionEffect.ReportUpdateRejected"/>
+    Task ReportUpdateRejectedAsync(string topic, Refusal reason) => Task.CompletedTask;
 }
 
 internal enum SubscriptionKind

@@ -8,7 +8,7 @@ internal interface ISessionClient
     /// <summary>The current identity. The session reads it for every check.</summary>
     PresenceCaller Caller { get; }
 
-    /// <summary>The current credentials. Call <see cref="ClientSession.IdentityChangedAsync"/> after they change.</summary>
+    /// <summary>The current credentials. Call <see cref="ClientSession.Identify"/> after they change.</summary>
     Credentials Credentials => default;
 
     /// <summary>Canceled when the connection has broken.</summary>
@@ -17,12 +17,11 @@ internal interface ISessionClient
     /// <summary>A counter that changes while the client reads a large write; null if the transport does not show that.</summary>
     long? WriteProgress => null;
 
+    /// <summary>For a lost connection, the time since the client's last sign of life.</summary>
+    TimeSpan Silence => TimeSpan.Zero;
+
     /// <summary>Forgets an expired token that arrived on the open connection, if the connection is to stay open.</summary>
     void DropExpiredToken() { }
-
-    /// <summary>Ends every subscription that shows presences, for a client that cannot reconnect to recover from a failure.</summary>
-    /// <returns>False if the connection must close instead.</returns>
-    bool TryEndReads(Refusal reason) => false;
 
     /// <summary>Stops all delivery before it returns its task, then reports the reason to the client and closes the connection.</summary>
     Task CloseAsync(Refusal reason);

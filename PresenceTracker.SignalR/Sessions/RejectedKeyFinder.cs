@@ -13,18 +13,13 @@ internal sealed class RejectedKeyFinder(ClientSession session)
 
     private static readonly Refusal TooManyChecks = new(PresenceErrorCode.RateLimited, "Too many keys were rejected. Try again later.");
 
-    private readonly Lock _gate = new();
-    private readonly long _createdAt = session.Registry.Time.GetTimestamp();
-    private readonly TokenBucket _searchCalls = new(
-        int.CreateSaturating((long)SearchCallsPerKey * session.Registry.Options.KeysMax),
-        session.Registry.Options.CallsPerSecond
-    );
+    private TokenBucket? _searchCalls;
 
     // A separate budget, so that a client's periodic retries cannot keep it from changing its list.
-    private readonly TokenBucket _retryCalls = new(session.Registry.Options.CallsBurst, session.Registry.Options.CallsPerSecond);
+    private TokenBucket? _retryCalls;
 
-    // What the last search found, if it was interrupted. Otherwise each retry would spend its budget and its time on the same keys.
-    private ImmutableDictionary<string, Refusal>? _partialResult;
+    // The epoch and the findings of an interrupted search. Otherwise each retry would spend its budget and its time on the same keys.
+    private Tuple<int, ImmutableDictionary<string, Refusal>>? _partialResult;
 
     /// <param name="previous">The last result. Its keys are checked one by one, and stay rejected if the budget runs out.</param>
     /// <exception cref="PresenceRefusedException">The list is rejected as a whole.</exception>
@@ -35,7 +30,9 @@ internal sealed class RejectedKeyFinder(ClientSession session)
     )
     {
         var rejected = ImmutableDictionary.CreateBuilder<string, Refusal>();
-        var partialResult = Interlocked.Exchange(ref _partialResult, null) ?? ImmutableDictionary<string, Refusal>.Empty;
+        var epoch = session.Driver.Core.Epoch;
+        var partialResult =
+            Interlocked.Exchange(ref _partialResult, null) is var (foundIn, found) && foundIn == epoch ? found : previous.Clear();
         if (keys.Length == 0 || await CheckAsync(keys, cancellationToken) is null)
             return rejected.ToImmutable();
 
@@ -47,14 +44,21 @@ internal sealed class RejectedKeyFinder(ClientSession session)
         }
         catch
         {
-            Volatile.Write(ref _partialResult, rejected.ToImmutable());
+            Volatile.Write(ref _partialResult, new(epoch, rejected.ToImmutable()));
             throw;
         }
 
         // In random order, so that every key is retried eventually.
         foreach (var key in keys.Where(previous.ContainsKey).Shuffle())
         {
-            if ((TryTake(_retryCalls) ? await CheckAsync([key], cancellationToken) : previous[key]) is { } reason)
+            if (
+                (
+                    TryTake(ref _retryCalls, session.Registry.Options.CallsBurst)
+                        ? await CheckAsync([key], cancellationToken)
+                        : previous[key]
+                ) is
+                { } reason
+            )
                 rejected[key] = reason;
         }
 
@@ -68,7 +72,7 @@ internal sealed class RejectedKeyFinder(ClientSession session)
         {
             if (group.Length == 0)
                 return;
-            if (!TryTake(_searchCalls))
+            if (!TryTake(ref _searchCalls, (long)SearchCallsPerKey * session.Registry.Options.KeysMax))
                 throw TooManyChecks.ToException();
             if (await CheckAsync(group, cancellationToken) is not { } reason)
                 return;
@@ -88,16 +92,14 @@ internal sealed class RejectedKeyFinder(ClientSession session)
     private async Task<Refusal?> CheckAsync(string[] keys, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        var refusal = await session.AuthorizeKeysAsync(keys, cancellationToken);
+        session.Policy.CheckRules(session.Requester, topic: null, key: null)?.Throw();
+        var refusal = await Refusal.CatchAsync(session.Policy.CheckKeysAsync(session.Requester, keys, cancellationToken));
         return
             refusal?.Status is null or StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden or StatusCodes.Status404NotFound
             ? refusal
             : throw refusal.ToException();
     }
 
-    private bool TryTake(TokenBucket calls)
-    {
-        lock (_gate)
-            return calls.TryTake(session.Registry.Time.GetElapsedTime(_createdAt));
-    }
+    private bool TryTake(ref TokenBucket? calls, long burst) =>
+        session.Limits.TryTake(ref calls, int.CreateSaturating(burst), session.Registry.Options.CallsPerSecond);
 }

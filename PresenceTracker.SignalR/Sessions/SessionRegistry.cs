@@ -14,8 +14,11 @@ namespace PresenceTracker.SignalR.Sessions;
 /// <summary>
 /// The sessions of this node, by id and by user. Routes bans, kicks and reauthorizations from any node to them. Thread-safe.
 /// </summary>
-internal sealed partial class SessionRegistry : IDisposable
+internal sealed partial class SessionRegistry : ISessionRules, IDisposable
 {
+    /// <summary>Separates a session's id from the suffix of an owner for one topic, which can be kicked on its own.</summary>
+    public const char OwnerSeparator = '#';
+
     private readonly ConcurrentDictionary<string, ClientSession> _sessions = new(StringComparer.Ordinal);
     private readonly Dictionary<string, HashSet<ClientSession>> _byUser = new(StringComparer.Ordinal);
     private readonly ILogger _logger;
@@ -28,32 +31,35 @@ internal sealed partial class SessionRegistry : IDisposable
     )
     {
         (Options, _logger, Time) = (options.Value, logger, time ?? TimeProvider.System);
-        Background = tracker.Background;
+        Tracker = tracker;
         Budget = new SendBudget(Options.NodeQueueBytesMax, () => All.Select(session => session.Outbox), Time);
         Uploads = new Uploads(Options.NodeQueueBytesMax / 2);
         PolledFrames = new BytePool(Options.NodeQueueBytesMax / 4);
         Unauthenticated = new UnauthenticatedSessions(Options.NodeQueueBytesMax);
         Senders = new HttpSenders(Options, Time);
-        Messages = new MessageFeeds(tracker, Budget);
+        Messages = new MessageFeeds(tracker, Budget, Options);
         Metrics = new SessionMetrics(tracker.Self.Address, this);
         var open = new OpenConnections(tracker, this);
         Connections = new ConnectionTracker(tracker, Options, open);
         if ((Options.ConnectionsPerKeyMax ?? Options.TopicsPerKeyMax) is not null)
             open.Start();
 
-        tracker.Events.ConnectionPresenceRemoved += (id, topic) => _sessions.GetValueOrDefault(id)?.PresenceRemoved?.Invoke(topic);
-        tracker.ConnectionRemoved += (id, reason) => _sessions.GetValueOrDefault(id)?.Close(Kicked(reason));
+        tracker.Events.ConnectionPresenceEnded += (id, topic) =>
+            OfOwner(id)?.Driver.Post(new SessionInput.Called(SlotId.OfTopic(topic), new NoteUntrackedCall()));
+        tracker.Events.ConnectionPresenceRemoved += OnPresenceRemoved;
+        tracker.ConnectionRemoved += OnConnectionRemoved;
         tracker.UserRemoved += (userId, reason) => Array.ForEach(Of(userId), session => session.Close(Kicked(reason)));
-        tracker.BanChanged += (key, _) => Array.ForEach(Of(key), session => session.EnforceBans());
-        tracker.ReauthorizationRequested += userId =>
-            Array.ForEach(Of(userId), session => tracker.Background.Observe(nameof(SessionRegistry), session.ReauthorizeAsync()));
+        tracker.BanChanged += (key, _) => Array.ForEach(Of(key), session => session.Reauthorize());
+        tracker.ReauthorizationRequested += userId => Array.ForEach(Of(userId), session => session.Reauthorize());
     }
 
     public PresenceHubOptions Options { get; }
 
     public TimeProvider Time { get; }
 
-    public BackgroundTasks Background { get; }
+    public Tracker Tracker { get; }
+
+    public BackgroundTasks Background => Tracker.Background;
 
     public ConnectionTracker Connections { get; }
 
@@ -97,6 +103,11 @@ internal sealed partial class SessionRegistry : IDisposable
 
     /// <summary>Whether a client may be at the other end of the connection.</summary>
     public bool IsOpen(string id) => _sessions.GetValueOrDefault(id) is { HasLostSocket: false, CloseReason: null, IsAborted: false };
+
+    public Refusal? BanOf(string[] userIds, string? topic, string? key) => Bans.RefusalOf(Tracker, userIds, topic, key);
+
+    public bool IsListed(SubscriptionSpec spec) =>
+        spec.Owner is { } owner && Tracker.GetAllByKey(spec.Topic!, spec.Key!).Exists(presence => presence.IsOwnedBy(owner.Id));
 
     public void Add(ClientSession session) => _sessions.TryAdd(session.Id, session);
 
@@ -146,11 +157,11 @@ internal sealed partial class SessionRegistry : IDisposable
     [LoggerMessage(
         3020,
         LogLevel.Error,
-        "A client sent a new token, but updating the trusted fields of its meta in '{Topic}' failed. The connection was closed"
+        "A client sent a new token, but updating the trusted fields of its meta in '{Topic}' failed. The subscription was ended"
     )]
     public partial void LogStampFailed(Exception exception, string topic);
 
-    [LoggerMessage(3043, LogLevel.Error, "The authorizer failed to check a delayed meta update in '{Topic}'. Closing the connection")]
+    [LoggerMessage(3043, LogLevel.Error, "The authorizer failed to check a delayed meta update in '{Topic}'. The subscription was ended")]
     public partial void LogUpdateFailed(Exception exception, string topic);
 
     [LoggerMessage(3060, LogLevel.Error, "The authorizer failed or timed out in GetHiddenKeysAsync. The client was not allowed to read")]
@@ -158,6 +169,27 @@ internal sealed partial class SessionRegistry : IDisposable
 
     [LoggerMessage(3061, LogLevel.Error, "The authorizer failed or timed out in IsInvisibleAsync. The user is not listed in '{Topic}'")]
     public partial void LogIsInvisibleFailed(Exception exception, string topic);
+
+    private void OnPresenceRemoved(string connectionId, PresenceId removed, string text)
+    {
+        var reason = Kicked(text.Length > 0 ? text : "The server removed this presence.");
+        OfOwner(connectionId)?.Driver.Post(new SessionInput.Revoked(IsRemoved, reason));
+
+        // The callbacks of an application's hub do not depend on the presence.
+        bool IsRemoved(SubscriptionSpec spec) =>
+            (spec.Topic, spec.Key) == (removed.Topic, removed.Key) && spec is not { IsServerTracked: true, Owner: null };
+    }
+
+    private void OnConnectionRemoved(string connectionId, string reason)
+    {
+        if (_sessions.TryGetValue(connectionId, out var session))
+            session.Close(Kicked(reason));
+        else
+            OfOwner(connectionId)?.Driver.Apply(new SessionInput.Revoked(spec => spec.Owner?.ConnectionId == connectionId, Kicked(reason)));
+    }
+
+    private ClientSession? OfOwner(string connectionId) =>
+        _sessions.GetValueOrDefault(connectionId.IndexOf(OwnerSeparator) is > 0 and var end ? connectionId[..end] : connectionId);
 
     private ClientSession[] Of(string userId)
     {

@@ -15,22 +15,16 @@ internal sealed class UnauthenticatedSessions(int bytesMax)
 
     public long Bytes => (long)_oldestFirst.Count * SessionBytes;
 
-    public void Add(ClientSession session)
+    public void Set(ClientSession session, bool isWaiting)
     {
         ClientSession? oldest = null;
         lock (_oldestFirst)
         {
-            _oldestFirst.Add(session, true);
+            _ = isWaiting ? _oldestFirst.TryAdd(session, true) : _oldestFirst.Remove(session);
             if (Bytes > bytesMax)
                 _oldestFirst.Remove(oldest = _oldestFirst.GetAt(0).Key);
         }
 
         oldest?.Close(TooMany);
-    }
-
-    public void Remove(ClientSession session)
-    {
-        lock (_oldestFirst)
-            _oldestFirst.Remove(session);
     }
 }

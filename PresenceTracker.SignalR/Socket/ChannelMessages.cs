@@ -17,7 +17,7 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
     private readonly TaskCompletionSource _replied = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private bool _wrapsPayloads;
 
-    /// <summary>Null until <see cref="SubscribeAsync"/>.</summary>
+    /// <summary>Null until <see cref="SubscribeAsync"/>, and for a client that may only publish.</summary>
     public MessageListener? Listener { get; private set; }
 
     /// <summary>Whether the protocol itself uses this name.</summary>
@@ -26,10 +26,10 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
 
     /// <summary>Creates the listener, and waits until the other nodes send the topic's messages here.</summary>
     /// <exception cref="PresenceException">The topic is invalid, or the node has stopped.</exception>
-    public async Task SubscribeAsync(ConnectionPresences presences)
+    public async Task SubscribeAsync(ClientSession session)
     {
-        _wrapsPayloads = presences.Session.Registry.Options.WrapSocketPayloads;
-        Listener = presences.NewListener(channel.Room, this);
+        _wrapsPayloads = session.Registry.Options.WrapSocketPayloads;
+        Listener = session.Registry.Messages.Add(channel.Room, session, this);
         try
         {
             await Listener.Ready.WaitAsync(ReadyTimeout);

@@ -36,6 +36,14 @@ internal static class SocketFrames
             json.WriteEndObject();
         });
 
+    public static ReadOnlyMemory<byte> UpdateRejected(SocketVersion version, string? joinRef, string topic, Refusal reason) =>
+        Encode(version, joinRef, @ref: null, topic, "presence_update_rejected", json =>
+        {
+            json.WriteStartObject();
+            reason.WriteTo(json);
+            json.WriteEndObject();
+        });
+
     /// <summary>Supabase's event for an error that is not the reply to a push.</summary>
     public static ReadOnlyMemory<byte> SystemError(SocketVersion version, string? joinRef, string topic, Refusal reason) =>
         Encode(version, joinRef, @ref: null, topic, "system", json =>

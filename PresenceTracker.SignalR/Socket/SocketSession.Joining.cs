@@ -5,11 +5,11 @@ namespace PresenceTracker.SignalR.Socket;
 // How a client joins a channel.
 internal sealed partial class SocketSession
 {
-    private async Task JoinAsync(SocketFrame frame, SocketChannel? previousChannel)
+    private async Task JoinAsync(SocketFrame frame, SocketChannel? previousChannel, Task signIn)
     {
         try
         {
-            await JoinCoreAsync(frame, previousChannel);
+            await JoinCoreAsync(frame, previousChannel, signIn);
         }
         catch (Exception refused) when (previousChannel is not null && refused is not LimitExceededException { IsTemporary: true })
         {
@@ -25,7 +25,7 @@ internal sealed partial class SocketSession
         }
     }
 
-    private async Task JoinCoreAsync(SocketFrame frame, SocketChannel? previousChannel)
+    private async Task JoinCoreAsync(SocketFrame frame, SocketChannel? previousChannel, Task signIn)
     {
         if (frame.Error is not null)
         {
@@ -38,12 +38,8 @@ internal sealed partial class SocketSession
         }
 
         var join = SocketJoin.Of(frame.Topic, frame.Payload);
-        if (join.IsSupabase && SocketJoin.TextIn(frame.Payload, "access_token") is { } token)
-        {
-            await SignInAsync(token);
-            previousChannel = _channels.GetValueOrDefault(frame.Topic);
-        }
-
+        await signIn;
+        previousChannel = _channels.GetValueOrDefault(frame.Topic);
         if (join.Key is not null)
         {
             // Validate now even if the client tracks later, so that the error is the reply to the frame that contains the key.
@@ -54,56 +50,36 @@ internal sealed partial class SocketSession
         {
             HasClientJoinRef = frame.JoinRef is not null,
         };
-        _joining = channel;
-        try
-        {
-            var feed = join.WantsPresence ? FeedKind.Members : FeedKind.None;
-            await _presences.JoinAsync(
-                new(join.Room, join.Meta is null ? null : join.Key, join.Meta ?? Meta.Empty, feed)
-                {
-                    Confirm = follower => AcceptAsync(frame, channel, previousChannel, follower),
-                }
-            );
-        }
-        catch
-        {
-            await channel.Messages.EndAsync();
-            throw;
-        }
-        finally
-        {
-            _joining = null;
-        }
+        var source = SourceOf(channel, frame with { Payload = default });
+        var grant = await _presences.JoinAsync(
+            new(join.Room, join.Meta is null ? null : join.Key, join.Meta ?? Meta.Empty, FeedKind.None)
+            {
+                Channel = source,
+                NeedsListAccess = join.IsSupabase,
+                PublishOnlyKey = join.IsSupabase ? KeyOf(channel) : join.Key,
+            }
+        );
+
+        // The reply waits until the other nodes send the topic's messages here, so that the client misses none after it. An unresponsive
+        // node delays that for a second, during which the connection handles its other frames.
+        var confirming = ConfirmWhenSubscribedAsync(channel, ((ChannelFeed)grant.Messages!).Subscribing!);
+        if (channel.PendingReply is { IsValueCreated: false } && _tracker.Directory.Nodes.Any())
+            _tracker.Background.Observe(nameof(SocketSession), confirming);
+        else
+            await confirming;
 
         if (previousChannel is not null && previousChannel.Room != join.Room)
-        {
-            await _presences.LeaveIfJoinedAsync(previousChannel.Room);
-        }
+            await _presences.CallAsync(previousChannel.Room, new UnsubscribeCall());
     }
 
-    // The reply waits until the other nodes send the topic's messages here, so that the client misses none after it. An unresponsive
-    // node delays that for a second, during which the connection handles its other frames.
-    private async Task AcceptAsync(SocketFrame frame, SocketChannel channel, SocketChannel? previousChannel, ITopicFollower follower)
-    {
-        var subscribing = channel.Messages.SubscribeAsync(_presences);
-        var waitsForPeers = !subscribing.IsCompleted && _tracker.Directory.Nodes.Any();
-        if (!waitsForPeers)
-        {
-            await subscribing;
-
-            // Before the previous join's listener ends, so that no message is lost in between.
-            channel.Messages.Listener!.Start();
-        }
-
-        // Nothing of the previous join is sent after the reply to this one.
-        await (previousChannel?.Messages.EndAsync() ?? Task.CompletedTask);
-        channel.PendingReply = new Lazy<Task>(() => ReplyToJoinAsync(frame, channel, previousChannel, follower));
-        _latest = _channels[channel.Topic] = channel;
-        if (waitsForPeers)
-            _tracker.Background.Observe(nameof(SocketSession), ConfirmWhenSubscribedAsync(channel, subscribing));
-        else
-            await ConfirmJoinAsync(channel);
-    }
+    private FeedSource SourceOf(SocketChannel channel, SocketFrame join) =>
+        new(
+            async (attempt, _) =>
+            {
+                var list = await _presences.OpenListAsync(attempt, channel.Join.WantsPresence ? FeedKind.Members : FeedKind.None);
+                return new ChannelFeed(this, channel, join, list, mayRead: attempt.Answer.ReadRefusal is null);
+            }
+        );
 
     /// <summary>Sends a delayed reply to the channel's join now. It must precede every other frame of the channel.</summary>
     private static Task ConfirmJoinAsync(SocketChannel? channel) => channel?.PendingReply?.Value ?? Task.CompletedTask;
@@ -128,7 +104,10 @@ internal sealed partial class SocketSession
 
     private async Task ReplyToJoinAsync(SocketFrame frame, SocketChannel channel, SocketChannel? previousChannel, ITopicFollower follower)
     {
-        channel.Messages.Listener!.Start();
+        channel.Messages.Listener?.Start();
+
+        // Nothing of the previous join is sent after the reply to this one.
+        await (previousChannel?.Messages.EndAsync() ?? Task.CompletedTask);
         await _connection.SendAsync(SocketFrames.Ok(_connection.Version, frame, json =>
             {
                 if (channel.IsSupabase)
@@ -145,5 +124,23 @@ internal sealed partial class SocketSession
         channel.Messages.Replied();
         follower.Start();
         channel.PendingReply = null;
+    }
+
+    /// <summary>The list and the messages of a channel. Starting it makes the channel current; both begin after the join's reply.</summary>
+    private sealed class ChannelFeed(SocketSession socket, SocketChannel channel, SocketFrame join, ITopicFollower list, bool mayRead)
+        : ITopicFollower
+    {
+        /// <summary>Null until the feed has started.</summary>
+        public Task? Subscribing { get; private set; }
+
+        public void Start()
+        {
+            var previous = socket._channels.GetValueOrDefault(channel.Topic);
+            Subscribing = mayRead ? channel.Messages.SubscribeAsync(socket.Session) : Task.CompletedTask;
+            channel.PendingReply = new Lazy<Task>(() => socket.ReplyToJoinAsync(join, channel, previous, list));
+            socket._latest = socket._channels[channel.Topic] = channel;
+        }
+
+        public Task EndAsync() => Subscribing is null ? list.EndAsync() : Task.WhenAll(list.EndAsync(), channel.Messages.EndAsync());
     }
 }

@@ -9,18 +9,23 @@ internal sealed partial class SocketSession
     {
         var isKicked = reason.Code == PresenceErrorCode.Disconnected;
         var isReplaced = reason.Code == PresenceErrorCode.Replaced;
-        _mayRejoin = !isKicked && !isReplaced;
+
+        // A client that was removed from all its topics must not come back through a join that is in progress or waiting.
+        var byIsListed = _channels.Values.ToLookup(channel => isKicked ? IsListedIn(channel.Room) : false);
+        _mayRejoin = isKicked ? byIsListed[true].Any() : !isReplaced;
         _closeReason = reason;
 
         // Some clients do not reconnect after a normal closure. The others reconnect without their channels.
-        if (isReplaced)
-            return _connection.CloseAfterReadingAsync(CloseChannelsAsync(reason), WebSocketCloseStatus.NormalClosure, $"{reason.Code}");
+        var status = isReplaced ? WebSocketCloseStatus.NormalClosure : WebSocketCloseStatus.PolicyViolation;
+        return _connection.CloseAfterReadingAsync(ReportAsync(), status, isKicked ? "removed" : $"{reason.Code}");
 
-        return _connection.CloseAfterReadingAsync(
-            isKicked ? ReportKickAsync(reason) : FailChannelsAsync(reason),
-            WebSocketCloseStatus.PolicyViolation,
-            isKicked ? "removed" : reason.Code.ToString()
-        );
+        // A kicked client rejoins its other channels on its next connection. A replaced one would replace the newer login in turn.
+        async Task ReportAsync()
+        {
+            foreach (var channel in byIsListed[false])
+                await (isKicked || isReplaced ? SendClosedAsync(channel, reason) : SendFailedAsync(channel, reason));
+            await _frames.WhenAll();
+        }
     }
 
     public void Drop()
@@ -34,62 +39,32 @@ internal sealed partial class SocketSession
         if (ChannelOf(topic!) is not { } channel)
             return true;
 
-        await channel.Messages.EndAsync();
         Forget(channel);
 
         // Only a Supabase client can present another token without reconnecting.
         var mayRejoin =
-            reason.Code == PresenceErrorCode.Unavailable
+            reason.Code is PresenceErrorCode.Unavailable or PresenceErrorCode.InternalError
             || (channel.IsSupabase && reason.Code is PresenceErrorCode.Unauthenticated or PresenceErrorCode.TokenExpired);
         await (mayRejoin ? SendFailedAsync(channel, reason) : SendClosedAsync(channel, reason));
         return true;
     }
 
-    private async Task FailChannelsAsync(Refusal reason)
-    {
-        foreach (var channel in _channels.Values)
-        {
-            await SendFailedAsync(channel, reason);
-        }
-    }
+    public Task ReportUpdateRejectedAsync(string topic, Refusal reason) =>
+        ChannelOf(topic) is not { } channel ? Task.CompletedTask
+        : channel.IsSupabase ? _connection.SendAsync(SocketFrames.SystemError(_connection.Version, channel.JoinRef, channel.Topic, reason))
+        : _connection.SendAsync(SocketFrames.UpdateRejected(_connection.Version, channel.JoinRef, channel.Topic, reason));
 
-    /// <summary>Closes every channel for good, so that a client that reconnects does not replace the newer login in turn.</summary>
-    private async Task CloseChannelsAsync(Refusal reason)
-    {
-        var joining = _joining;
-        foreach (var channel in _channels.Values.Where(channel => channel != joining))
-        {
-            await SendClosedAsync(channel, reason);
-        }
-
-        if (joining is not null)
-            await RejectPermanentlyAsync(joining.JoinRef, joining.Topic, reason);
-    }
-
-    /// <summary>Closes the channels that the client was removed or banned from. It rejoins the others on its next connection.</summary>
-    private async Task ReportKickAsync(Refusal reason)
-    {
-        var joining = _joining;
-
-        // True: still present in the topic. False: removed or banned. Null: only watching.
-        var channels = _channels.Values.Where(channel => channel != joining).ToLookup(channel => _presences.IsListedIn(channel.Room));
-        _mayRejoin = channels[true].Any();
-        foreach (var channel in channels[false])
-        {
-            await SendClosedAsync(channel, reason);
-        }
-
-        // A client that was removed from all its topics must not come back through a join that is in progress or waiting.
-        if (joining is not null && !_mayRejoin)
-            await RejectPermanentlyAsync(joining.JoinRef, joining.Topic, reason);
-    }
+    /// <returns>True if the client is still present in the topic, false if it was removed or banned, and null if it only watches.</returns>
+    private bool? IsListedIn(string room) =>
+        _presences.GrantOf(room)?.Spec is not { } spec || Session.IsBannedFrom(room, spec.Key) ? false
+        : spec.Key is null ? null
+        : Session.Registry.IsListed(spec);
 
     private async Task EndAsync(SocketChannel channel)
     {
         try
         {
-            // Both at once: others see the leave, however long this client takes to read what is being sent to it.
-            await Task.WhenAll(channel.Messages.EndAsync(), _presences.LeaveIfJoinedAsync(channel.Room));
+            await _presences.CallAsync(channel.Room, new UnsubscribeCall());
         }
         finally
         {

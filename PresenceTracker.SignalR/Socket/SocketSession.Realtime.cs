@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Socket;
 
@@ -10,9 +11,6 @@ internal sealed partial class SocketSession
     // The id of the last authenticated user, kept even if a later token is anonymous.
     private string? _lastUser;
     private long _rateLimitNoticeAt;
-
-    // A Supabase client reads the topic before it tracks a presence, so it needs the right to list as well as the right to join.
-    public bool NeedsListAccess(string topic) => ChannelOf(topic)?.IsSupabase == true;
 
     public void DropExpiredToken() => _user.DropToken();
 
@@ -37,19 +35,16 @@ internal sealed partial class SocketSession
                 await _connection.SendAsync(SocketFrames.SystemError(_connection.Version, channel.JoinRef, channel.Topic, unsupported));
                 break;
             case "presence" when EqualsIgnoreCase(SocketJoin.TextIn(frame.Payload, "event"), "track"):
-                await _presences.JoinOrUpdateAsync(channel.Room, KeyOf(channel), SocketJoin.MetaIn(frame.Payload, "payload"));
+                var addedFeed = channel.Join.WantsPresence ? FeedKind.None : FeedKind.Members;
+                await _presences.TrackAsync(channel.Room, KeyOf(channel), SocketJoin.MetaIn(frame.Payload, "payload"), addedFeed);
                 await ReplyAsync(frame);
                 break;
             case "presence" when EqualsIgnoreCase(SocketJoin.TextIn(frame.Payload, "event"), "untrack"):
-                await _presences.UntrackAsync(channel.Room);
+                await _presences.CallAsync(channel.Room, new UntrackCall());
                 await ReplyAsync(frame);
                 break;
             case "broadcast" when frame.Error is null && SocketJoin.TextIn(frame.Payload, "event") is { } name:
                 await BroadcastAsync(frame, channel, name);
-                break;
-            case "access_token":
-                await SignInAsync(SocketJoin.TextIn(frame.Payload, "access_token"));
-                await ReplyAsync(frame);
                 break;
             default:
                 _metrics.Ignored();
@@ -62,7 +57,14 @@ internal sealed partial class SocketSession
         try
         {
             var own = channel.Join.WantsOwnBroadcasts ? null : channel.Messages.Listener;
-            await _presences.SendAsync(channel.Room, name, FlatBroadcast.ContentOf(frame.Payload), KeyOf(channel), except: own);
+            await new MessageSend(
+                Session,
+                channel.Room,
+                name,
+                FlatBroadcast.ContentOf(frame.Payload),
+                KeyOf(channel),
+                except: own
+            ).RunAsync();
             await (channel.Join.WantsAcks ? ReplyAsync(frame) : Task.CompletedTask);
         }
         catch (PresenceException refused) when (refused.Code == PresenceErrorCode.RateLimited)
@@ -86,35 +88,37 @@ internal sealed partial class SocketSession
     }
 
     /// <summary>A new token reauthorizes every channel. If it names another user, the presences of the previous user end first.</summary>
-    private async Task SignInAsync(string? token)
+    /// <returns>Once the token is in effect, a task that completes when the channels have been checked.</returns>
+    private async Task<Task> SignInAsync(SocketFrame frame)
     {
-        if (_user.Has(token))
-            return;
+        var token = SocketJoin.TextIn(frame.Payload, "access_token");
+        if (_user.Has(token) || (frame.Event == Join && (token is null || !SocketJoin.Of(frame.Topic, frame.Payload).IsSupabase)))
+            return Task.CompletedTask;
 
-        Session.EnforceCallRateLimit();
+        Session.Limits.TakeCall();
         var before = Caller.UserId ?? _lastUser;
         if (!await _user.SignInAsync(token, Aborted))
-            return;
+            return Task.CompletedTask;
 
         _lastUser = Caller.UserId ?? before;
-        try
-        {
-            foreach (var channel in _channels.Values.Where(channel => channel.IsSupabase && before is not null && before != _lastUser))
-            {
-                await _presences.UntrackAsync(channel.Room);
-            }
-        }
-        catch
-        {
-            // The token is in effect, but the previous user may still be listed.
-            Abort();
-            throw;
-        }
-        finally
-        {
-            await _presences.IdentityChangedAsync();
-        }
+        var previous = _channels.Values.Where(channel => channel.IsSupabase && before is not null && before != _lastUser);
+        var untracking = Task.WhenAll(previous.Select(channel => _presences.CallAsync(channel.Room, new UntrackCall())));
+
+        // A channel that the new user may not have ends by itself, and a failed untrack closes the connection.
+        return Task.WhenAll(Task.WhenAny(untracking), _presences.IdentityChangedAsync());
     }
+
+    /// <summary>Whether the frame can change the identity. Its channel may still be joining.</summary>
+    private bool MayHaveToken(SocketFrame frame) =>
+        frame.Error is null
+        && frame.Topic.StartsWith(SocketJoin.RealtimePrefix, StringComparison.Ordinal)
+        && (
+            frame.Event == Join
+            || (
+                EqualsIgnoreCase(frame.Event, "access_token")
+                && (_frames.IsBusy(frame.Topic) || _channels.GetValueOrDefault(frame.Topic)?.IsSupabase == true)
+            )
+        );
 
     // Resolved on each use, because the user's token can arrive after the join.
     private string KeyOf(SocketChannel channel) => channel.Join.Key ?? Caller.UserId ?? channel.GeneratedKey!;

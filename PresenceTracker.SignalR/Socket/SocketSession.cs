@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
+using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -7,11 +8,19 @@ using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Socket;
 
-/// <summary>Translates a session to the protocols of Phoenix Channels and Supabase Realtime. Handles one frame at a time.</summary>
+/// <summary>Translates a session to the protocols of Phoenix Channels and Supabase Realtime.</summary>
+/// <remarks>
+/// It handles one frame at a time, which applies backpressure to the client. While the session waits for the authorizer or for a limit, it
+/// reads ahead, and keeps the order only within each topic.
+/// </remarks>
 internal sealed partial class SocketSession : IPresenceClient
 {
     private const string Join = "phx_join";
     private const string Leave = "phx_leave";
+
+    // The memory of frames that were read ahead. With the overhead of each frame, it holds a join for each of 100 topics.
+    private const int ReadAheadBytesMax = 128 * 1024;
+    private const int FrameOverheadBytes = 512;
 
     private readonly SocketConnection _connection;
     private readonly SocketUser _user;
@@ -27,7 +36,8 @@ internal sealed partial class SocketSession : IPresenceClient
     private SocketChannel? _latest;
     private readonly Lock _gate = new();
     private Task _closing = Task.CompletedTask;
-    private volatile SocketChannel? _joining;
+    private readonly TopicQueues _frames = new();
+    private int _readAheadBytes;
     private volatile Refusal? _closeReason;
 
     // Whether the client may rejoin its channels after the session was closed.
@@ -46,7 +56,7 @@ internal sealed partial class SocketSession : IPresenceClient
     )
     {
         (_connection, _user, _metrics, _tracker, _logger, Aborted) = (connection, user, feeds.Metrics, tracker, logger, aborted);
-        _presences = new ConnectionPresences(tracker, sessions, feeds, policy, this);
+        _presences = new ConnectionPresences(sessions, feeds, policy, this);
         connection.Outbox = Session.Outbox;
     }
 
@@ -79,12 +89,7 @@ internal sealed partial class SocketSession : IPresenceClient
             Session.Start();
             while (await _connection.ReceiveAsync() is { } frame)
             {
-                if (_closeReason is null)
-                    await HandleAsync(frame);
-                if (_closeReason is { } reason && !_mayRejoin && frame.Event == Join)
-                {
-                    await RejectPermanentlyAsync(frame.JoinRef ?? frame.Ref, frame.Topic, reason);
-                }
+                await DispatchAsync(frame);
 
                 // The state machine would keep the parsed frame alive until the next one arrives.
                 frame = default;
@@ -92,12 +97,19 @@ internal sealed partial class SocketSession : IPresenceClient
         }
         finally
         {
+            // A message or a leave still takes effect if the client has closed the connection right after it.
+            if (_frames.WhenAll() is { IsCompleted: false } pending)
+            {
+                _presences.SocketLost();
+                await pending;
+            }
+
             lock (_gate)
             {
                 _isEnded = true;
             }
 
-            await Task.WhenAll([.. _channels.Values.Select(channel => channel.Messages.EndAsync()), _presences.CloseAsync(), _closing]);
+            await Task.WhenAll(_presences.CloseAsync(), _closing);
         }
     }
 
@@ -145,7 +157,8 @@ internal sealed partial class SocketSession : IPresenceClient
         }
     }
 
-    private async Task HandleAsync(SocketFrame frame)
+    /// <summary>Completes when the next frame can be read.</summary>
+    private async Task DispatchAsync(SocketFrame frame)
     {
         if (frame.IsUnreadable)
         {
@@ -160,16 +173,46 @@ internal sealed partial class SocketSession : IPresenceClient
             return;
         }
 
+        // Tokens take effect in the order of their arrival, whatever their topics wait for.
+        var signIn = _closeReason is null && MayHaveToken(frame) ? (await Task.WhenAny(SignInAsync(frame))).Unwrap() : null;
+        var payloadBytes = frame.Payload.ValueKind == JsonValueKind.Undefined ? 0 : JsonMarshal.GetRawUtf8Value(frame.Payload).Length;
+        var bytes =
+            FrameOverheadBytes
+            + payloadBytes
+            + frame.Topic.Length
+            + frame.Event.Length
+            + (frame.Ref?.Length ?? 0)
+            + (frame.JoinRef?.Length ?? 0);
+        var mayReadAhead = Interlocked.Add(ref _readAheadBytes, bytes) <= ReadAheadBytesMax;
+        var handling = _frames.RunAsync(frame.Topic, async () =>
+        {
+            if (_closeReason is null)
+                await HandleAsync(frame, signIn);
+            if (_closeReason is { } reason && !_mayRejoin && frame.Event == Join)
+                await RejectPermanentlyAsync(frame.JoinRef ?? frame.Ref, frame.Topic, reason);
+            Interlocked.Add(ref _readAheadBytes, -bytes);
+        });
+        await (handling.IsCompleted || !mayReadAhead ? handling : Task.WhenAny(handling, Session.Waits.WhenAny()));
+        _tracker.Background.Observe(nameof(SocketSession), handling);
+    }
+
+    private async Task HandleAsync(SocketFrame frame, Task? signIn)
+    {
         var channel = _channels.GetValueOrDefault(frame.Topic);
         try
         {
             await ConfirmJoinAsync(channel);
-            await HandleAsync(frame, channel);
+            await HandleAsync(frame, channel, signIn);
         }
         catch (TrackerStoppedException)
         {
             // Close instead of replying with an error, after which some clients never rejoin.
             Stop();
+        }
+        catch (PresenceException) when (_closeReason is not null && frame.Event == Join)
+        {
+            // The close decides whether the client may repeat the join on its next connection.
+            return;
         }
         catch (Exception refused) when (Refusal.Of(refused) is { } refusal)
         {
@@ -193,12 +236,16 @@ internal sealed partial class SocketSession : IPresenceClient
         }
     }
 
-    private async Task HandleAsync(SocketFrame frame, SocketChannel? channel)
+    private async Task HandleAsync(SocketFrame frame, SocketChannel? channel, Task? signIn)
     {
         switch (frame.Event)
         {
             case Join:
-                await JoinAsync(frame, channel);
+                await JoinAsync(frame, channel, signIn ?? Task.CompletedTask);
+                break;
+            case var _ when signIn is not null:
+                await signIn;
+                await ReplyAsync(frame);
                 break;
             case Leave when channel is null:
                 await ReplyAsync(frame);
@@ -220,16 +267,18 @@ internal sealed partial class SocketSession : IPresenceClient
                 await ReplyAsync(frame, await _presences.UpdateAsync(channel.Room, SocketJoin.MetaIn(frame.Payload, "meta")));
                 break;
             case "presence_leave":
-                await ReplyAsync(frame, await _presences.UntrackAsync(channel.Room) ?? throw ConnectionPresences.NotPresent());
+                var @ref = _presences.GrantOf(channel.Room)?.Ref ?? throw TopicCall.NotPresent();
+                await _presences.CallAsync(channel.Room, new UntrackCall());
+                await ReplyAsync(frame, @ref);
 
                 // From now on the channel needs the right to list the topic.
-                await Session.ReauthorizeAsync(channel.Room);
+                Session.Driver.Apply(new SessionInput.RecheckRequested(SlotId.OfTopic(channel.Room)));
                 break;
             case var name when ChannelMessages.IsReserved(name):
                 throw new PresenceRefusedException("unmatched event", PresenceErrorCode.InvalidRequest);
             default:
                 var payload = JsonMarshal.GetRawUtf8Value(frame.Payload).ToArray();
-                await _presences.SendAsync(channel.Room, frame.Event, payload, fallbackKey: null, except: null);
+                await new MessageSend(Session, channel.Room, frame.Event, payload).RunAsync();
                 await ReplyAsync(frame);
                 break;
         }

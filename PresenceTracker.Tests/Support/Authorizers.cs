@@ -85,7 +85,7 @@ internal sealed class OnlyAnnAuthorizer : OpenAuthorizer
     ) => new(key == "ann" ? PresenceAccess.Allowed : PresenceAccess.Refused($"{key} is not ann"));
 }
 
-/// <summary>Blocks a join of the topic "silent", and ignores cancellation.</summary>
+/// <summary>Blocks joins of topics that start with "silent", and ignores cancellation.</summary>
 internal sealed class HangingAuthorizer : OpenAuthorizer
 {
     private readonly TaskCompletionSource _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -103,9 +103,9 @@ internal sealed class HangingAuthorizer : OpenAuthorizer
         CancellationToken cancellationToken
     )
     {
-        if (topic == "silent")
+        if (topic.StartsWith("silent", StringComparison.Ordinal))
         {
-            _asked.SetResult();
+            _asked.TrySetResult();
             await Answer.Task;
         }
 

@@ -53,6 +53,9 @@ internal sealed class LeaseActor : PartActor
             case LeaseEffect.ServeHolder(var to, _, var call):
                 _log.HolderRequestReceived(to, call.Action, call.Ids.Length);
                 break;
+            case OwnersDisconnected({ Action: HolderAction.Remove } call):
+                Runtime.Events.RaisePresencesRemoved(call);
+                break;
             case OwnersDisconnected(var call):
                 // Use the thread pool, because the handlers that close the connections may be slow.
                 ThreadPool.UnsafeQueueUserWorkItem(Runtime.Events.RemoveConnections, call, preferLocal: false);

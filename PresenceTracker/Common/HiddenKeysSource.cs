@@ -8,7 +8,6 @@ internal sealed class HiddenKeysSource
     private readonly Lock _gate = new();
     private volatile HiddenKeys? _current;
     private TaskCompletionSource? _nextChange;
-    private int _sequence;
 
     /// <summary>Raised on any thread after <see cref="Current"/> has changed. Handlers must not block or throw.</summary>
     public event Action? Changed;
@@ -20,19 +19,10 @@ internal sealed class HiddenKeysSource
     /// <inheritdoc cref="HiddenKeys.Bytes"/>
     public long Bytes => _current?.Bytes ?? 0;
 
-    /// <summary>Like <see cref="Set"/>, but the current keys stay hidden too.</summary>
-    public void Add(HiddenKeys keys, int sequence) =>
-        Set(_current is { IsEmpty: false } current ? HiddenKeys.Of([.. current, .. keys]) : keys, sequence);
-
-    /// <param name="sequence">The number of the authorizer call. Calls can finish out of order, and an outdated result is ignored.</param>
-    public void Set(HiddenKeys keys, int sequence)
+    public void Set(HiddenKeys keys)
     {
         lock (_gate)
         {
-            if (sequence < _sequence)
-                return;
-
-            _sequence = sequence;
             if (_current?.SetEquals(keys) == true)
                 return;
 

@@ -24,7 +24,13 @@ internal sealed class NodeEvents
     /// Raised with the connection id and the topic when a call, as opposed to a timeout, has ended a presence of a connection on any node.
     /// Raised on a thread of the tracker, so a handler must not block.
     /// </summary>
-    public event Action<string, string>? ConnectionPresenceRemoved;
+    public event Action<string, string>? ConnectionPresenceEnded;
+
+    /// <summary>
+    /// Raised with the connection id, the presence and the reason when a moderator has removed a presence of this node without closing its
+    /// connection. Raised on a thread of the tracker, so a handler must not block or throw.
+    /// </summary>
+    public event Action<string, PresenceId, string>? ConnectionPresenceRemoved;
 
     /// <summary>The log for handler failures; set before any event is raised.</summary>
     public ILogger Log { get; set; } = NullLogger.Instance;
@@ -53,6 +59,12 @@ internal sealed class NodeEvents
                 Raise((string userId, string _) => handler(userId), nameof(ReauthorizationRequested), id.Key, call.Text);
             }
         }
+    }
+
+    public void RaisePresencesRemoved(HolderCall call)
+    {
+        foreach (var id in call.Ids.Where(id => Owner.ConnectionOwner.IsId(id.Owner)))
+            ConnectionPresenceRemoved?.Invoke(Owner.ConnectionOwner.Of(id.Owner).ConnectionId, id, call.Text);
     }
 
     public void RemoveUser(string userId, string reason) => Raise(UserRemoved, nameof(UserRemoved), userId, reason);
@@ -101,7 +113,7 @@ internal sealed class NodeEvents
 
     public void RaiseRemovals(ChangeBatch batch)
     {
-        if (ConnectionPresenceRemoved is not { } handlers)
+        if (ConnectionPresenceEnded is not { } handlers)
             return;
 
         // A presence that changes its visibility leaves one of its topic's two views, but is not removed.
@@ -115,7 +127,7 @@ internal sealed class NodeEvents
                     && Owner.ConnectionOwner.IsId(owner)
                     && (viewsByTopic is null || !Contains(viewsByTopic[diff.Topic], change.Presence.Key, owner))
                 )
-                    Raise(handlers, nameof(ConnectionPresenceRemoved), Owner.ConnectionOwner.Of(owner).ConnectionId, diff.Topic);
+                    Raise(handlers, nameof(ConnectionPresenceEnded), Owner.ConnectionOwner.Of(owner).ConnectionId, diff.Topic);
             }
         }
     }

@@ -17,7 +17,7 @@ public sealed class ViewSubscription : IAsyncDisposable
     internal ViewSubscription(ViewEngine engine, ViewQuery query)
     {
         var hidden = new HiddenKeysSource();
-        hidden.Set(HiddenKeys.None, sequence: 0);
+        hidden.Set(HiddenKeys.None);
         (_viewer, Snapshot) = (new SignalingViewer(engine, query, hidden), _current);
     }
 

@@ -93,6 +93,11 @@ internal sealed class Members : IPresenceAuthorizer
 {
     private readonly ConcurrentDictionary<string, PresenceAccess> _users = new();
 
+    /// <summary>Named after the user, or "hidden from" and the user.</summary>
+    public AnswerGates Gates { get; } = new();
+
+    public ConcurrentDictionary<string, IReadOnlyCollection<string>> HiddenKeys { get; } = new();
+
     public void Add(string user) => _users[user] = PresenceAccess.Allowed;
 
     public void Remove(string user) => _users.TryRemove(user, out _);
@@ -122,8 +127,11 @@ internal sealed class Members : IPresenceAuthorizer
         CancellationToken cancellationToken
     ) => Of(caller);
 
+    public ValueTask<IReadOnlyCollection<string>> GetHiddenKeysAsync(PresenceCaller caller, CancellationToken cancellationToken) =>
+        Gates.PassAsync($"hidden from {caller.UserId}", HiddenKeys.GetValueOrDefault(caller.UserId ?? "", []));
+
     private ValueTask<PresenceAccess> Of(PresenceCaller caller) =>
-        new(_users.GetValueOrDefault(caller.UserId ?? "") ?? PresenceAccess.Refused("Members only."));
+        Gates.PassAsync(caller.UserId ?? "", _users.GetValueOrDefault(caller.UserId ?? "") ?? PresenceAccess.Refused("Members only."));
 }
 
 /// <summary>Bearer tokens of the form <c>user~expiry~role</c>. Like JwtBearer, the scheme allows for some clock skew.</summary>

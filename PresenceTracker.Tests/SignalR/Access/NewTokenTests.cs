@@ -171,7 +171,8 @@ public sealed class NewTokenTests : WebServerTest
         await enforced.Task.InTime();
         answer.SetResult();
 
-        while (await client.ReadAsync() is var frame && !frame!.Contains("\"Banned\"", StringComparison.Ordinal)) { }
+        Assert.Matches("phx_reply.*\"Banned\"", await client.ReadAsync());
+        await client.HeartbeatAsync();
     }
 
     [Fact]

@@ -60,7 +60,7 @@ public sealed class BrokenFeedTests : IAsyncLifetime
     {
         var client = ClientThatFailsAt(topic: null);
         var presences = _connections.Open(client);
-        await presences.WatchAsync(["alice"]);
+        await presences.Keys.WatchAsync(["alice"]);
         await Expect.UntilAsync(() => client.IsAborted, "the connection is aborted");
         await WaitForSubscriptionCountAsync(3);
 

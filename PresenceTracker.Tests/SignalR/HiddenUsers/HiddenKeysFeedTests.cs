@@ -98,10 +98,16 @@ public sealed class HiddenKeysFeedTests : IAsyncLifetime
         await TrackAsync("ann");
         var (authorizer, outdated) = (new HidingAuthorizer(), new TaskCompletionSource<string[]>());
         var connection = await WatchAsync(authorizer, _ => default);
-        authorizer.HiddenKeysOf = _ => outdated.Task;
-        var earlier = connection.Session.ReauthorizeAsync();
+        var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        authorizer.HiddenKeysOf = _ =>
+        {
+            asked.SetResult();
+            return outdated.Task;
+        };
+        var earlier = ReauthorizeAsync(connection);
+        await asked.Task.InTime();
         authorizer.Hide("ann");
-        await connection.Session.ReauthorizeAsync();
+        await ReauthorizeAsync(connection);
 
         outdated.SetResult([]);
         await earlier;
@@ -117,7 +123,7 @@ public sealed class HiddenKeysFeedTests : IAsyncLifetime
         var connection = await WatchAsync(authorizer, _ => default);
         authorizer.Hide("bob").ListAccess = listAccess.Task;
 
-        var reauthorization = connection.Session.ReauthorizeAsync();
+        var reauthorization = ReauthorizeAsync(connection);
         Assert.Empty(await OnlineKeysAsync());
         listAccess.SetResult(PresenceAccess.Allowed);
         await reauthorization;
@@ -125,7 +131,7 @@ public sealed class HiddenKeysFeedTests : IAsyncLifetime
         Assert.Equal(["ann"], await OnlineKeysAsync());
 
         async Task<IEnumerable<string>> OnlineKeysAsync() =>
-            (await connection.AskAsync(["ann", "bob"], _node.Tracker.IsOnline)).Where(user => user.Value).Select(user => user.Key);
+            (await connection.Keys.LookUpAsync(["ann", "bob"], _node.Tracker.IsOnline)).Where(user => user.Value).Select(user => user.Key);
     }
 
     [Theory]
@@ -144,7 +150,7 @@ public sealed class HiddenKeysFeedTests : IAsyncLifetime
             (message.Topic is null ? friends : list).Receive(message.Name, message.Payload);
             return new ValueTask(stall.Task);
         });
-        await connection.WatchAsync(keys);
+        await connection.Keys.WatchAsync(keys);
         Dictionary<string, string> statuses = [];
 
         for (var round = 0; round < 6; round++)
@@ -172,7 +178,7 @@ public sealed class HiddenKeysFeedTests : IAsyncLifetime
                 case 0:
                     hidden = [AlwaysHidden, .. random.GetItems(keys, 2)];
                     authorizer.Hide(hidden);
-                    return connection.Session.ReauthorizeAsync();
+                    return ReauthorizeAsync(connection);
                 case < 4:
                     statuses.Remove(key);
                     return _node.Tracker.UntrackAsync(Room, key, Owner.Connection(key));
@@ -184,6 +190,12 @@ public sealed class HiddenKeysFeedTests : IAsyncLifetime
 
     private async Task TrackAsync(string key, string status = "") =>
         await _node.Tracker.TrackOrUpdateAsync(Room, key, Owner.Connection(key), new { status });
+
+    private static Task ReauthorizeAsync(ConnectionPresences connection)
+    {
+        connection.Session.Reauthorize();
+        return connection.Session.WhenSettledAsync();
+    }
 
     private async Task<ConnectionPresences> WatchAsync(HidingAuthorizer authorizer, Func<FeedMessage, ValueTask> send)
     {

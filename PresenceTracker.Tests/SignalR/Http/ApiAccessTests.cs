@@ -141,7 +141,7 @@ public sealed class ApiAccessTests
         await MayListAsync("one more");
         Assert.InRange(pool.Bytes - pool.Max, 1, 2_048);
 
-        ValueTask<bool> MayListAsync(string topic) => answers.MayListAsync(topic, _ => new(++asked > 0 && topic != "secret"));
+        ValueTask<bool> MayListAsync(string topic) => new(answers.MayList(topic) ?? answers.Add(topic, ++asked > 0 && topic != "secret"));
     }
 
     /// <summary>Rejects every list request and records its topic.</summary>

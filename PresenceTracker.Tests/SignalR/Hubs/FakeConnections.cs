@@ -47,7 +47,7 @@ internal sealed class FakeConnections : IDisposable
     public ConnectionPresences Open(IPresenceClient client, IPresenceAuthorizer? authorizer = null, TimeProvider? time = null)
     {
         var policy = new AccessPolicy(_tracker, authorizer ?? new OpenAuthorizer(), Defaults);
-        var presences = new ConnectionPresences(_tracker, Sessions, Feeds, policy, client, time);
+        var presences = new ConnectionPresences(Sessions, Feeds, policy, client, time);
         presences.Session.Start();
         return presences;
     }

@@ -179,8 +179,8 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
         await using var app = await HubApp.StartAsync(authorizer: authorizer);
         using var socket = await SocketClient.ConnectAsync(app.Url);
 
-        // The authorizer blocks a join of the topic "silent".
-        string[] topics = [Room, "silent", .. hasQueuedJoins ? (string[])["room:3", "room:4"] : []];
+        // The authorizer blocks the silent topics. The second join of one of them waits behind the first.
+        string[] topics = [Room, "silent", .. hasQueuedJoins ? (string[])["silent", "silent:2"] : []];
         foreach (var (n, topic) in topics.Index())
         {
             await socket.SendAsync($$"""["{{n}}","{{n}}","{{topic}}","phx_join",{"key":"ann"}]""");
@@ -212,7 +212,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
             Assert.InRange(
                 refusal,
                 0,
-                frames.FindIndex(frame => frame.Contains($"\"{join.Item}\",\"phx_close\"", StringComparison.Ordinal))
+                frames.FindIndex(frame => frame.Contains($"\"{join.Index}\",\"{join.Item}\",\"phx_close\"", StringComparison.Ordinal))
             );
         });
     }

@@ -24,7 +24,7 @@ public sealed class ReturnedSocketTests
         await AskAsync();
         Assert.True(connections.Sessions.IsOpen(client.ConnectionId));
 
-        Task AskAsync() => presences.AskAsync(["ann"], _ => true).InTime();
+        Task AskAsync() => presences.Keys.LookUpAsync(["ann"], _ => true).InTime();
     }
 
     [Fact]

@@ -13,13 +13,13 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
     private const string Track = """{"type":"presence","event":"track","payload":{}}""";
 
     [Fact]
-    public async Task A_client_can_track_again_after_an_operator_ended_its_presence()
+    public async Task A_client_can_track_again_after_server_code_has_untracked_its_presence()
     {
         using var client = await ConnectAsync();
         await JoinAsync(client, """{"config":{"presence":{"key":"carol"}}}""", "{}");
         await client.SendAsync(Frame("1", "2", "presence", Track));
         await client.ReadRepliesAsync(1);
-        await Node.Tracker.UntrackKeyAsync(Topic, "carol");
+        await Node.Tracker.UntrackAsync(Topic, "carol", Owner.Of(Assert.Single(Node.Tracker.List(Topic))));
         Assert.Empty(Node.Tracker.List(Topic));
 
         await client.SendAsync(Frame("1", "3", "presence", Track));

@@ -13,9 +13,9 @@ public sealed class SocketBanTests
         await ann.JoinAsync("room:2", """{"key":"ann"}""");
         await ann.JoinAsync("watched");
 
-        // The authorizer blocks a join of the topic "silent".
+        // The authorizer blocks a join of the topic "silent", and a second join waits behind it.
         await ann.SendAsync("""["1","1","silent","phx_join",{"key":"ann"}]""");
-        await ann.SendAsync("""["1","1","room:3","phx_join",{"key":"ann"}]""");
+        await ann.SendAsync("""["2","2","silent","phx_join",{"key":"ann"}]""");
         await authorizer.Asked.InTime();
 
         await app.Presence.BanAsync("ann", TimeSpan.FromMinutes(5), "spam", topic: "room:1");

@@ -85,7 +85,7 @@ internal sealed class PausableViewClient : ViewClient, IPresenceClient, IViewCli
     }
 
     public Task WatchWhilePausedAsync(string id, object? query) =>
-        _presences.WatchViewAsync(id, ViewQueryJson.Parse(JsonSerializer.SerializeToElement(query)), this);
+        _presences.Views.WatchAsync(id, ViewQueryJson.Parse(JsonSerializer.SerializeToElement(query)));
 
     public ValueTask SendAsync(FeedMessage message)
     {

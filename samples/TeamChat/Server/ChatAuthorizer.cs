@@ -8,16 +8,27 @@ namespace TeamChat;
 internal sealed class ChatAuthorizer(ChatDatabase database, Tracker tracker) : IPresenceAuthorizer
 {
     public ValueTask<PresenceAccess> MayJoinAsync(PresenceCaller caller, string topic, string key, CancellationToken cancellationToken) =>
-        AllowIf(Topics.IsPublic(topic) && key == caller.UserId, "You can only join public topics, and only with your own user ID.");
+        topic == Topics.Team && key == caller.UserId
+            ? new(PresenceAccess.PublishOnly)
+            : AllowIf(Topics.IsChannel(topic) && key == caller.UserId, "You can only join channels, and only with your own user ID.");
 
+    // In the team topic, a user sees only the keys that MayWatchAsync allows.
     public ValueTask<PresenceAccess> MayListAsync(PresenceCaller caller, string topic, CancellationToken cancellationToken) =>
-        AllowIf(Topics.IsPublic(topic) || topic == Topics.OfUser(caller.UserId!), "This topic is private.");
+        topic == Topics.Team
+            ? new(PresenceAccess.WatchedKeysOnly)
+            : AllowIf(Topics.IsChannel(topic) || topic == Topics.OfUser(caller.UserId!), "This topic is private.");
 
-    public ValueTask<PresenceAccess> MayWatchAsync(
+    // This sample has no friend requests. In your application, count only the friendships that both users have accepted.
+    public async ValueTask<PresenceAccess> MayWatchAsync(
         PresenceCaller caller,
         IReadOnlyCollection<string> keys,
         CancellationToken cancellationToken
-    ) => new(PresenceAccess.Allowed);
+    )
+    {
+        var contacts = await database.GetContactsAsync(caller.UserId!);
+        var visible = contacts.Where(contact => contact.Relation == "friend").Select(friend => friend.Id).Append(caller.UserId);
+        return await AllowIf(!keys.Except(visible).Any(), "You can only see the status of your friends.");
+    }
 
     // Chat messages go through the HTTP API, which stores them.
     public ValueTask<PresenceAccess> MaySendAsync(

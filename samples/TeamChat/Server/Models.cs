@@ -39,5 +39,5 @@ internal static class Topics
     /// <summary>A private topic that notifies a user's tabs when their settings change.</summary>
     public static string OfUser(string userId) => $"user:{userId}";
 
-    public static bool IsPublic(string topic) => topic == Team || Channel.All.Any(channel => channel.Topic == topic);
+    public static bool IsChannel(string topic) => Channel.All.Any(channel => channel.Topic == topic);
 }

@@ -8,12 +8,15 @@ import { Avatar, ErrorText, IconButton } from "./widgets";
 /** Shows a user, with buttons to add them as a friend or block them. */
 export function PersonDialog({ person, onClose }: { person: Person; onClose: () => void }) {
   const { user, contacts } = useProfile();
-  const status = useStatus(person.id);
+  const seenStatus = useStatus(person.id);
   const { run, error } = useAction();
   const dialog = useRef<HTMLDialogElement>(null);
   useEffect(() => dialog.current?.showModal(), []);
 
   const current = contacts.find(contact => contact.id === person.id)?.relation;
+
+  // The server shows a status only to friends, so every other user would look offline.
+  const status = current === "friend" || person.id === user.id ? seenStatus : undefined;
   const close = () => dialog.current?.close();
   const toggle = (relation: Relation) =>
     run(() => callApi("PUT", `me/contacts/${person.id}`, { relation: relation === current ? null : relation }).then(close));

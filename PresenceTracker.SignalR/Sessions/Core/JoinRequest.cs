@@ -2,7 +2,7 @@ using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Sessions;
 
-/// <summary>The presence that a connection wants in a topic, and what it wants to receive. Every join, watch and track is one.</summary>
+/// <summary>The presence that a connection wants in a topic, and what it wants to receive. Every join and watch is one.</summary>
 /// <param name="Key">The key to be present under; null for no presence.</param>
 /// <param name="Feed">What the client receives from the topic; null keeps its current feed.</param>
 internal sealed record JoinRequest(string Topic, string? Key, Meta Meta, FeedKind? Feed)
@@ -12,11 +12,14 @@ internal sealed record JoinRequest(string Topic, string? Key, Meta Meta, FeedKin
     /// <summary>Whether an existing presence stays as it is.</summary>
     public bool KeepsPresence { get; init; }
 
-    /// <summary>
-    /// Confirms the join to the client, and then starts the follower, which sends it the list or counts. If null, the follower starts at
-    /// once.
-    /// </summary>
-    public Func<ITopicFollower, Task>? Confirm { get; init; }
+    /// <summary>For a socket, the feed of the whole channel.</summary>
+    public IFeedSource? Channel { get; init; }
+
+    /// <inheritdoc cref="SubscriptionSpec.NeedsListAccess"/>
+    public bool NeedsListAccess { get; init; }
+
+    /// <inheritdoc cref="SubscriptionSpec.PublishOnlyKey"/>
+    public string? PublishOnlyKey { get; init; }
 }
 
 /// <summary>The party that makes a call for a connection.</summary>

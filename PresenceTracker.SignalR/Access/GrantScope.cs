@@ -1,0 +1,13 @@
+namespace PresenceTracker.SignalR.Access;
+
+/// <summary>What an authorizer grants when it denies full access to a topic.</summary>
+internal enum GrantScope
+{
+    None,
+
+    /// <inheritdoc cref="PresenceAccess.PublishOnly"/>
+    PublishOnly,
+
+    /// <inheritdoc cref="PresenceAccess.WatchedKeysOnly"/>
+    WatchedKeysOnly,
+}

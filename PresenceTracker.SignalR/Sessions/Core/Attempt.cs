@@ -1,0 +1,123 @@
+using System.Collections.Immutable;
+using PresenceTracker.SignalR.Feeds;
+
+namespace PresenceTracker.SignalR.Sessions;
+
+/// <summary>One try to apply a change to a slot. It is valid for one epoch.</summary>
+/// <param name="call">Null for a recheck of the slot's subscription.</param>
+internal sealed class Attempt(Slot slot, SessionCall? call, Change change, int epoch)
+{
+    public Slot Slot => slot;
+
+    public SessionCall? Call => call;
+
+    public Change Change => change;
+
+    public int Epoch => epoch;
+
+    /// <summary>What the slot had when the attempt began.</summary>
+    public Grant? Before { get; } = slot.Grant;
+
+    public AttemptPhase Phase { get; set; }
+
+    /// <summary>The slot's previous answer, until the authorizer has given a new one.</summary>
+    public AuthorizerAnswer Answer { get; set; } = slot.Grant?.Answer ?? AuthorizerAnswer.Empty;
+
+    public Preparation? Preparation { get; set; }
+
+    /// <summary>Set if access was revoked while the tracker call was in progress.</summary>
+    public Refusal? Revocation { get; set; }
+
+    public bool ChangesVisibility => Answer.IsInvisible != Before!.Answer.IsInvisible;
+
+    public bool ChangesMeta => !Answer.Meta.Utf8.Span.SequenceEqual(Before!.Answer.Meta.Utf8.Span);
+
+    /// <summary>Whether the presence takes a place within the limits. An invisible one takes none in its room.</summary>
+    public bool NeedsAdmission =>
+        change.Write == PresenceWrite.Track || (call is null && NeedsWrite && ChangesVisibility && !Answer.IsInvisible);
+
+    /// <summary>Whether the tracker must be called. For a recheck, that depends on the answer.</summary>
+    public bool NeedsWrite =>
+        call is null
+            ? change.Next!.Owner is not null && (ChangesVisibility || ChangesMeta)
+            : change.Write is PresenceWrite.Track or PresenceWrite.Update;
+}
+
+internal enum AttemptPhase
+{
+    /// <summary>Waits for other slots, because only a limited number are authorized at once.</summary>
+    Queued,
+    Asking,
+
+    /// <summary>Waits for the hidden keys, if it reads.</summary>
+    Allowed,
+
+    /// <summary>Opens its feeds, and waits for the limits on presences.</summary>
+    Preparing,
+    Prepared,
+
+    /// <summary>Waits for the tracker. This is the only phase that cannot be abandoned.</summary>
+    Writing,
+}
+
+/// <summary>What a call does to its slot.</summary>
+/// <param name="Next">Null to leave the slot empty.</param>
+internal readonly record struct Change(SubscriptionSpec? Next, Checks Checks = Checks.None, PresenceWrite Write = PresenceWrite.None);
+
+internal enum PresenceWrite
+{
+    None,
+    Track,
+
+    /// <summary>Changes the meta or the visibility. Unlike <see cref="Track"/>, it never restores a presence that has ended.</summary>
+    Update,
+
+    /// <summary>Ends the previous presence after the leave grace instead of at once.</summary>
+    LeaveWithGrace,
+}
+
+/// <summary>What the authorizer has allowed.</summary>
+internal sealed record AuthorizerAnswer
+{
+    public static AuthorizerAnswer Empty { get; } = new();
+
+    /// <summary>The meta with the trusted fields.</summary>
+    public Meta Meta { get; init; } = Meta.Empty;
+
+    public bool IsInvisible { get; init; }
+
+    public bool JoinGrantsRead { get; init; }
+
+    /// <summary>Why the client may not read the topic, although it may have its presence there.</summary>
+    public Refusal? ReadRefusal { get; init; }
+
+    /// <summary>The requested keys or topics that the client may not see.</summary>
+    public ImmutableDictionary<string, Refusal> Omitted { get; init; } = ImmutableDictionary<string, Refusal>.Empty;
+
+    /// <summary>The user who joined. The presence remains theirs even if a later token identifies no user.</summary>
+    public PresenceCaller? JoinedBy { get; init; }
+
+    /// <summary>The result of a request's own check.</summary>
+    public object? Result { get; init; }
+
+    public bool OmitsSame(AuthorizerAnswer other) =>
+        Omitted == other.Omitted || (Omitted.Count == other.Omitted.Count && Omitted.Keys.All(other.Omitted.ContainsKey));
+}
+
+/// <summary>What the driver has acquired for an attempt. The core only passes these handles back in effects.</summary>
+/// <param name="List">A feed that is open but sends nothing yet; null if none was requested.</param>
+/// <param name="Admission">Reserves the presence's place within the limits until it is tracked.</param>
+/// <param name="Result">What a request has read.</param>
+internal sealed record Preparation(ITopicFollower? List, ITopicFollower? Messages, IDisposable? Admission, object? Result = null);
+
+/// <summary>A subscription that is in effect.</summary>
+/// <param name="Epoch">The epoch of the answer.</param>
+/// <param name="Ref">The ref of the presence; null if there is none.</param>
+internal sealed record Grant(
+    SubscriptionSpec Spec,
+    AuthorizerAnswer Answer,
+    int Epoch,
+    string? Ref,
+    ITopicFollower? List,
+    ITopicFollower? Messages
+);

@@ -1,0 +1,53 @@
+namespace PresenceTracker.SignalR.Sessions;
+
+/// <summary>The users who must appear offline to a client. They are loaded before its first read, and again in each epoch.</summary>
+internal sealed class HiddenKeysState(SessionCore core)
+{
+    private HiddenKeys _applied = HiddenKeys.None;
+
+    // Null unless the keys were loaded in the current epoch.
+    private HiddenKeys? _loaded;
+    private TimeSpan? _loadingSince;
+
+    public bool IsLoading => _loadingSince is not null;
+
+    public bool IsOverdue => core.Now - _loadingSince > SessionCore.OutdatedMax;
+
+    /// <summary>Returns whether the keys of the current epoch are in effect. If not, starts to load them.</summary>
+    public bool Require(SessionCall? call)
+    {
+        if (_loaded is null && !IsLoading)
+            Load(call);
+        return _loaded is not null;
+    }
+
+    public void OnEpochRaised()
+    {
+        if (_loaded is not null || IsLoading)
+            Load(call: null);
+    }
+
+    /// <summary>Hides the new keys at once. The previous ones stay hidden until <see cref="Reveal"/>.</summary>
+    public void OnLoaded(HiddenKeys keys)
+    {
+        (_loaded, _loadingSince) = (keys, null);
+        Apply(_applied.IsEmpty ? keys : HiddenKeys.Of([.. _applied, .. keys]));
+    }
+
+    public void OnFailed() => _loadingSince = null;
+
+    /// <summary>Call it after all rechecks. Before, a client that signs out would see a key in a topic that it is about to lose.</summary>
+    public void Reveal()
+    {
+        if (_loaded is not null && _loaded != _applied)
+            Apply(_loaded);
+    }
+
+    private void Load(SessionCall? call)
+    {
+        (_loaded, _loadingSince) = (null, _loadingSince ?? core.Now);
+        core.Emit(new SessionEffect.LoadHiddenKeys(core.Epoch, call));
+    }
+
+    private void Apply(HiddenKeys keys) => core.Emit(new SessionEffect.SetHiddenKeys(_applied = keys));
+}

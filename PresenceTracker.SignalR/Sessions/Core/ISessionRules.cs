@@ -1,0 +1,16 @@
+using PresenceTracker.SignalR.Hubs;
+
+namespace PresenceTracker.SignalR.Sessions;
+
+/// <summary>The facts that a <see cref="SessionCore"/> reads from the node's memory. No member waits or calls application code.</summary>
+internal interface ISessionRules
+{
+    PresenceHubOptions Options { get; }
+
+    /// <summary>Returns why the key, or one of these users, may not use the topic; null if they may.</summary>
+    /// <param name="topic">Null to consider only bans from all topics.</param>
+    Refusal? BanOf(string[] userIds, string? topic, string? key);
+
+    /// <summary>Whether the tracker has the subscription's presence.</summary>
+    bool IsListed(SubscriptionSpec spec);
+}

@@ -1,0 +1,71 @@
+namespace PresenceTracker.SignalR.Sessions;
+
+/// <summary>A request to change a slot, or to act in order with its changes.</summary>
+internal abstract record SessionCall
+{
+    /// <summary>The driver's handle for the reply; null for a call that the session makes itself.</summary>
+    public object? ReplyTo { get; set; }
+
+    /// <summary>Describes the change. Called again for each attempt, with the slot's state at that time.</summary>
+    /// <exception cref="PresenceException">The call is not valid in this state.</exception>
+    public abstract Change Plan(Slot slot);
+
+    /// <summary>Sums a measure over the session's other slots. A slot that is changing counts with the larger of its two states.</summary>
+    protected static long SumOfOthers(Slot slot, Func<SubscriptionSpec?, long> measure) =>
+        slot.Core.Slots.Values.Sum(other => other == slot ? 0 : Math.Max(measure(other.Grant?.Spec), measure(other.Attempt?.Change.Next)));
+}
+
+/// <summary>Replaces the slot's subscription.</summary>
+internal record SubscribeCall(SubscriptionSpec Spec) : SessionCall
+{
+    /// <summary>The epoch in which another slot was granted the same rights, which saves asking twice.</summary>
+    public int? AuthorizedIn { get; init; }
+
+    public override Change Plan(Slot slot)
+    {
+        // The tracker kicks only the owners of presences, and this key may have none.
+        if (Spec.Key is not null)
+            slot.Core.Register(Spec.Key);
+        return new(
+            Spec,
+            AuthorizedIn == slot.Core.Epoch ? Checks.None : Spec.Rights | (Spec.Owner is null ? Checks.None : Checks.Meta),
+            Spec.Owner is null ? PresenceWrite.None : PresenceWrite.Track
+        );
+    }
+}
+
+/// <summary>Empties the slot. It is never rate-limited, because each subscription was counted when it began.</summary>
+internal sealed record UnsubscribeCall(bool WithGrace = false) : SessionCall
+{
+    public override Change Plan(Slot slot) => new(Next: null, Write: WithGrace ? PresenceWrite.LeaveWithGrace : PresenceWrite.None);
+}
+
+/// <summary>A single read or message. It needs a current answer, but leaves the slot as it is.</summary>
+/// <param name="Reads">Whether it reads presences, and therefore needs the hidden keys.</param>
+internal record RequestCall(string? Topic, bool Reads) : SessionCall
+{
+    public override Change Plan(Slot slot) => new(slot.Grant?.Spec, Checks.Request);
+}
+
+/// <summary>Publishes the last update of an interval.</summary>
+internal sealed record DeferredUpdateCall : SessionCall
+{
+    public override Change Plan(Slot slot) =>
+        slot.DeferredUpdate is var (meta, _, epoch)
+            ? new(slot.Grant!.Spec with { Meta = meta }, epoch == slot.Core.Epoch ? Checks.None : Checks.Meta, PresenceWrite.Update)
+            : new(slot.Grant?.Spec);
+}
+
+/// <summary>Lists the presence again after a stateful reconnect, even if its leave grace has ended.</summary>
+internal sealed record ResumeCall : SessionCall
+{
+    public override Change Plan(Slot slot) =>
+        slot.Grant?.Spec is { Owner: not null, IsUntracked: false } spec ? new(spec, Write: PresenceWrite.Track) : new(slot.Grant?.Spec);
+}
+
+/// <summary>Records that other code has untracked the presence. The event may concern an earlier join, so the tracker is read.</summary>
+internal sealed record NoteUntrackedCall : SessionCall
+{
+    public override Change Plan(Slot slot) =>
+        new(slot.Grant?.Spec is { Owner: not null } spec ? spec with { IsUntracked = !slot.Core.Rules.IsListed(spec) } : slot.Grant?.Spec);
+}

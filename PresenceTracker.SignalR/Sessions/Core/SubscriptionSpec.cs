@@ -1,0 +1,106 @@
+using PresenceTracker.Owners;
+using PresenceTracker.SignalR.Feeds;
+
+namespace PresenceTracker.SignalR.Sessions;
+
+/// <summary>What a client has, or asks for, in one <see cref="Slot"/>: a presence, feeds, or both.</summary>
+/// <param name="Topic">Null if the subscription is not about a single topic.</param>
+internal sealed record SubscriptionSpec(string? Topic)
+{
+    /// <summary>The key under which the client must be allowed to join; null if it only reads.</summary>
+    public string? Key { get; init; }
+
+    /// <summary>The owner of the presence; null if there is no presence.</summary>
+    public Owner.ConnectionOwner? Owner { get; init; }
+
+    /// <summary>The client's meta, without the fields that the authorizer adds.</summary>
+    public Meta Meta { get; init; } = Meta.Empty;
+
+    /// <summary>The presences that the client receives. A different object restarts the feed.</summary>
+    public IFeedSource? List { get; init; }
+
+    /// <summary>The messages that the client receives. A different object restarts the feed.</summary>
+    public IFeedSource? Messages { get; init; }
+
+    /// <summary>What the client chose to receive when it joined or watched the topic; null if it has done neither.</summary>
+    public FeedKind? JoinedWith { get; init; }
+
+    /// <summary>Whether the server tracked the presence, so that the client can neither change it nor read the topic through it.</summary>
+    public bool IsServerTracked { get; init; }
+
+    /// <summary>Whether the client itself was authorized to join.</summary>
+    public bool HasClientJoined { get; init; }
+
+    /// <summary>Whether the client has listened since its join. The rate limit counts the first listen as part of the join.</summary>
+    public bool HasListened { get; init; }
+
+    /// <summary>Whether a join does not replace the right to list. A Supabase channel reads the topic before it tracks.</summary>
+    public bool NeedsListAccess { get; init; }
+
+    /// <summary>For a protocol that cannot join without a list: if this key may only publish, the join succeeds with silent feeds.</summary>
+    public string? PublishOnlyKey { get; init; }
+
+    /// <summary>Whether other code has untracked the presence. A resumed connection must not restore it.</summary>
+    public bool IsUntracked { get; init; }
+
+    /// <summary>Reports a revocation to the client; null for the endpoint's notice about the topic. Only the driver calls it.</summary>
+    public Func<Refusal, Task>? ReportEnded { get; init; }
+
+    public bool Reads => List is not null || Messages is not null;
+
+    /// <summary>Everything that the authorizer must allow for the subscription to continue.</summary>
+    public Checks Rights =>
+        (Owner is null ? Checks.None : Checks.Visibility)
+        | this switch
+        {
+            { Key: null } => Checks.List,
+            { IsServerTracked: true } when Owner is null || !Reads => Checks.ServerJoin,
+            { IsServerTracked: true } => Checks.ServerJoin | (HasClientJoined ? Checks.Join | Checks.Read : Checks.List),
+            { NeedsListAccess: true } => Checks.Join | Checks.List,
+            _ => Checks.Join | (Reads ? Checks.Read : Checks.None),
+        };
+
+    public bool HasSamePresence(SubscriptionSpec? other) => Key == other?.Key && Owner == other?.Owner;
+
+    public SubscriptionSpec WithoutFeeds() =>
+        this with
+        {
+            List = null,
+            Messages = null,
+            JoinedWith = FeedKind.None,
+            HasClientJoined = false,
+        };
+}
+
+/// <summary>Describes a feed. The driver opens it.</summary>
+internal interface IFeedSource
+{
+    /// <summary>The topics of a feed that covers several.</summary>
+    IEnumerable<string> Topics { get; }
+
+    /// <summary>Whether it can continue without some of its <see cref="Topics"/>.</summary>
+    bool CanOmitTopics { get; }
+}
+
+/// <summary>The questions to ask before a change takes effect.</summary>
+[Flags]
+internal enum Checks
+{
+    None = 0,
+
+    /// <summary>The connection's call rate limit.</summary>
+    Rate = 1,
+    Join = 2,
+
+    /// <summary>A join with <see cref="PresenceCaller.IsServerTracking"/>.</summary>
+    ServerJoin = 4,
+    List = 8,
+
+    /// <summary>Like <see cref="List"/>, unless the answer to <see cref="Join"/> includes reading.</summary>
+    Read = 16,
+    Meta = 32,
+    Visibility = 64,
+
+    /// <summary>The check that a <see cref="RequestCall"/> brings with it.</summary>
+    Request = 128,
+}

@@ -1,0 +1,151 @@
+using PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Hubs;
+
+namespace PresenceTracker.SignalR.Sessions;
+
+/// <summary>A call of a hub or socket connection about one topic.</summary>
+internal abstract record TopicCall : SessionCall
+{
+    public CallOrigin Origin { get; init; }
+
+    public static PresenceRefusedException NotJoined(string topic) =>
+        new($"This connection {LegacyFragments.NotJoined} {topic}.", PresenceErrorCode.NotJoined);
+
+    public static PresenceRefusedException NotPresent() =>
+        new("This connection is not present in the topic: it joined without a key, or has left.", PresenceErrorCode.NotJoined);
+
+    protected static PresenceRefusedException TrackedByServer(Slot slot) =>
+        new($"The server tracks this connection in {slot.Id.Name}, so the client cannot change its presence there.");
+
+    protected static SubscriptionSpec JoinedSpec(Slot slot) =>
+        slot.Grant?.Spec is { JoinedWith: not null } spec ? spec : throw NotJoined(slot.Id.Name);
+
+    protected static void CheckTopicCount(Slot slot, Func<SubscriptionSpec?, long> measure)
+    {
+        var max = slot.Core.Rules.Options.TopicsMax;
+        if (slot.Core.Slots.Count > max)
+            SessionLimits.CheckCount("topics of a connection", SumOfOthers(slot, measure) + 1, max, nameof(PresenceHubOptions.TopicsMax));
+    }
+
+    protected bool IsReadOnly(SubscriptionSpec spec) => spec.IsServerTracked && Origin == CallOrigin.Client;
+}
+
+/// <summary>Replaces what the connection has in the topic. A presence under the same key continues.</summary>
+/// <param name="NewList">Describes a feed of this kind; returns null for <see cref="FeedKind.None"/>.</param>
+internal sealed record JoinCall(JoinRequest Request, Func<FeedKind, IFeedSource?> NewList) : TopicCall
+{
+    public override Change Plan(Slot slot)
+    {
+        var (topic, key, meta, feed) = Request;
+        var before = slot.Grant?.Spec ?? new SubscriptionSpec(topic);
+        CheckKey(before);
+        CheckTopicCount(slot, static spec => spec?.JoinedWith is null ? 0 : 1);
+        if (IsReadOnly(before) && key is not null && (before.IsUntracked || !meta.StructurallyEquals(Meta.Empty)))
+            throw TrackedByServer(slot);
+
+        // A client that has chosen counts keeps them when it joins.
+        if (key is not null && feed == FeedKind.Members && before.JoinedWith == FeedKind.Count)
+            feed = FeedKind.Count;
+        var next = before with
+        {
+            JoinedWith = feed ?? before.JoinedWith ?? FeedKind.None,
+            List = feed is { } kind ? NewList(kind) : before.List,
+            Messages = Request.Channel ?? before.Messages,
+            NeedsListAccess = Request.NeedsListAccess,
+            PublishOnlyKey = Request.PublishOnlyKey,
+        };
+        if (Request.KeepsPresence || IsReadOnly(before))
+            return new(next, Checks.Rate | Checks.List);
+
+        var isServerTracked = key is not null && (Origin == CallOrigin.ServerTracking || before.IsServerTracked);
+        next = next with
+        {
+            Key = key,
+            Owner = key is null ? null : slot.Core.Owner,
+            Meta = meta,
+            IsServerTracked = isServerTracked,
+            HasClientJoined = isServerTracked ? before.HasClientJoined : key is not null,
+            HasListened = false,
+            IsUntracked = false,
+        };
+
+        // An authorizer may allow the key only so that the server can track it, which must not let the client read.
+        var rights =
+            Origin == CallOrigin.ServerTracking ? Checks.ServerJoin | Checks.Visibility
+            : isServerTracked ? Checks.Join | Checks.List | Checks.Visibility
+            : next.Rights;
+        return key is null ? new(next, Checks.Rate | rights) : new(next, Checks.Rate | rights | Checks.Meta, PresenceWrite.Track);
+    }
+
+    // A channel that joins again replaces its key. A hub connection has to leave first.
+    private void CheckKey(SubscriptionSpec before)
+    {
+        if (Request.Channel is not null || Request.Key is null || before.Key is null || before.Key == Request.Key)
+            return;
+
+        // The client may not be meant to know a key that the server chose.
+        var current = before.IsServerTracked ? "another key" : before.Key;
+        throw new PresenceRefusedException(
+            $"This connection has joined {Request.Topic} as {current}. Leave the topic before you join as {Request.Key}.",
+            PresenceErrorCode.AlreadyJoined
+        );
+    }
+}
+
+/// <summary>Supabase's <c>track</c>: the first one in a channel is a join, and later ones are updates.</summary>
+/// <param name="List">The feed to add if the channel has none.</param>
+internal sealed record TrackCall(string Key, Meta Meta, IFeedSource? List) : TopicCall
+{
+    public override Change Plan(Slot slot)
+    {
+        var spec = JoinedSpec(slot) with { Meta = Meta };
+        if (slot.Core.Rules.IsListed(spec))
+            return new(spec, Checks.Meta, PresenceWrite.Update);
+
+        var next = spec with { Key = Key, Owner = slot.Core.Owner, HasClientJoined = true, List = spec.List ?? List };
+        return new(next, Checks.Rate | Checks.Join | Checks.Meta | Checks.Visibility, PresenceWrite.Track);
+    }
+}
+
+/// <summary>Ends the presence of a channel, which keeps watching the topic.</summary>
+internal sealed record UntrackCall : TopicCall
+{
+    public override Change Plan(Slot slot) => new(JoinedSpec(slot) with { Key = null, Owner = null, HasClientJoined = false });
+}
+
+internal sealed record UpdateCall(Meta Meta) : TopicCall
+{
+    public override Change Plan(Slot slot) =>
+        JoinedSpec(slot) is var spec && IsReadOnly(spec) ? throw TrackedByServer(slot)
+        : spec.Key is null ? throw NotPresent()
+        : new(spec with { Meta = Meta }, Checks.Meta, PresenceWrite.Update);
+}
+
+internal sealed record LeaveCall : TopicCall
+{
+    public override Change Plan(Slot slot) =>
+        JoinedSpec(slot) is var spec && !IsReadOnly(spec) ? new(Next: null)
+        : spec.Reads ? new(spec.WithoutFeeds())
+        : throw TrackedByServer(slot);
+}
+
+/// <summary>Subscribes to the topic's messages, whether the connection has joined the topic or not.</summary>
+internal sealed record ListenCall(IFeedSource Messages) : TopicCall
+{
+    public override Change Plan(Slot slot)
+    {
+        var spec = slot.Grant?.Spec ?? new SubscriptionSpec(slot.Id.Name);
+        if (spec.Messages is not null)
+            return new(spec);
+
+        CheckTopicCount(slot, static other => other?.Messages is null ? 0 : 1);
+        var mayRead = spec.HasClientJoined && slot.Grant!.Answer.JoinGrantsRead && slot.Core.Rules.IsListed(spec);
+        var rate = mayRead && !spec.HasListened ? Checks.None : Checks.Rate;
+        return new(spec with { Messages = Messages, HasListened = true }, rate | (mayRead ? Checks.None : Checks.List));
+    }
+}
+
+internal sealed record UnlistenCall : TopicCall
+{
+    public override Change Plan(Slot slot) => new(slot.Grant?.Spec is { JoinedWith: not null } spec ? spec with { Messages = null } : null);
+}

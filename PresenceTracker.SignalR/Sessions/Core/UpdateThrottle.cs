@@ -1,0 +1,36 @@
+namespace PresenceTracker.SignalR.Sessions;
+
+/// <summary>Limits the meta updates of one presence. Of several within one interval, only the last is published.</summary>
+internal sealed class UpdateThrottle(TimeSpan interval)
+{
+    // This many updates in quick succession are authorized at once. After that, one per interval is.
+    private const int ChecksBurst = 10;
+
+    private readonly TokenBucket _checks = new(ChecksBurst, 1 / interval.TotalSeconds);
+    private TimeSpan? _publishedAt;
+    private DeferredUpdate? _authorized;
+    private DeferredUpdate? _unchecked;
+
+    /// <summary>The update to publish at the end of the interval.</summary>
+    public DeferredUpdate? Deferred => _unchecked ?? _authorized;
+
+    /// <summary>Whether the authorizer rejected the last meta. The next one is then checked before its call returns.</summary>
+    public bool WasRejected { get; set; }
+
+    public bool TryTakeCheck(TimeSpan now) => interval == TimeSpan.Zero || _checks.TryTake(now);
+
+    public bool MustDefer(TimeSpan now) => Deferred is not null || now - _publishedAt < interval;
+
+    public TimeSpan UntilDue(TimeSpan now) => _publishedAt + interval - now is { Ticks: > 0 } left ? left : interval;
+
+    public void Defer(DeferredUpdate update) => (_authorized, _unchecked) = update.Answer is null ? (_authorized, update) : (update, null);
+
+    /// <summary>Drops <see cref="Deferred"/>. An earlier update that was authorized takes its place.</summary>
+    public void DropDeferred() => (_authorized, _unchecked) = (_unchecked is null ? null : _authorized, null);
+
+    public void OnPublished(TimeSpan now) => (_publishedAt, _authorized, _unchecked) = (now, null, null);
+}
+
+/// <param name="Answer">Null if the authorizer has not seen the meta.</param>
+/// <param name="Epoch">The epoch of the answer.</param>
+internal sealed record DeferredUpdate(Meta Meta, AuthorizerAnswer? Answer = null, int? Epoch = null);

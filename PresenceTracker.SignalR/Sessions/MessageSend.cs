@@ -1,0 +1,73 @@
+using PresenceTracker.Messages;
+using PresenceTracker.SignalR.Feeds;
+
+namespace PresenceTracker.SignalR.Sessions;
+
+/// <summary>Authorizes and publishes one message of a client, under the connection's key in the topic.</summary>
+/// <param name="fallbackKey">The sender key to use if the connection is not present but may join under it.</param>
+/// <param name="except">The sender's own listener, if it does not want the message back.</param>
+internal sealed class MessageSend(
+    ClientSession session,
+    string topic,
+    string name,
+    ReadOnlyMemory<byte> json,
+    string? fallbackKey = null,
+    MessageListener? except = null
+)
+{
+    /// <summary>Publishing starts in the order of the calls. The topic's next call does not wait for backpressure from other nodes.</summary>
+    public async Task RunAsync()
+    {
+        // Counted before authorization, so that rejected messages count too.
+        var slot = SlotId.OfTopic(topic);
+        if (!session.Client.Credentials.IsBackend)
+            session.Limits.TakeMessage(json.Length);
+        session.Tracker.Settings.CheckTopic(topic);
+        session.Tracker.Settings.CheckMessage(name, sender: null, json.Length);
+        await (Task)(await session.CallAsync(slot, new SessionRequest(topic, AuthorizeAsync), PublishAsync))!;
+    }
+
+    /// <returns>The message; null if it is withheld because its sender is invisible.</returns>
+    private async Task<object?> AuthorizeAsync(Grant? grant, CancellationToken token)
+    {
+        // A presence that only the server has tracked supplies the sender's key only if the client itself could join with its key.
+        var presence = grant is not null && session.Registry.IsListed(grant.Spec) ? grant : null;
+        var key = presence is { Spec.HasClientJoined: true }
+            ? presence.Spec.Key
+            : await FindKeyAsync(presence?.Spec.Key ?? fallbackKey, token);
+        (await session.Policy.CheckSendAsync(session.Requester, topic, key, name, token))?.Throw();
+        Bans.Check(session.Tracker, topic, key);
+
+        // The receivers' nodes check this too, but may not know the presence yet.
+        var isWithheld =
+            key is not null
+            && session.Registry.Messages.RevealsSender(name)
+            && (presence?.Answer.IsInvisible ?? await session.Authorizer.IsInvisibleAsync(session.Client.Caller, topic, key, token));
+        return isWithheld ? null : new TopicMessage(topic, name, json, key);
+    }
+
+    private async ValueTask<string?> FindKeyAsync(string? preferred, CancellationToken token)
+    {
+        foreach (var key in preferred is null ? [] : new[] { preferred, session.Client.Caller.UserId ?? preferred }.Distinct())
+        {
+            if (await session.Policy.CheckJoinAsync(session.Requester, topic, key, token) is null or { Scope: GrantScope.PublishOnly })
+                return key;
+        }
+
+        return null;
+    }
+
+    private async Task PublishAsync(object? authorized)
+    {
+        except?.Skipped = (TopicMessage?)authorized;
+        try
+        {
+            if (authorized is TopicMessage message)
+                await session.Tracker.PublishAsync(message, session.Client.Aborted).ConfigureAwait(false);
+        }
+        finally
+        {
+            except?.Skipped = null;
+        }
+    }
+}

@@ -1,0 +1,167 @@
+namespace PresenceTracker.SignalR.Sessions;
+
+/// <summary>Puts the questions of a session to the <see cref="AccessPolicy"/>. It holds no state.</summary>
+internal readonly struct SessionAuthorizer(ClientSession session)
+{
+    private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(5);
+
+    // Shorter than the 30 s after which our clients give up a connection that does not reply.
+    private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(20);
+
+    /// <exception cref="PresenceException">The attempt is rejected.</exception>
+    public async ValueTask<AuthorizerAnswer> AskAsync(Attempt attempt, CancellationToken token)
+    {
+        var (spec, checks, _) = attempt.Change;
+        var (answer, reply) = (attempt.Answer, attempt.Call?.ReplyTo as PendingReply);
+        if (attempt.Call is SessionRequest request)
+            return new AuthorizerAnswer { Result = await request.Authorize(attempt.Before, token) };
+
+        if (checks.HasFlag(Checks.Rate) && !reply!.IsCounted)
+        {
+            session.Limits.TakeCall();
+            reply.IsCounted = true;
+        }
+
+        // Nothing else would report the failure of a recheck or of a Blazor page's join.
+        var isUnattended = reply is null || session.Kind == ClientKind.Blazor;
+        if ((checks & (Checks.Join | Checks.ServerJoin | Checks.List)) != 0)
+            answer = await (isUnattended ? CheckRightsOrFailAsync(attempt, token) : CheckRightsAsync(attempt, token));
+        if ((checks & (Checks.Meta | Checks.Visibility)) == 0)
+            return answer;
+
+        var (current, previous) = (session.Client.Caller, attempt.Before?.Spec.Key == spec!.Key ? attempt.Answer : AuthorizerAnswer.Empty);
+        var joinedBy = current.UserId is null && previous.JoinedBy?.UserId is not null ? previous.JoinedBy : current;
+        var caller = spec.IsServerTracked ? joinedBy with { IsServerTracking = true } : joinedBy;
+        if (checks.HasFlag(Checks.Meta))
+            answer = answer with { Meta = await CheckMetaAsync(caller, attempt, token) };
+        if (!checks.HasFlag(Checks.Visibility))
+            return answer;
+
+        // A sign-out removes the claims that hid the presence, and must not show it.
+        var staysInvisible = previous.IsInvisible && current.UserId is null && session.Requester.UserIds.Length > 0;
+        return answer with
+        {
+            IsInvisible = await IsInvisibleAsync(caller, spec.Topic!, spec.Key!, token) || staysInvisible,
+            JoinedBy = joinedBy,
+        };
+    }
+
+    public ValueTask<bool> IsInvisibleAsync(PresenceCaller caller, string topic, string key, CancellationToken token) =>
+        FailClosedAsync(
+            (session, timeout) => session.Policy.IsInvisibleAsync(caller, topic, key, timeout),
+            (log, failure) => log.LogIsInvisibleFailed(failure, LogText.Escape(topic)),
+            token
+        );
+
+    public ValueTask<HiddenKeys> GetHiddenKeysAsync(CancellationToken token) =>
+        FailClosedAsync(
+            static (session, timeout) => session.Policy.GetHiddenKeysAsync(session.Client.Caller, timeout),
+            static (log, failure) => log.LogHiddenKeysFailed(failure),
+            token
+        );
+
+    private ValueTask<AuthorizerAnswer> CheckRightsOrFailAsync(Attempt attempt, CancellationToken token) =>
+        FailClosedAsync(
+            (session, timeout) => session.Authorizer.CheckRightsAsync(attempt, timeout),
+            (log, failure) => log.LogCheckFailed(failure, LogText.Escape(attempt.Change.Next!.Topic ?? "")),
+            token
+        );
+
+    private async ValueTask<AuthorizerAnswer> CheckRightsAsync(Attempt attempt, CancellationToken token)
+    {
+        var (spec, checks, answer) = (attempt.Change.Next!, attempt.Change.Checks, attempt.Answer);
+        var (policy, requester, topic) = (session.Policy, session.Requester, spec.Topic!);
+        if (spec.List is FeedSource { Authorize: not null } source)
+            return await CheckFeedAsync(source, attempt, token);
+
+        var join = checks.HasFlag(Checks.ServerJoin)
+            ? await policy.CheckJoinAsync(requester.ForServerTracking(), topic, spec.Key!, token)
+            : null;
+        join?.ThrowUnless(GrantScope.PublishOnly);
+        if (spec is { IsServerTracked: true, Owner: null } && join is not null)
+            checks |= Checks.List;
+        if (checks.HasFlag(Checks.Join))
+        {
+            join = await policy.CheckJoinAsync(requester, topic, spec.Key!, token);
+            if (!checks.HasFlag(Checks.ServerJoin))
+                join?.ThrowUnless(GrantScope.PublishOnly);
+        }
+
+        if ((checks & (Checks.Join | Checks.ServerJoin)) != 0)
+            answer = answer with { JoinGrantsRead = join is null };
+        if ((checks & (Checks.List | Checks.Read)) == 0)
+            return answer;
+
+        var read = checks.HasFlag(Checks.List) || join is not null ? await policy.CheckListAsync(requester, topic, token) : null;
+        if (read is not null && !await MayStayWithoutReadingAsync(attempt, join, token))
+            (join ?? read).Throw();
+        return answer with { ReadRefusal = read };
+    }
+
+    private async ValueTask<bool> MayStayWithoutReadingAsync(Attempt attempt, Refusal? join, CancellationToken token)
+    {
+        var spec = attempt.Change.Next!;
+        if (attempt.Call is null && (spec.IsServerTracked || attempt.Answer.ReadRefusal is null))
+            return spec is { IsServerTracked: true, Owner: not null };
+
+        return spec.PublishOnlyKey is { } key
+            && (join ?? await session.Policy.CheckJoinAsync(session.Requester, spec.Topic!, key, token))?.Scope == GrantScope.PublishOnly;
+    }
+
+    private async Task<AuthorizerAnswer> CheckFeedAsync(FeedSource source, Attempt attempt, CancellationToken token)
+    {
+        using var timeout = new CancellationTokenSource(SearchTimeout, session.Registry.Time);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(token, timeout.Token);
+        try
+        {
+            return new AuthorizerAnswer { Omitted = await source.Authorize!(attempt, end.Token) };
+        }
+        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
+        {
+            throw Refusal.CheckFailed.ToException();
+        }
+    }
+
+    private async ValueTask<Meta> CheckMetaAsync(PresenceCaller caller, Attempt attempt, CancellationToken token)
+    {
+        // The metas of a Blazor page come from the application's code.
+        var spec = attempt.Change.Next!;
+        if (session.Kind == ClientKind.Blazor)
+            return spec.Meta;
+
+        try
+        {
+            var meta = await session.Policy.CheckMetaAsync(caller, spec.Topic!, spec.Key!, spec.Meta, token);
+            session.Tracker.Settings.CheckMeta(meta);
+            return meta;
+        }
+        catch (Exception failure) when (failure is not PresenceException && attempt.Call?.ReplyTo is null && !token.IsCancellationRequested)
+        {
+            if (attempt.Call is null)
+                session.Registry.LogStampFailed(failure, LogText.Escape(spec.Topic!));
+            else
+                session.Registry.LogUpdateFailed(failure, LogText.Escape(spec.Topic!));
+            throw;
+        }
+    }
+
+    /// <summary>If the authorizer throws or takes too long, logs that, and throws an error that clients retry.</summary>
+    private async ValueTask<T> FailClosedAsync<T>(
+        Func<ClientSession, CancellationToken, ValueTask<T>> ask,
+        Action<SessionRegistry, Exception> log,
+        CancellationToken token
+    )
+    {
+        using var timeout = new CancellationTokenSource(CheckTimeout, session.Registry.Time);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(token, timeout.Token);
+        try
+        {
+            return await ask(session, end.Token);
+        }
+        catch (Exception failure) when (failure is not PresenceException && !token.IsCancellationRequested)
+        {
+            log(session.Registry, failure);
+            throw Refusal.CheckFailed.ToException();
+        }
+    }
+}

@@ -1,0 +1,63 @@
+namespace PresenceTracker.SignalR.Sessions;
+
+/// <summary>Closes a session when its token expires, or when a socket that must authenticate has not done so in time. Thread-safe.</summary>
+internal sealed class SessionExpiry(ClientSession session) : IDisposable
+{
+    // A Supabase client connects first and authenticates later.
+    private static readonly TimeSpan AuthenticateWithin = TimeSpan.FromSeconds(30);
+
+    // Timers accept at most 49 days.
+    private static readonly TimeSpan TimerMax = TimeSpan.FromDays(30);
+
+    private readonly Lock _gate = new();
+    private ITimer? _timer;
+
+    private bool MustAuthenticate =>
+        !session.Registry.Options.AllowAnonymous
+        && session is { Kind: ClientKind.Socket or ClientKind.LongPoll, Requester: { UserIds: [], IsAnonymous: true, HasApiKey: false } };
+
+    private TimeSpan? TimeLeft => session.Client.Credentials.ExpiresAt - session.Registry.Time.GetUtcNow();
+
+    /// <summary>Call it when the session starts, and after each new token.</summary>
+    public void Schedule()
+    {
+        session.Registry.Unauthenticated.Set(session, MustAuthenticate);
+        lock (_gate)
+        {
+            _timer?.Dispose();
+            if (session.CloseReason is not null || (MustAuthenticate ? AuthenticateWithin : TimeLeft) is not { } left)
+                return;
+
+            var due = TimeSpan.FromMilliseconds(Math.Ceiling(Math.Clamp(left.TotalMilliseconds, 0, TimerMax.TotalMilliseconds)));
+            using var unlinked = ExecutionContext.SuppressFlow();
+            _timer = session.Registry.Time.CreateTimer(
+                static expiry => ((SessionExpiry)expiry!).OnTimer(),
+                this,
+                due,
+                Timeout.InfiniteTimeSpan
+            );
+        }
+    }
+
+    public void Dispose()
+    {
+        session.Registry.Unauthenticated.Set(session, isWaiting: false);
+        lock (_gate)
+            _timer?.Dispose();
+    }
+
+    private void OnTimer()
+    {
+        if (MustAuthenticate)
+            session.Close(AccessPolicy.Anonymous);
+        else if (TimeLeft is not { Ticks: <= 0 })
+            Schedule();
+        else if (session.Registry.Options.CloseOnAuthenticationExpiration)
+            session.Close(Credentials.Expired);
+        else
+        {
+            session.Client.DropExpiredToken();
+            session.Reauthorize();
+        }
+    }
+}

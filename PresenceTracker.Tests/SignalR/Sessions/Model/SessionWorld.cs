@@ -1,0 +1,105 @@
+using PresenceTracker.SignalR.Errors;
+using PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.SignalR.Sessions;
+
+namespace PresenceTracker.Tests.SignalR.Sessions.Model;
+
+/// <summary>What is true outside the session: the application's database, the bans, and the presences in the tracker.</summary>
+internal sealed class SessionWorld : ISessionRules
+{
+    private static readonly Refusal Denied = new(PresenceErrorCode.Forbidden, "Forbidden.");
+
+    public PresenceHubOptions Options { get; } = new();
+
+    public TimeSpan Now { get; set; }
+
+    /// <summary>Counts the changes of access that the session was notified of.</summary>
+    public int Version { get; set; }
+
+    public int Token { get; set; }
+
+    public bool IsInvisible { get; set; }
+
+    public int RejectedMeta { get; set; } = -1;
+
+    /// <summary>The topics that the client may neither join nor read, and since when. The server may still track it there.</summary>
+    public Dictionary<string, TimeSpan> Forbidden { get; } = [];
+
+    public HashSet<string> Banned { get; } = [];
+
+    public HashSet<string> Blocked { get; } = [];
+
+    public Dictionary<(string Topic, string Key), ModelPresence> Presences { get; } = [];
+
+    public static Meta MetaOf(int number) => Metas.Parse($$"""{"n":{{number}}}""");
+
+    public Meta Stamp(Meta meta) => Metas.Parse($$"""{"client":{{meta}},"token":{{Token}}}""");
+
+    public bool Rejects(Meta meta) => meta.StructurallyEquals(MetaOf(RejectedMeta));
+
+    public Refusal? BanOf(string[] userIds, string? topic, string? key) =>
+        Banned.Contains(topic ?? "") ? new(PresenceErrorCode.Banned, "Banned.") : null;
+
+    public bool IsListed(SubscriptionSpec spec) => spec.Owner is not null && Presences.ContainsKey((spec.Topic!, spec.Key!));
+
+    public Refusal? RefusalOf(string topic) => BanOf([], topic, key: null) ?? (Forbidden.ContainsKey(topic) ? Denied : null);
+
+    /// <summary>Answers only the questions that the attempt asks, from the present state.</summary>
+    public SessionInput Authorize(Attempt attempt)
+    {
+        var (spec, checks, _) = attempt.Change;
+        var (answer, topic) = (attempt.Answer, (attempt.Call as RequestCall)?.Topic ?? spec!.Topic);
+        if (topic is null)
+        {
+            var omitted = spec!.List!.Topics.Where(name => RefusalOf(name) is not null);
+            return new SessionInput.Answered(
+                attempt,
+                new() { Omitted = omitted.ToImmutableDictionary(name => name, name => RefusalOf(name)!) }
+            );
+        }
+
+        var refusal = (checks & (Checks.Join | Checks.List | Checks.Request)) != 0 ? RefusalOf(topic) : null;
+        if (checks.HasFlag(Checks.ServerJoin))
+            (answer, refusal) = (answer with { ReadRefusal = refusal }, BanOf([], topic, key: null));
+        if (checks.HasFlag(Checks.Join))
+            answer = answer with { JoinGrantsRead = true };
+        if (checks.HasFlag(Checks.Meta))
+            (answer, refusal) = (answer with { Meta = Stamp(spec!.Meta) }, refusal ?? (Rejects(spec.Meta) ? Denied : null));
+        if (checks.HasFlag(Checks.Visibility))
+            answer = answer with { IsInvisible = IsInvisible };
+        return refusal is null ? new SessionInput.Answered(attempt, answer) : new SessionInput.Failed(attempt, refusal.ToException());
+    }
+}
+
+internal sealed record ModelPresence(Meta Meta, bool IsInvisible, bool IsServerTracked, bool IsInGrace);
+
+/// <param name="topics">Empty, except for a counts view.</param>
+internal sealed class ModelSource(params string[] topics) : IFeedSource
+{
+    public IEnumerable<string> Topics => topics;
+
+    public bool CanOmitTopics => topics.Length > 0;
+}
+
+/// <summary>A feed or an admission. The core must only pass it back, and never call it.</summary>
+internal sealed class ModelHandle(SlotId slot, string[] topics) : ITopicFollower, IDisposable
+{
+    public SlotId Slot => slot;
+
+    /// <summary>The topics whose data the feed sends.</summary>
+    public string[] Topics => topics;
+
+    public void Start() => throw new NotSupportedException();
+
+    public Task EndAsync() => throw new NotSupportedException();
+
+    public void Dispose() => throw new NotSupportedException();
+}
+
+internal sealed class ModelCall(SlotId slot, SessionCall call)
+{
+    public SlotId Slot => slot;
+
+    public SessionCall Call => call;
+}

@@ -1,0 +1,150 @@
+using PresenceTracker.SignalR.Errors;
+using PresenceTracker.SignalR.Sessions;
+
+namespace PresenceTracker.Tests.SignalR.Sessions.Model;
+
+/// <summary>Runs the production core. An effect reads the world when it starts, and its result arrives at any later time, or fails.</summary>
+internal sealed class SimulatedDriver
+{
+    private readonly Queue<SessionEffect> _effects = new();
+    private readonly List<(SessionEffect? Effect, Action Complete)> _pending = [];
+    private readonly SessionWorld _world;
+    private readonly Random _random;
+
+    public SimulatedDriver(SessionWorld world, Random random) =>
+        (_world, _random, Checker, Core) = (world, random, new(world), new(world, new("connection"), _effects));
+
+    public SessionCore Core { get; }
+
+    public SessionChecker Checker { get; }
+
+    public double FailureRate { get; set; }
+
+    public List<string> Trace { get; } = [];
+
+    private bool Fails => _random.NextDouble() < FailureRate;
+
+    /// <param name="cause">The slot that the input concerns, if it is only one.</param>
+    /// <returns>The number of effects.</returns>
+    public int Apply(SessionInput input, SlotId? cause = null)
+    {
+        Checker.OnInput(input);
+        Core.Handle(input, _world.Now);
+        var count = _effects.Count;
+        var name = ((input as SessionInput.Called)?.Call ?? (object)input).GetType().Name;
+        Trace.Add($"{name} {cause?.Name} -> {string.Join(' ', _effects.Select(effect => effect.GetType().Name))}");
+        while (_effects.TryDequeue(out var effect))
+        {
+            Checker.OnEffect(effect, cause);
+            if (Start(effect) is { } complete)
+                _pending.Add((effect, complete));
+        }
+
+        var asking = _pending.Count(item => item.Effect is SessionEffect.Authorize(var attempt) && attempt.Slot.Attempt == attempt);
+        SessionChecker.Require(asking <= 16, "Too many topics are authorized at once");
+        return count;
+    }
+
+    public void Later(Action action) => _pending.Add((null, action));
+
+    /// <summary>Completes a random one of the effects in progress.</summary>
+    public bool TryCompleteOne(Func<SessionEffect?, bool> isEligible)
+    {
+        var eligible = _pending.FindAll(item => isEligible(item.Effect));
+        if (eligible.Count == 0)
+            return false;
+
+        var next = eligible[_random.Next(eligible.Count)];
+        _pending.Remove(next);
+        next.Complete();
+        return true;
+    }
+
+    private Action? Start(SessionEffect effect)
+    {
+        switch (effect)
+        {
+            case SessionEffect.Authorize(var attempt):
+                return Authorize(attempt);
+            case SessionEffect.LoadHiddenKeys load:
+                return LoadHiddenKeys(load.Epoch);
+            case SessionEffect.Prepare prepare:
+                return () => Apply(Fails ? Failure(prepare.Attempt) : Prepare(prepare), prepare.Attempt.Slot.Id);
+            case SessionEffect.Write(var attempt):
+                var written = Fails ? Failure(attempt) : Write(attempt);
+                return () => Apply(written, attempt.Slot.Id);
+            case SessionEffect.Cleanup(var slot):
+                if (effect is SessionEffect.Untrack(_, var spec))
+                    _world.Presences.Remove((spec.Topic!, spec.Key!));
+                return () => Apply(new SessionInput.CleanedUp(slot, Error: null), slot.Id);
+            case SessionEffect.StartTimer(var slot, _):
+                return () => Apply(new SessionInput.TimerFired(slot), slot.Id);
+            case SessionEffect.StartLeaveGrace:
+                foreach (var (id, presence) in _world.Presences.ToList())
+                    _world.Presences[id] = presence with { IsInGrace = true };
+                break;
+        }
+
+        return null;
+    }
+
+    private static SessionInput Failure(Attempt attempt) => new SessionInput.Failed(attempt, new IOException("The database is down."));
+
+    private Action Authorize(Attempt attempt)
+    {
+        var (answer, version, slot) = (Fails ? Failure(attempt) : _world.Authorize(attempt), _world.Version, attempt.Slot.Id);
+        return () =>
+        {
+            var isCurrentRecheck = attempt.Call is null && version == _world.Version && attempt.Slot.Attempt == attempt;
+            Apply(answer, slot);
+            if (isCurrentRecheck)
+                Checker.CheckMuted(feed =>
+                    feed.Slot == slot && (answer is SessionInput.Failed || feed.Topics.Any(_world.Forbidden.ContainsKey))
+                );
+        };
+    }
+
+    private Action LoadHiddenKeys(int epoch)
+    {
+        var version = _world.Version;
+        SessionInput result = Fails
+            ? new SessionInput.HiddenKeysFailed(epoch, Refusal.CheckFailed)
+            : new SessionInput.HiddenKeysLoaded(epoch, HiddenKeys.Of(_world.Blocked));
+        return () =>
+        {
+            SessionChecker.Require(Apply(result) == 0 || version == _world.Version, "An outdated load of hidden keys had an effect");
+            Checker.CheckMuted(_ => version == _world.Version && result is SessionInput.HiddenKeysFailed);
+        };
+    }
+
+    private SessionInput Prepare(SessionEffect.Prepare prepare)
+    {
+        var (attempt, list, messages) = prepare;
+        var admission = attempt.NeedsAdmission ? Checker.Acquire(attempt.Slot.Id, []) : null;
+        return new SessionInput.Prepared(attempt, new(Open(list), Open(messages), admission));
+
+        ModelHandle? Open(IFeedSource? source) =>
+            source is null
+                ? null
+                : Checker.Acquire(
+                    attempt.Slot.Id,
+                    attempt.Change.Next!.Topic is { } topic ? [topic] : [.. source.Topics.Except(attempt.Answer.Omitted.Keys)]
+                );
+    }
+
+    private SessionInput Write(Attempt attempt)
+    {
+        var (spec, isTrack) = (attempt.Change.Next!, attempt.Change.Write == PresenceWrite.Track);
+        var id = (spec.Topic!, spec.Key!);
+        if (_world.Presences.TryGetValue(id, out var before) || isTrack)
+            _world.Presences[id] = new(
+                attempt.Answer.Meta,
+                attempt.Answer.IsInvisible,
+                spec.IsServerTracked,
+                !isTrack && before!.IsInGrace
+            );
+        else if (attempt.Call is not null)
+            return new SessionInput.Failed(attempt, TopicCall.NotJoined(spec.Topic!));
+        return new SessionInput.Written(attempt, "ref");
+    }
+}
