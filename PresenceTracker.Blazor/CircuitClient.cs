@@ -60,6 +60,9 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
     /// <param name="userId">The page's user when the key was chosen. If that is the key, it needs the user to stay signed in.</param>
     public SessionCall NewSubscribeCall(SubscriptionSpec spec, string? userId) => new PageCall(spec, this, userId);
 
+    public void Revoke(Func<SubscriptionSpec, bool> matches, Refusal reason) =>
+        _session?.Driver.Apply(new SessionInput.Revoked(matches, reason));
+
     public void SetConnected(bool isConnected, TimeSpan silence = default)
     {
         lock (_gate)
@@ -93,7 +96,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
             if (read > _appliedRead)
                 (_appliedRead, _caller) = (read, _caller with { UserId = userId, User = user });
             if (before is not null && before != _caller.UserId)
-                _session?.Driver.Apply(new SessionInput.Revoked(spec => spec.Key == before, SignedOut));
+                Revoke(spec => spec.Key == before, SignedOut);
             if (changed is not null || before != _caller.UserId)
                 _session?.Identify();
             return _caller;

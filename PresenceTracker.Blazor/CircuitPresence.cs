@@ -40,9 +40,6 @@ public sealed partial class CircuitPresence
     /// </summary>
     public event Action<string, string>? Removed;
 
-    /// <summary>Raised with the topic when a page that was kicked is listed there again.</summary>
-    internal event Action<string>? Rejoined;
-
     internal CircuitClient Client { get; }
 
     internal TopicQueues Queues { get; } = new();
@@ -133,14 +130,6 @@ public sealed partial class CircuitPresence
 
     internal CircuitTopic? Find(string topic) => _topics.GetValueOrDefault(topic);
 
-    /// <param name="key">Null or empty for the current user's id. Nothing is joined if the user has changed since the rejection.</param>
-    internal Task RetryJoinAsync(string topic, string? key) => RunAsync(topic, async joined =>
-        {
-            if (joined.CanRetry && joined.Key == (string.IsNullOrEmpty(key) ? await GetKeyAsync().ConfigureAwait(false) : key))
-                joined.Rejoin();
-            await joined.TrackIfPendingAsync().ConfigureAwait(false);
-        });
-
     /// <summary>Records, during prerendering, that the page will join the topic once its circuit starts.</summary>
     internal async Task ExpectJoinAsync(string topic, string? key) =>
         _pages.Begin(topic, string.IsNullOrEmpty(key) ? await GetKeyAsync() : key);
@@ -158,14 +147,17 @@ public sealed partial class CircuitPresence
     }
 
     /// <summary>Leaves all topics because the page was closed or did not reconnect in time.</summary>
-    internal Task ClosedAsync() => Task.WhenAll(_topics.Keys.Select(topic => Queues.RunAsync(topic, () => EndAsync(topic))));
-
-    internal void OnListed(string topic, string key, bool hasRejoined)
+    internal Task ClosedAsync()
     {
-        _pages.End(topic, key);
-        if (hasRejoined)
-            Rejoined?.Invoke(topic);
+        var leaving = Task.WhenAll(_topics.Keys.Select(topic => Queues.RunAsync(topic, () => EndAsync(topic))));
+
+        // A leave must not wait behind a slow join.
+        Client.Dispose();
+        Client.Revoke(spec => spec.Owner is not null && !_pages.Contains(spec.Topic!, spec.Key!), Refusal.ConnectionClosed);
+        return leaving;
     }
+
+    internal void OnListed(string topic, string key) => _pages.End(topic, key);
 
     // Raised outside the topic's queue, because a handler that waits for another call to this object would deadlock.
     internal void OnRemoved(string topic, string reason) =>

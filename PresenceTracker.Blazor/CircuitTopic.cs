@@ -3,6 +3,7 @@ using PresenceTracker.Errors;
 using PresenceTracker.Owners;
 using PresenceTracker.Protocol.Presences;
 using PresenceTracker.SignalR.Access;
+using PresenceTracker.SignalR.Client.Connections;
 using PresenceTracker.SignalR.Errors;
 using PresenceTracker.SignalR.Sessions;
 
@@ -26,6 +27,7 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
     private Owner.ConnectionOwner? _owner;
     private bool _isRemoved;
     private bool _isRetryScheduled;
+    private int _rejections;
 
     public string Key => key;
 
@@ -43,8 +45,10 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
     /// <summary>The removal that was last reported to the page; null once the page is listed again.</summary>
     public Refusal? Removal { get; private set; }
 
-    /// <summary>A user who was kicked, banned, replaced or signed out stays out until the page is reloaded or joins explicitly.</summary>
-    public bool CanRetry => Removal?.Code is PresenceErrorCode.Forbidden or PresenceErrorCode.LimitExceeded;
+    // A user who was kicked, banned, replaced or signed out stays out until the page is reloaded or joins explicitly.
+    private bool ShouldRetry =>
+        Removal?.Code is PresenceErrorCode.Forbidden or PresenceErrorCode.LimitExceeded
+        && Holders.Any(holder => holder is ComponentPresence { RetriesRejections: true });
 
     /// <summary>Lets the page in again if it is not listed. A late kick of the previous owner does not affect the new one.</summary>
     public void Rejoin()
@@ -58,6 +62,8 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
 
     public async Task TrackIfPendingAsync()
     {
+        if (_isRemoved && ShouldRetry)
+            ScheduleRetry();
         if (!IsPending || _isRemoved || page.Client is not { IsConnected: true, IsDisposed: false })
             return;
 
@@ -73,9 +79,9 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
         try
         {
             await _session.CallAsync(SlotId.OfTopic(topic), page.Client.NewSubscribeCall(spec, _userId)).ConfigureAwait(false);
-            var hasRejoined = Removal is not null;
-            (IsPending, Removal) = (false, null);
-            page.OnListed(topic, key, hasRejoined);
+            (IsPending, _rejections) = (false, 0);
+            page.OnListed(topic, key);
+            SetRemoval(null);
         }
         catch (Exception failure) when (Refusal.IsTemporary(failure))
         {
@@ -114,17 +120,26 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
     private async Task RemoveAsync(Refusal reason)
     {
         await LeaveAsync(withGrace: false).ConfigureAwait(false);
-        if (reason.Code == PresenceErrorCode.Unavailable)
-        {
-            // The page stays unlisted until the authorizer works again, because the user may have become invisible or lost access.
-            (_isRemoved, IsPending) = (false, true);
+
+        // While the authorizer fails, the page stays unlisted, because the user may have become invisible or lost access.
+        (_isRemoved, IsPending) = (reason.Code != PresenceErrorCode.Unavailable, true);
+        if (_isRemoved)
+            SetRemoval(reason);
+        if (!_isRemoved || ShouldRetry)
             ScheduleRetry();
-        }
-        else if (Removal?.Message != (Removal = reason).Message)
-        {
-            // Each reason is reported once, or a Removed handler that rejoins would loop for as long as a ban lasts.
+    }
+
+    // Each reason is reported once, or a Removed handler that rejoins would loop for as long as a ban lasts.
+    private void SetRemoval(Refusal? reason)
+    {
+        (var previous, Removal) = (Removal, reason);
+        if (previous?.Message == reason?.Message)
+            return;
+
+        if (reason is not null)
             page.OnRemoved(topic, reason.Message);
-        }
+        foreach (var component in Holders.OfType<ComponentPresence>())
+            page.Background.Observe(nameof(CircuitTopic), component.OnRemovalChangedAsync());
     }
 
     private void ScheduleRetry()
@@ -134,9 +149,12 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
 
         async Task RetryAsync()
         {
-            await Task.Delay(RetryAfter).ConfigureAwait(false);
-            _isRetryScheduled = false;
-            await page.Queues.RunAsync(topic, TrackIfPendingAsync).ConfigureAwait(false);
+            await Task.Delay(_isRemoved ? RetryDelay.Of(_rejections++, Random.Shared.NextDouble()) : RetryAfter).ConfigureAwait(false);
+            await page.Queues.RunAsync(topic, () =>
+            {
+                (_isRetryScheduled, _isRemoved) = (false, _isRemoved && !ShouldRetry);
+                return page.Find(topic) == this ? TrackIfPendingAsync() : Task.CompletedTask;
+            });
         }
     }
 }

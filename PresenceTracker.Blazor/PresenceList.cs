@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Components;
 using Microsoft.AspNetCore.Components.Rendering;
 using Microsoft.AspNetCore.Components.Web;
+using PresenceTracker.Blazor.Client;
 using PresenceTracker.Errors;
 using PresenceTracker.Protocol.Presences;
 using PresenceTracker.SignalR.Errors;
@@ -34,11 +35,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     private CancellationTokenSource? _end;
     private HiddenKeysSource? _hiddenKeys;
     private (string Topic, string? Key)? _watched;
-    private string? _joined;
-    private string? _removalReason;
-
-    // Why the user is not listed. It stays on display when the list recovers from a failure.
-    private string? _joinRemovalReason;
+    private string? _listRefusal;
 
     // Null while the user may not see the topic.
     private TopicView? _room;
@@ -80,21 +77,13 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     [Inject]
     private CircuitPresence Circuit { get; set; } = null!;
 
+    private ComponentPresence Presence => field ??= new(Circuit, () => InvokeAsync(ShowRemovalChangeAsync));
+
     public async ValueTask DisposeAsync()
     {
-        Circuit.Removed -= ShowRemoval;
-        Circuit.Rejoined -= HideRemoval;
         StopLiveUpdates();
         _watched = null;
-        var joined = _joined;
-        _joined = null;
-        await (joined is null ? Task.CompletedTask : Circuit.RemoveHolderAsync(this, joined));
-    }
-
-    protected override void OnInitialized()
-    {
-        Circuit.Removed += ShowRemoval;
-        Circuit.Rejoined += HideRemoval;
+        await Presence.MoveToAsync(topic: null);
     }
 
     protected override async Task OnParametersSetAsync()
@@ -107,44 +96,25 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
             : Key
         );
         if (_watched != watched)
-        {
-            _joinRemovalReason = null;
             await WatchAsync(watched);
-        }
         else if (_room is not null)
-        {
             _room = ListVisible(Topic);
-        }
 
         // The parameters changed or the component was disposed during the await.
         if (_watched != watched)
             return;
 
-        if (!RendererInfo.IsInteractive)
-        {
-            await (WatchOnly ? Task.CompletedTask : Circuit.ExpectJoinAsync(Topic, Key));
-            return;
-        }
-
-        var (before, joined) = (_joined, WatchOnly ? null : Topic);
-        _joined = joined;
-
-        // The join goes first, so that friends do not see the user go offline in between.
-        await (joined is null ? Task.CompletedTask : JoinAsync(joined));
-        await (before is null || before == _joined ? Task.CompletedTask : Circuit.RemoveHolderAsync(this, before));
+        if (WatchOnly)
+            await Presence.MoveToAsync(topic: null);
+        else if (RendererInfo.IsInteractive)
+            await Presence.MoveToAsync(Topic, Key, Meta is null ? null : Tracker.CreateMeta(Meta));
+        else
+            await Circuit.ExpectJoinAsync(Topic, Key);
     }
 
     protected override void BuildRenderTree(RenderTreeBuilder builder)
     {
-        if (_removalReason is not null)
-        {
-            builder.OpenElement(0, "p");
-            builder.AddAttribute(1, "class", "presence-removed");
-            builder.AddAttribute(2, "role", "alert");
-            builder.AddContent(3, _removalReason);
-            builder.CloseElement();
-        }
-
+        builder.AddContent(0, ComponentErrors.Alert(Presence.RemovalReason ?? _listRefusal));
         if (_room is not null && ChildContent is not null)
         {
             builder.AddContent(4, ChildContent, _room);
@@ -158,7 +128,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     private async Task WatchAsync((string Topic, string? Key) watched)
     {
         StopLiveUpdates();
-        (_watched, _room, _removalReason) = (watched, null, null);
+        (_watched, _room, _listRefusal) = (watched, null, null);
         var end = (_end = new CancellationTokenSource()).Token;
         var refusal = await SubscribeAsync(watched.Topic, watched.Key, end, revoked => InvokeAsync(() =>
             {
@@ -166,14 +136,14 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
                     return;
 
                 StopLiveUpdates();
-                (_room, _removalReason) = (null, TextOf(Circuit.TextOf(revoked, watched.Topic, watched.Key)));
+                (_room, _listRefusal) = (null, Circuit.TextOf(revoked, watched.Topic, watched.Key));
                 RetryIfTemporary(revoked, watched);
                 StateHasChanged();
             }));
         if (end.IsCancellationRequested)
             return;
 
-        _removalReason = refusal?.Message ?? _joinRemovalReason;
+        _listRefusal = refusal?.Message;
         if (refusal is not null)
         {
             RetryIfTemporary(refusal, watched);
@@ -228,23 +198,6 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
                 await WatchAsync(watched);
                 StateHasChanged();
             }
-        }
-    }
-
-    private static string TextOf(string reason) => reason.Length == 0 ? "removed" : reason;
-
-    private async Task JoinAsync(string topic)
-    {
-        var meta = Meta is null ? null : Tracker.CreateMeta(Meta);
-        try
-        {
-            await Circuit.AddHolderAsync(this, topic, Key, meta);
-        }
-        catch (InvalidOperationException)
-        {
-            // The component that this one replaces may still hold the topic under another key. Retry after Blazor has disposed it.
-            await Task.Yield();
-            await (_joined == topic ? Circuit.AddHolderAsync(this, topic, Key, meta) : Task.CompletedTask);
         }
     }
 
@@ -359,33 +312,12 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
             && (room.MetaCount == 0 || (!_hiddenKeys!.Current.IsEmpty && TopicDiff.Between(_room, room).Events.IsEmpty))
         );
 
-    private void ShowRemoval(string topic, string reason) =>
-        Circuit.Background.Observe(
-            nameof(PresenceList),
-            InvokeAsync(() =>
-            {
-                if (topic == _joined)
-                {
-                    _removalReason = _joinRemovalReason = TextOf(reason);
-                    StateHasChanged();
-                }
-            })
-        );
-
-    private void HideRemoval(string topic) =>
-        Circuit.Background.Observe(
-            nameof(PresenceList),
-            InvokeAsync(async () =>
-            {
-                if (topic == _joined)
-                {
-                    _removalReason = _joinRemovalReason = null;
-                    if (_room is null && _watched is { } watched)
-                        await WatchAsync(watched);
-                    StateHasChanged();
-                }
-            })
-        );
+    private async Task ShowRemovalChangeAsync()
+    {
+        if (Presence.RemovalReason is null && _room is null && _watched is { } watched)
+            await WatchAsync(watched);
+        StateHasChanged();
+    }
 
     private void StopLiveUpdates()
     {

@@ -7,7 +7,7 @@ internal static class Bans
     /// <returns>Why the key may not use the topic; null if it may.</returns>
     public static Refusal? RefusalOf(Tracker tracker, string topic, string? key) =>
         topic is Tracker.BansTopic or Tracker.HandlersTopic ? new(PresenceErrorCode.ReservedName, $"The topic '{topic}' is reserved.")
-        : key is not null && tracker.FindBan(topic, key) is { } ban ? new(PresenceErrorCode.Banned, ban.ToString())
+        : key is not null && tracker.FindBan(topic, key) is { } ban ? new(PresenceErrorCode.Banned, ban.ToString()) { IsTrackerBan = true }
         : null;
 
     /// <summary>Also rejects a connection that has ever been authenticated as a banned user.</summary>

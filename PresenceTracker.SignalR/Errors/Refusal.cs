@@ -30,6 +30,9 @@ internal sealed record Refusal(PresenceErrorCode Code, string Message)
     /// <summary>The part of the access that is granted nevertheless. Code that does not know the scope denies everything.</summary>
     public GrantScope Scope { get; init; }
 
+    /// <summary>Whether a ban in the tracker is the cause. An authorizer can use the same code for bans of its own.</summary>
+    public bool IsTrackerBan { get; init; }
+
     /// <summary>The HTTP status.</summary>
     public int Status =>
         Code switch

@@ -38,9 +38,6 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
             policy.CheckRules(RequesterOf(context), topic: null, key: null)?.Throw();
     }
 
-    /// <exception cref="PresenceRefusedException">The caller may not read the topic.</exception>
-    public async Task CheckTopicAsync(HttpContext context, string topic) => (await RefusalToListAsync(context, topic))?.Throw();
-
     /// <summary>The keys that appear offline to the caller. Nothing is hidden from a backend, or on the admin page.</summary>
     /// <exception cref="PresenceRefusedException">The authorizer rejected the caller, failed, timed out or returned too many keys.</exception>
     public async Task<HiddenKeys> HiddenKeysAsync(HttpContext context) =>
@@ -53,15 +50,21 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
     /// <exception cref="PresenceRefusedException">The caller may not read the topic.</exception>
     public async Task<HiddenKeys> ReadTopicAsync(HttpContext context, string topic, ViewQuery? query = null)
     {
-        return HasApiKey(context) ? HiddenKeys.None : (await RequestAsync(context, reads: true, AuthorizeAsync)).Hidden;
+        if (HasApiKey(context))
+            return HiddenKeys.None;
 
-        async Task<bool> AuthorizeAsync(Requester requester, CancellationToken token)
+        var (omitted, hidden) = await RequestAsync<string[]>(context, reads: true, async (requester, token) =>
         {
             var refusal = await policy.CheckListAsync(requester, topic, token);
-            if (refusal?.Scope == GrantScope.WatchedKeysOnly && query?.Kind == ViewKind.Keys)
-                refusal = await policy.CheckKeysAsync(requester, query.Keys, token);
-            return refusal is null ? true : throw refusal.ToException();
-        }
+            if (refusal?.Scope != GrantScope.WatchedKeysOnly || query?.Kind != ViewKind.Keys)
+                return refusal is null ? [] : throw refusal.ToException();
+
+            // The query also has each unsplit value of the parameter, such as "ann,cat". Those are omitted instead of checked.
+            var unsplit = Array.FindAll(query.Keys, key => key.Contains(',') || key != key.Trim());
+            (await policy.CheckKeysAsync(requester, [.. query.Keys.Except(unsplit)], token))?.Throw();
+            return unsplit;
+        });
+        return omitted is [] ? hidden : HiddenKeys.Of([.. hidden, .. omitted]);
     }
 
     /// <summary>The rate limiter of the user or, for an anonymous caller, of the IP address.</summary>
@@ -82,9 +85,10 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
 
         var requester = RequesterOf(context);
         var key = requester.Caller.UserId is { } user && tracker.GetAllByKey(topic, user).Count > 0 ? user : null;
-        (
-            await RequestAsync(context, reads: false, (current, token) => policy.CheckSendAsync(current, topic, key, name, token).AsTask())
-        ).Result?.Throw();
+        var (refusal, _) = await RequestAsync(context, reads: false, async (current, token) =>
+            await policy.CheckSendAsync(current, topic, key, name, token)
+        );
+        refusal?.Throw();
         if (sender is not null && sender != key)
             throw new PresenceRefusedException("Setting the query parameter 'sender' requires the API key.");
         return key;
@@ -109,23 +113,25 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
         var (topics, hidden) = await RequestAsync(context, reads: true, async (requester, token) =>
         {
             (await policy.CheckKeysAsync(requester, [key], token))?.Throw();
-            string[] all = [.. tracker.TopicsOf(key)];
-            return all.Except((await policy.FindUnlistableAsync(requester, all, token)).Keys).ToList();
+            return await ListableAsync(requester, tracker.TopicsOf(key), token);
         });
         return hidden.Contains(key) ? null : topics;
     }
 
-    /// <returns>Those of the topics that the caller may list.</returns>
-    public async Task<IReadOnlyList<string>> ListableAsync(HttpContext context, IEnumerable<string> topics)
+    /// <summary>Returns those of the presences that the caller may see.</summary>
+    /// <param name="topic">The topic of all presences, if the caller has named one.</param>
+    public async Task<IEnumerable<Presence>> ReadPresencesAsync(HttpContext context, string? topic, IReadOnlyCollection<Presence> found)
     {
-        var listed = new List<string>();
-        foreach (var topic in topics)
-        {
-            if (await RefusalToListAsync(context, topic) is null)
-                listed.Add(topic);
-        }
+        if (HasApiKey(context))
+            return found;
 
-        return listed;
+        var (topics, hidden) = topic is not null
+            ? (new List<string> { topic }, await ReadTopicAsync(context, topic))
+            : await RequestAsync(context, reads: true, (requester, token) =>
+                ListableAsync(requester, found.Select(presence => presence.Topic), token)
+            );
+        var listable = topics.ToHashSet();
+        return found.Where(presence => listable.Contains(presence.Topic) && !hidden.Contains(presence.Key));
     }
 
     /// <summary>Starts the session of an event stream. It ends with the request.</summary>
@@ -177,6 +183,16 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
         return new Requester(caller, HasApiKey: false, caller.UserId is null ? [] : [caller.UserId]);
     }
 
-    private async ValueTask<Refusal?> RefusalToListAsync(HttpContext context, string topic) =>
-        HasApiKey(context) ? null : await policy.CheckListAsync(RequesterOf(context), topic, context.RequestAborted);
+    // One at a time, because the authorizer may use services of the request.
+    private async Task<List<string>> ListableAsync(Requester requester, IEnumerable<string> topics, CancellationToken token)
+    {
+        var listable = new List<string>();
+        foreach (var topic in topics.Distinct())
+        {
+            if (await policy.CheckListAsync(requester, topic, token) is null)
+                listable.Add(topic);
+        }
+
+        return listable;
+    }
 }

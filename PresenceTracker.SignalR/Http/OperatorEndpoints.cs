@@ -74,17 +74,8 @@ internal static class OperatorEndpoints
         if (withInvisible && !access.HasApiKey(context))
             throw new PresenceRefusedException("Listing invisible presences requires the API key.");
 
-        if (topic is not null)
-            await access.CheckTopicAsync(context, topic);
-
-        var hidden = await access.HiddenKeysAsync(context);
-        var found = Find(topic, key, owner, tracker, allowTopicOnly: true)
-            .Where(presence => !hidden.Contains(presence.Key) && (withInvisible || !presence.IsInvisible))
-            .ToList();
-        var listable = (
-            await access.ListableAsync(context, found.Select(presence => presence.Topic).Distinct(StringComparer.Ordinal))
-        ).ToHashSet(StringComparer.Ordinal);
-        return Rows([.. found.Where(presence => listable.Contains(presence.Topic))]);
+        var found = await access.ReadPresencesAsync(context, topic, Find(topic, key, owner, tracker, allowTopicOnly: true));
+        return Rows([.. found.Where(presence => withInvisible || !presence.IsInvisible)]);
     }
 
     private static Ok<PresenceRows> List(string? topic, string? key, string? owner, Tracker tracker) =>

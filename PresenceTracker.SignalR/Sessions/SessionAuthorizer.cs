@@ -95,6 +95,10 @@ internal readonly struct SessionAuthorizer(ClientSession session)
         var read = checks.HasFlag(Checks.List) || join is not null ? await policy.CheckListAsync(requester, topic, token) : null;
         if (read is not null && !await MayStayWithoutReadingAsync(attempt, join, token))
             (join ?? read).Throw();
+
+        // A silent channel can only begin to receive by joining again.
+        if (attempt.Call is null && read is null && answer.ReadRefusal is not null && spec.PublishOnlyKey is not null)
+            throw new PresenceRefusedException("You may now read this topic. Join it again.", PresenceErrorCode.Unavailable);
         return answer with { ReadRefusal = read };
     }
 

@@ -35,7 +35,7 @@ internal sealed class SocketChannel(SocketConnection connection, string topic, s
     public bool IsSupabase => Join.IsSupabase;
 
     /// <summary>Whether a frame with this join ref belongs to this channel.</summary>
-    public bool MatchesJoinRef(string joinRef) => !HasClientJoinRef || joinRef == JoinRef || joinRef == RefusedJoinRef;
+    public bool MatchesJoinRef(string? joinRef) => joinRef is null || !HasClientJoinRef || joinRef == JoinRef || joinRef == RefusedJoinRef;
 
     /// <summary>The encoded prefix of every frame that is pushed to this channel.</summary>
     public ReadOnlyMemory<byte> PushPrefix { get; } = SocketFrames.PushPrefix(connection.Version, joinRef, topic);

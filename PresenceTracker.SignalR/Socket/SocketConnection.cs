@@ -60,6 +60,9 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
     /// <summary>How long the client had been silent when the server dropped it; zero if the client closed the connection.</summary>
     public TimeSpan Silence { get; private set; }
 
+    /// <summary>The size of the last frame that was received.</summary>
+    public int LastFrameBytes { get; private set; }
+
     /// <returns>Null when the connection is closed or broken.</returns>
     // A receive waits for seconds, so a new state machine for each would survive garbage collections and lengthen their pauses.
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
@@ -71,6 +74,8 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
             {
                 continue;
             }
+
+            LastFrameBytes = message.Length;
 
             // Some clients send JSON in binary frames, so the frame type alone does not identify the format.
             if (isBinary && message.Span is not [(byte)'[' or (byte)'{', ..])

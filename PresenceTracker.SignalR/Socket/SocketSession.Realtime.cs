@@ -96,29 +96,30 @@ internal sealed partial class SocketSession
             return Task.CompletedTask;
 
         Session.Limits.TakeCall();
-        var before = Caller.UserId ?? _lastUser;
-        if (!await _user.SignInAsync(token, Aborted))
-            return Task.CompletedTask;
-
-        _lastUser = Caller.UserId ?? before;
-        var previous = _channels.Values.Where(channel => channel.IsSupabase && before is not null && before != _lastUser);
-        var untracking = Task.WhenAll(previous.Select(channel => _presences.CallAsync(channel.Room, new UntrackCall())));
-
-        // A channel that the new user may not have ends by itself, and a failed untrack closes the connection.
-        return Task.WhenAll(Task.WhenAny(untracking), _presences.IdentityChangedAsync());
+        return await _user.SignInAsync(token, BeforeUserChangeAsync, Aborted) ? _presences.IdentityChangedAsync() : Task.CompletedTask;
     }
 
-    /// <summary>Whether the frame can change the identity. Its channel may still be joining.</summary>
+    private async Task BeforeUserChangeAsync(string? userId)
+    {
+        var before = Caller.UserId ?? _lastUser;
+        _lastUser = userId ?? before;
+        if (before is null || before == _lastUser)
+            return;
+
+        // The frames that the previous user sent must not run as the next one. A failed untrack closes the connection.
+        await _frames.WhenAll();
+        foreach (var channel in _channels.Values.Where(channel => channel.IsSupabase))
+            await Task.WhenAny(_presences.CallAsync(channel.Room, new UntrackCall()));
+    }
+
     private bool MayHaveToken(SocketFrame frame) =>
         frame.Error is null
         && frame.Topic.StartsWith(SocketJoin.RealtimePrefix, StringComparison.Ordinal)
-        && (
-            frame.Event == Join
-            || (
-                EqualsIgnoreCase(frame.Event, "access_token")
-                && (_frames.IsBusy(frame.Topic) || _channels.GetValueOrDefault(frame.Topic)?.IsSupabase == true)
-            )
-        );
+        && (frame.Event == Join || (EqualsIgnoreCase(frame.Event, "access_token") && IsJoinedOrJoining(frame)));
+
+    private bool IsJoinedOrJoining(SocketFrame frame) =>
+        _frames.IsBusy(frame.Topic)
+        || (_channels.GetValueOrDefault(frame.Topic) is { IsSupabase: true } channel && channel.MatchesJoinRef(frame.JoinRef));
 
     // Resolved on each use, because the user's token can arrive after the join.
     private string KeyOf(SocketChannel channel) => channel.Join.Key ?? Caller.UserId ?? channel.GeneratedKey!;

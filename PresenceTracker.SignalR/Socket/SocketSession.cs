@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
-using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -175,14 +174,7 @@ internal sealed partial class SocketSession : IPresenceClient
 
         // Tokens take effect in the order of their arrival, whatever their topics wait for.
         var signIn = _closeReason is null && MayHaveToken(frame) ? (await Task.WhenAny(SignInAsync(frame))).Unwrap() : null;
-        var payloadBytes = frame.Payload.ValueKind == JsonValueKind.Undefined ? 0 : JsonMarshal.GetRawUtf8Value(frame.Payload).Length;
-        var bytes =
-            FrameOverheadBytes
-            + payloadBytes
-            + frame.Topic.Length
-            + frame.Event.Length
-            + (frame.Ref?.Length ?? 0)
-            + (frame.JoinRef?.Length ?? 0);
+        var bytes = FrameOverheadBytes + _connection.LastFrameBytes;
         var mayReadAhead = Interlocked.Add(ref _readAheadBytes, bytes) <= ReadAheadBytesMax;
         var handling = _frames.RunAsync(frame.Topic, async () =>
         {
@@ -252,7 +244,7 @@ internal sealed partial class SocketSession : IPresenceClient
                 break;
             case var _ when channel is null:
                 throw new PresenceRefusedException("unmatched topic", PresenceErrorCode.NotJoined);
-            case var _ when frame.JoinRef is not null && !channel.MatchesJoinRef(frame.JoinRef):
+            case var _ when !channel.MatchesJoinRef(frame.JoinRef):
                 // The frame belongs to an earlier join, so ignore it.
                 break;
             case Leave:

@@ -45,9 +45,10 @@ internal sealed partial class SocketUser
     /// project, the identity of the request applies again.
     /// </summary>
     /// <param name="token">Null if the client has signed out.</param>
+    /// <param name="beforeChange">Receives the new user ID. The new identity applies when it has completed.</param>
     /// <returns>Whether the identity has changed.</returns>
     /// <exception cref="LimitExceededException">The token is too long.</exception>
-    public async Task<bool> SignInAsync(string? token, CancellationToken aborted)
+    public async Task<bool> SignInAsync(string? token, Func<string?, Task> beforeChange, CancellationToken aborted)
     {
         BearerAuthenticator.CheckLength(token);
         var before = _current;
@@ -56,10 +57,12 @@ internal sealed partial class SocketUser
             var result = await _authenticator.AuthenticateAsync(token, BearerAuthenticator.UseDefaultSchemeAsync, aborted);
             var expiresAt = BearerAuthenticator.ExpiryOf(result);
             var credentials = _initialIdentity.Credentials with { ExpiresAt = expiresAt };
-            _current =
+            var next =
                 result.Principal is { } user && !(expiresAt <= _time.GetUtcNow())
                     ? new(_initialIdentity.Caller with { UserId = IdOf(user), User = user }, credentials, token)
                     : _initialIdentity;
+            await beforeChange(next.Caller.UserId);
+            _current = next;
             if (_current.Token is null)
                 _rejected = (token, _time.GetTimestamp());
 

@@ -256,7 +256,7 @@ internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? ow
 
     private void StartChecks()
     {
-        while (_runningChecks < ConcurrentChecksMax && _queuedChecks.First?.Value is { } attempt)
+        while (_queuedChecks.First?.Value is { } attempt && MayStart(attempt))
         {
             _queuedChecks.RemoveFirst();
             if (attempt.Slot.Attempt != attempt)
@@ -266,6 +266,11 @@ internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? ow
             Emit(new SessionEffect.Authorize(attempt));
         }
     }
+
+    // One recheck can always run, even if slow calls have taken every place.
+    private bool MayStart(Attempt attempt) =>
+        _runningChecks < ConcurrentChecksMax
+        || (attempt.Call is null && !_slots.Values.Any(static slot => slot.Attempt is { Call: null, Phase: AttemptPhase.Asking }));
 
     private void Settle()
     {

@@ -137,7 +137,7 @@ internal sealed class Slot(SlotId id, SessionCore core)
         }
         else if (attempt.Call?.ReplyTo is null && !(attempt.Call is DeferredUpdateCall && Refusal.IsTemporary(error)))
         {
-            Revoke(reason);
+            Revoke(Refusal.IsTemporary(error) ? reason with { Code = PresenceErrorCode.Unavailable } : reason);
         }
     }
 
@@ -339,7 +339,7 @@ internal sealed class Slot(SlotId id, SessionCore core)
 
     private IEnumerable<string> BannedTopics() =>
         Grant is { Spec.List.CanOmitTopics: true }
-            ? Grant.Answer.Omitted.Where(topic => topic.Value.Code == PresenceErrorCode.Banned).Select(topic => topic.Key)
+            ? Grant.Answer.Omitted.Where(topic => topic.Value.IsTrackerBan).Select(topic => topic.Key)
             : [];
 
     // No event reports that a ban has expired or was lifted, so omitted topics are polled.
@@ -380,8 +380,13 @@ internal sealed class Slot(SlotId id, SessionCore core)
         Abandon();
         if (core.IsDisconnected && Grant is not null)
             Content.Replace(Grant with { List = null, Messages = null });
-        Content.Reject(reason);
-        while (!IsWriting && _calls.TryDequeue(out var call))
+
+        // A leave that has taken effect gets its usual reply.
+        if (Grant is not null)
+            Content.Reject(reason);
+        else if (!Content.IsCleaningUp)
+            Content.Confirm();
+        while (!IsWriting && (Grant is not null || !Content.NeedsConfirmation) && _calls.TryDequeue(out var call))
             core.Reply(call, result: null, reason.ToException());
     }
 }

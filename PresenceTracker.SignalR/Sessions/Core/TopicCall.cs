@@ -139,9 +139,21 @@ internal sealed record ListenCall(IFeedSource Messages) : TopicCall
             return new(spec);
 
         CheckTopicCount(slot, static other => other?.Messages is null ? 0 : 1);
-        var mayRead = spec.HasClientJoined && slot.Grant!.Answer.JoinGrantsRead && slot.Core.Rules.IsListed(spec);
-        var rate = mayRead && !spec.HasListened ? Checks.None : Checks.Rate;
-        return new(spec with { Messages = Messages, HasListened = true }, rate | (mayRead ? Checks.None : Checks.List));
+        var hasJoined = spec.HasClientJoined && slot.Core.Rules.IsListed(spec);
+
+        // The answer for a presence that the server tracks says nothing about the client's own rights.
+        var rights =
+            hasJoined && spec.IsServerTracked ? Checks.Join | Checks.Read
+            : hasJoined && slot.Grant!.Answer.JoinGrantsRead ? Checks.None
+            : Checks.List;
+        return new(
+            spec with
+            {
+                Messages = Messages,
+                HasListened = true,
+            },
+            rights == Checks.None && !spec.HasListened ? rights : rights | Checks.Rate
+        );
     }
 }
 

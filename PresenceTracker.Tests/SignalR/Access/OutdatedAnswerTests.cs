@@ -47,6 +47,12 @@ public sealed class OutdatedAnswerTests(ApplicationCluster cluster) : IClassFixt
             await TrackAsync(visitor, marker: 1);
             gate.Release();
             await TrackAsync(visitor, marker: 2);
+
+            // By the time another client has its list, the outdated answer has had its effect.
+            cluster.Members.Add("witness");
+            await using var witness = row.NewProbe();
+            await witness.OpenAsync(visitor with { User = "witness" });
+            await witness.UntilAsync(visitor.MarkerKey(1));
             reload.Release();
             await opening;
 

@@ -18,7 +18,7 @@ public sealed class ServerTrackingTests : WebServerTest
 
     public override async Task InitializeAsync()
     {
-        // The server closes a connection if revoking its access takes too long. The fake clock prevents that timeout.
+        // A recheck fails if it takes too long. The fake clock prevents that timeout.
         _app = DisposeAfterTest(
             await HubApp.StartAsync(
                 authorizer: _authorizer,
@@ -89,6 +89,19 @@ public sealed class ServerTrackingTests : WebServerTest
         await _ann.CallAsync("SendToTopic", Topic, "typing", true);
     }
 
+    [Fact]
+    public async Task Being_tracked_does_not_preserve_the_right_to_listen_from_an_earlier_join()
+    {
+        _authorizer.ClientsMayJoin = true;
+        await _ann.CallAsync("TrackPresence", Room, null, null);
+        await _ann.CallAsync("Audit", Room);
+
+        _authorizer.ClientsMayJoin = false;
+        await _app.Tracker.ReauthorizeAndWaitAsync("ann");
+
+        await _ann.AssertRejectedAsync("Moderators only", "ListenToTopic", Room);
+    }
+
     internal sealed class AuditHub : PresenceHub
     {
         private readonly HubPresence _presence;
@@ -97,6 +110,8 @@ public sealed class ServerTrackingTests : WebServerTest
             : base(presence) => _presence = presence;
 
         public override Task OnConnectedAsync() => _presence.TrackAsync(Context, Topic, null, new { ip = "real" });
+
+        public Task<string> Audit(string topic) => _presence.TrackAsync(Context, topic);
 
         public Task<string> Move() => _presence.UpdateAsync(Context, Topic, new { ip = "moved" });
     }

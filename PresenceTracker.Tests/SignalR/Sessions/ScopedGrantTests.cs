@@ -13,7 +13,6 @@ public sealed class ScopedGrantTests : SessionTest
     {
         await StartAsync();
         Database.Topics[A] = (PresenceAccess.PublishOnly, PresenceAccess.WatchedKeysOnly);
-        Database.Strangers = ["secret-user"];
         await CauseActivityAsync(A, "secret");
         await Tracker.TrackAsync(A, "ann", Owner.Connection("ann"));
     }
@@ -43,6 +42,19 @@ public sealed class ScopedGrantTests : SessionTest
 
         await bob.UntilAsync("Forbidden");
         await AssertReceivesOnlyAsync(bob, open: "realtime:open", closed: B);
+    }
+
+    [Theory]
+    [InlineData(ClientProtocol.Phoenix)]
+    [InlineData(ClientProtocol.Supabase)]
+    public async Task A_silent_channel_is_asked_to_rejoin_when_it_may_read(ClientProtocol protocol)
+    {
+        var bob = await ConnectAsync(protocol, "bob", A);
+
+        Database.Topics.Clear();
+        await Tracker.ReauthorizeAsync("bob");
+
+        Assert.Contains("Join it again", await bob.UntilAsync("phx_error"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -76,7 +88,7 @@ public sealed class ScopedGrantTests : SessionTest
         await bob.UntilAsync("\"ann\"");
         bob.Frames.Clear();
 
-        Database.Strangers = ["ann"];
+        Database.Friends = ["cat", "secret-user"];
         await Tracker.ReauthorizeAsync("bob");
 
         Assert.Contains("\"reset\":true", await bob.UntilAsync("secret-user"), StringComparison.Ordinal);

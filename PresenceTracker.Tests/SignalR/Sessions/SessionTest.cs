@@ -75,7 +75,7 @@ internal sealed class DatabaseAuthorizer : IPresenceAuthorizer
 
     public ConcurrentDictionary<string, (PresenceAccess Join, PresenceAccess List)> Topics { get; } = new();
 
-    public string[] Strangers { get; set; } = [];
+    public string[] Friends { get; set; } = ["ann", "cat"];
 
     public string[] Invisible { get; set; } = [];
 
@@ -91,7 +91,7 @@ internal sealed class DatabaseAuthorizer : IPresenceAuthorizer
         PresenceCaller caller,
         IReadOnlyCollection<string> keys,
         CancellationToken cancellationToken
-    ) => new(keys.Intersect(Strangers).Any() ? Denied : PresenceAccess.Allowed);
+    ) => new(keys.Except(Friends).Any() ? Denied : PresenceAccess.Allowed);
 
     public ValueTask<PresenceAccess> MayShowAsync(
         PresenceCaller caller,

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Components.Authorization;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.SignalR.Sessions;
 using PresenceTracker.Tests.SignalR.Access;
+using PresenceTracker.Tests.SignalR.HiddenUsers;
 
 namespace PresenceTracker.Tests.SignalR.Sessions;
 
@@ -59,6 +60,56 @@ public sealed class SlowAuthorizerTests : SessionTest
 
         await bob.UntilAsync("public-user");
         bob.AssertNoFrameHas("secret-user");
+    }
+
+    [Fact]
+    public async Task A_Blazor_list_ignores_a_load_of_hidden_keys_that_a_later_one_has_superseded()
+    {
+        await StartAsync();
+        var screen = new Screen("Blazor", Detail.Keys);
+        DisposeAfterTest(await InteractiveList.RenderAsync(await OpenPageAsync("bob"), A, screen));
+
+        await SupersedeHangingLoadAsync();
+
+        await Expect.UntilAsync(() => screen.Text == "public-user", "the list", () => screen.Text);
+        Assert.DoesNotContain(Log.Entries, entry => entry.Level >= LogLevel.Error);
+    }
+
+    [Fact]
+    public async Task Frames_that_wait_for_the_authorizer_do_not_run_as_the_next_Supabase_user()
+    {
+        await StartAsync();
+        await using var room = await Tracker.SubscribeAsync(A);
+        var (client, gate) = (await ConnectAsync(ClientProtocol.Supabase, "ann"), Database.Gates.Hold(A));
+        await client.JoinAsync(A);
+        var switching = client.CallAsync(A, "access_token", new { access_token = TestTokens.For("bob") });
+        await gate.AskedAsync();
+        await ConnectAsync(ClientProtocol.Hub, "cat", B);
+
+        gate.Release();
+
+        await client.SucceedsAsync(switching);
+        Assert.Equal("ann", (await room.NextEventAsync()).Presence.Key);
+        Assert.Empty(Tracker.List(A));
+    }
+
+    [Fact]
+    public async Task A_Blazor_page_that_closes_during_a_slow_update_leaves_without_the_leave_grace()
+    {
+        await StartAsync();
+        var page = await OpenPageAsync("bob");
+        await page.Presence.JoinAsync(A);
+        await using var room = await Tracker.SubscribeAsync(A);
+        var gate = Database.Gates.Hold(A);
+        var updating = page.Presence.JoinAsync(A, key: null, new { away = true });
+        await gate.AskedAsync();
+
+        await page.CloseAsync();
+        await page.DisposeAsync();
+
+        await updating.InTime();
+        Assert.Equal(LeaveReason.Untracked, (await room.NextEventAsync()).Reason);
+        Assert.Empty(Tracker.List(A));
     }
 
     [Fact]

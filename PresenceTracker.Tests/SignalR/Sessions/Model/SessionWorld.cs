@@ -39,7 +39,7 @@ internal sealed class SessionWorld : ISessionRules
     public bool Rejects(Meta meta) => meta.StructurallyEquals(MetaOf(RejectedMeta));
 
     public Refusal? BanOf(string[] userIds, string? topic, string? key) =>
-        Banned.Contains(topic ?? "") ? new(PresenceErrorCode.Banned, "Banned.") : null;
+        Banned.Contains(topic ?? "") ? new(PresenceErrorCode.Banned, "Banned.") { IsTrackerBan = true } : null;
 
     public bool IsListed(SubscriptionSpec spec) => spec.Owner is not null && Presences.ContainsKey((spec.Topic!, spec.Key!));
 
@@ -62,7 +62,7 @@ internal sealed class SessionWorld : ISessionRules
         var refusal = (checks & (Checks.Join | Checks.List | Checks.Request)) != 0 ? RefusalOf(topic) : null;
         if (checks.HasFlag(Checks.ServerJoin))
             (answer, refusal) = (answer with { ReadRefusal = refusal }, BanOf([], topic, key: null));
-        if (checks.HasFlag(Checks.Join))
+        if ((checks & (Checks.Join | Checks.ServerJoin)) != 0)
             answer = answer with { JoinGrantsRead = true };
         if (checks.HasFlag(Checks.Meta))
             (answer, refusal) = (answer with { Meta = Stamp(spec!.Meta) }, refusal ?? (Rejects(spec.Meta) ? Denied : null));

@@ -40,8 +40,12 @@ internal sealed class SimulatedDriver
                 _pending.Add((effect, complete));
         }
 
-        var asking = _pending.Count(item => item.Effect is SessionEffect.Authorize(var attempt) && attempt.Slot.Attempt == attempt);
-        SessionChecker.Require(asking <= 16, "Too many topics are authorized at once");
+        var rechecks = CountAttempts(AttemptPhase.Asking, isRecheck: true);
+        SessionChecker.Require(
+            CountAttempts(AttemptPhase.Asking, isRecheck: false) + (rechecks == 1 ? 0 : rechecks) <= 16,
+            "Too many checks run at once"
+        );
+        SessionChecker.Require(rechecks > 0 || CountAttempts(AttemptPhase.Queued, isRecheck: true) == 0, "Calls delay a recheck");
         return count;
     }
 
@@ -59,6 +63,9 @@ internal sealed class SimulatedDriver
         next.Complete();
         return true;
     }
+
+    private int CountAttempts(AttemptPhase phase, bool isRecheck) =>
+        Core.Slots.Values.Count(slot => slot.Attempt?.Phase == phase && slot.Attempt.Call is null == isRecheck);
 
     private Action? Start(SessionEffect effect)
     {

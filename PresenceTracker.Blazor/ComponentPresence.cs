@@ -1,0 +1,43 @@
+using PresenceTracker.Protocol.Presences;
+
+namespace PresenceTracker.Blazor;
+
+/// <summary>Keeps the page in a topic for one component. Several components can share the page's presence there.</summary>
+/// <param name="onRemovalChanged">Called on any thread when <see cref="RemovalReason"/> has changed.</param>
+internal sealed class ComponentPresence(CircuitPresence page, Func<Task> onRemovalChanged)
+{
+    private string? _topic;
+
+    /// <summary>Whether a join that the authorizer or a limit has rejected is repeated with backoff.</summary>
+    public bool RetriesRejections { get; init; }
+
+    /// <summary>Why the user is not listed; null if they are, or if the component has not joined.</summary>
+    public string? RemovalReason => _topic is null ? null : page.Find(_topic)?.Removal?.Message;
+
+    public Task OnRemovalChangedAsync() => onRemovalChanged();
+
+    /// <summary>Joins the topic, and then leaves the previous one, so that friends do not see the user go offline in between.</summary>
+    /// <param name="topic">Null to only leave.</param>
+    public async Task MoveToAsync(string? topic, string? key = null, Meta? meta = null)
+    {
+        var previous = _topic;
+        _topic = topic;
+        try
+        {
+            await JoinAsync();
+        }
+        catch (InvalidOperationException)
+        {
+            // The component that this one replaces may still hold the topic under another key. Retry after Blazor has disposed it.
+            await Task.Yield();
+            await JoinAsync();
+        }
+        finally
+        {
+            if (previous is not null && previous != _topic)
+                await page.RemoveHolderAsync(this, previous);
+        }
+
+        Task JoinAsync() => topic is not null && topic == _topic ? page.AddHolderAsync(this, topic, key, meta) : Task.CompletedTask;
+    }
+}
