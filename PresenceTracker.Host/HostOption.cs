@@ -239,6 +239,18 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
         new("hub.allow-anonymous", "on/off", "on", "Whether clients without the API key can read"),
         new("hub.close-on-authentication-expiration", "on/off", "on", "Whether connections close when their authentication expires"),
         new(
+            "hub.renew-tokens-in-place",
+            "on/off",
+            "on",
+            "Whether hub clients can replace their token without reconnecting. In your own application, the default is off"
+        ),
+        new(
+            "hub.allow-concurrent-hub-code",
+            null,
+            Off,
+            "Let an application's hub filters and overrides run concurrently for different topics"
+        ),
+        new(
             "hub.wrap-socket-payloads",
             null,
             Off,

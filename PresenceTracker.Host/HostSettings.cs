@@ -159,6 +159,8 @@ internal sealed class HostSettings
     /// <summary>Sets each property of the hub's options that has a value.</summary>
     public void ApplyTo(PresenceHubOptions hub)
     {
+        // The authentication scheme applies all of the Host's rules for tokens.
+        hub.RenewTokensInPlace = true;
         foreach (var property in typeof(PresenceHubOptions).GetProperties())
         {
             if (

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.SignalR;
+using PresenceTracker.SignalR.Hubs.Calls;
 
 namespace PresenceTracker.Host;
 
@@ -6,7 +7,7 @@ namespace PresenceTracker.Host;
 /// Logs unexpected exceptions from hub methods. It replaces SignalR's own log, which records every rejected call as an error with a stack
 /// trace, so that any client could flood it.
 /// </summary>
-internal sealed partial class HubErrorLog(ILogger<HubErrorLog> logger) : IHubFilter
+internal sealed partial class HubErrorLog(ILogger<HubErrorLog> logger) : IPassiveHubFilter
 {
     /// <summary>The log category of SignalR that the Host turns off.</summary>
     public const string ReplacedCategory = "Microsoft.AspNetCore.SignalR.Internal.DefaultHubDispatcher";

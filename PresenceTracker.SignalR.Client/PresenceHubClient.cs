@@ -29,7 +29,8 @@ public sealed class PresenceHubClient : IAsyncDisposable
     /// </param>
     /// <exception cref="ArgumentException"><paramref name="url"/> is not an absolute HTTP or WebSocket URL.</exception>
     public PresenceHubClient(string url, Func<Task<string?>>? accessTokenProvider = null, PresenceHubClientOptions? options = null)
-        : this(BuildConnection(url, accessTokenProvider), options) { }
+        : this(new SignalRTransport(BuildConnection(url, accessTokenProvider), isShared: false), options, TimeProvider.System, new Random())
+    { }
 
     /// <inheritdoc cref="PresenceHubClient(HubConnection, PresenceHubClientOptions)"/>
     public PresenceHubClient(HubConnection connection)

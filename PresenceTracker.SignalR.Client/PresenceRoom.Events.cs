@@ -96,6 +96,12 @@ public sealed partial class PresenceRoom
         SetStatus(error is null ? PresenceSubscriptionStatus.Ended : PresenceSubscriptionStatus.Failed, error);
     }
 
+    internal void OnRemoved(RoomRequest request, HubException error)
+    {
+        _removed = request;
+        RaiseRefused(error);
+    }
+
     internal void RaiseRefused(HubException error) =>
         RaiseUnlessLeft(() => Events.Invoke(Refused, handler => handler(error)), mergeKey: this);
 

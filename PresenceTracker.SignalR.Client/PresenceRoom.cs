@@ -14,6 +14,9 @@ public sealed partial class PresenceRoom
 
     // Null unless the room is joined or watched.
     private volatile RoomRequest? _request;
+
+    // The last request, if an operator has removed it. Rendering its component again must not repeat it.
+    private RoomRequest? _removed;
     private volatile RoomState _state = RoomState.Empty;
     private Task _left = Task.CompletedTask;
 
@@ -147,7 +150,12 @@ public sealed partial class PresenceRoom
         JsonElement? json = watchOnly ? null : Json.WriteMeta(meta);
         Loop.Post(() =>
         {
-            if (_request is not { } request || request.Key != key || request.Feed != feed || request.Meta is null != watchOnly)
+            if (
+                (_request ?? _removed) is not { } request
+                || request.Key != key
+                || request.Feed != feed
+                || request.Meta is null != watchOnly
+            )
             {
                 Leave(_request);
                 AddRequest(CreateRequest(key, json, feed, isFromComponent: true));
@@ -193,7 +201,7 @@ public sealed partial class PresenceRoom
 
         request.WantsMessages = _said is not null;
         Subscription.Add(request);
-        _request = request;
+        (_request, _removed) = (request, null);
         return request.Entered;
     }
 
@@ -203,6 +211,9 @@ public sealed partial class PresenceRoom
     {
         var accepted = Loop.Run(() =>
         {
+            if (_removed is not null)
+                throw new HubException($"The presence in {Topic} was removed. Join again.").WithCode(PresenceErrorCodes.NotJoined);
+
             var meta = _request?.Meta ?? throw new InvalidOperationException($"The room {Topic} has not been joined.");
             meta.Set(Json.WriteMeta(change(meta.Latest.Json)));
             Subscription.OnPresenceChanged();

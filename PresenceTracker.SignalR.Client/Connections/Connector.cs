@@ -166,12 +166,16 @@ internal sealed class Connector
                 OnClosed(closed.Result, EndSession(closed.Result), _run.Token);
         });
 
-        // Without this call, the server closes the connection instead of sending a notice. Servers before 0.3 ignore it.
-        _loop.When(_transport.SendAsync("EnablePresenceNotices"), error =>
-        {
-            if (error is not null && Session == session)
-                Reconnect(error);
-        });
+        // Without these calls, the server closes the connection instead of sending a notice, and a slow topic delays the others. Older
+        // servers ignore them.
+        _loop.When(
+            Task.WhenAll(_transport.SendAsync("EnablePresenceNotices"), _transport.SendAsync("EnableConcurrentPresenceCalls")),
+            error =>
+            {
+                if (error is not null && Session == session)
+                    Reconnect(error);
+            }
+        );
         Connected?.Invoke();
     }
 

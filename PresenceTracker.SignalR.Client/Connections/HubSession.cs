@@ -10,7 +10,11 @@ internal sealed class HubSession(ClientLoop loop, IHubTransport transport, Actio
     // SignalR closes the connection for a message over 32 KiB, including its envelope, and would close the next one for the resent call.
     private const int CallBytesMax = 32_000;
 
-    private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(30);
+    // No hub has this method. SignalR rejects it as soon as none of the earlier calls is waiting for its turn.
+    private const string ProbeMethod = "presence.probe";
+
+    // Longer than the server waits for its authorizer, so that a check that hangs fails only its own topic.
+    private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(35);
 
     private readonly HashSet<TaskCompletionSource<JsonElement>> _awaitedCalls = [];
     private int _callsInFlight;
@@ -83,13 +87,26 @@ internal sealed class HubSession(ClientLoop loop, IHubTransport transport, Actio
             _ => null,
         };
 
-    // The server handles a connection's calls one at a time, so the timeout counts from the last reply.
+    // The server may run a connection's calls one at a time, so the timeout counts from the last reply.
     private void RestartReplyTimer()
     {
         _replyTimer?.Dispose();
-        if (_callsInFlight > 0)
-            _replyTimer = loop.After(ReplyTimeout, OnTimeout);
-
-        void OnTimeout() => drop(new TimeoutException($"The server did not respond to a call within {ReplyTimeout.TotalSeconds} s."));
+        _replyTimer =
+            _callsInFlight == 0 ? null
+            : transport.IsShared ? loop.After(ReplyTimeout / 2, Probe)
+            : loop.After(ReplyTimeout, OnTimeout);
     }
+
+    // Pauses the timeout while our calls wait behind one of the application, which a reconnect would cancel.
+    private void Probe()
+    {
+        var timer = _replyTimer;
+        loop.When(transport.InvokeAsync(ProbeMethod, []), _ =>
+        {
+            if (!_hasEnded && _replyTimer == timer)
+                _replyTimer = loop.After(ReplyTimeout / 2, OnTimeout);
+        });
+    }
+
+    private void OnTimeout() => drop(new TimeoutException($"The server did not respond to a call within {ReplyTimeout.TotalSeconds} s."));
 }

@@ -8,6 +8,9 @@ internal interface IHubTransport : IAsyncDisposable
     /// <summary>Raised when SignalR's automatic reconnect has opened a connection.</summary>
     event Action? Reconnected;
 
+    /// <summary>Whether the application can use the connection for its own calls and events.</summary>
+    bool IsShared => false;
+
     /// <summary>The options of the connection's JSON protocol, if they are known.</summary>
     JsonSerializerOptions? JsonOptions { get; }
 

@@ -16,6 +16,7 @@ internal sealed class SignalRTransport : IHubTransport
 
     private readonly HubConnection _connection;
     private readonly HttpConnectionOptions? _http;
+    private readonly EventReceiver? _events;
     private readonly bool _usesMessagePack;
     private volatile TaskCompletionSource<Exception?>? _closed;
 
@@ -23,9 +24,10 @@ internal sealed class SignalRTransport : IHubTransport
     private volatile string? _connectionId;
     private volatile Task _stopped = Task.CompletedTask;
 
-    public SignalRTransport(HubConnection connection)
+    public SignalRTransport(HubConnection connection, bool isShared = true)
     {
         _connection = connection ?? throw new ArgumentNullException(nameof(connection));
+        (IsShared, _events) = (isShared, isShared ? EventReceiver.TryInstall(connection) : null);
         var services = ServicesOf(connection);
         _usesMessagePack = services?.GetService<IHubProtocol>()?.Name == "messagepack";
         _http = services?.GetService<IOptions<HttpConnectionOptions>>()?.Value;
@@ -49,6 +51,8 @@ internal sealed class SignalRTransport : IHubTransport
 
     public event Action? Reconnected;
 
+    public bool IsShared { get; }
+
     public JsonSerializerOptions? JsonOptions { get; }
 
     // Neither the application's callback nor SignalR's continuation may run on a thread that holds the client's lock: both can block.
@@ -60,12 +64,18 @@ internal sealed class SignalRTransport : IHubTransport
 
     private Type ReceivedType => _usesMessagePack ? typeof(object) : typeof(JsonElement);
 
-    public void On(string name, int argumentCount, Action<JsonElement[]> handler) =>
+    public void On(string name, int argumentCount, Action<JsonElement[]> handler)
+    {
+        _events?.On(name, Handle);
         _connection.On(name, [.. Enumerable.Repeat(ReceivedType, argumentCount)], arguments =>
         {
-            handler(Array.ConvertAll(arguments, WireValues.ToJson));
+            if (_events?.HasHandled(arguments) != true)
+                Handle(arguments);
             return Task.CompletedTask;
         });
+
+        void Handle(object?[] arguments) => handler(Array.ConvertAll(arguments, WireValues.ToJson));
+    }
 
     // On the thread pool, because connecting runs the application's HTTP handlers and socket factory.
     public Task<Task<Exception?>> ConnectAsync(CancellationToken cancellationToken) =>
@@ -109,6 +119,7 @@ internal sealed class SignalRTransport : IHubTransport
 
             if (state == HubConnectionState.Disconnected)
                 await _connection.StartAsync(cancellationToken).ConfigureAwait(false);
+            _events?.OnNewConnection();
             _connectionId = _connection.ConnectionId;
             return closed.Task;
         }

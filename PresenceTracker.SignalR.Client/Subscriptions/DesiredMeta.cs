@@ -7,6 +7,9 @@ namespace PresenceTracker.SignalR.Client.Subscriptions;
 internal sealed class MetaVersion(JsonElement json)
 {
     public JsonElement Json => json;
+
+    /// <summary>Whether this repeats a value whose update has already completed.</summary>
+    public bool IsResent { get; init; }
 }
 
 /// <summary>The meta that a room wants to publish, and the updates that wait for the server's reply.</summary>
@@ -22,6 +25,13 @@ internal sealed class DesiredMeta(JsonElement initial)
     public MetaVersion? Accepted { get; private set; }
 
     public void Set(JsonElement meta) => Latest = new MetaVersion(meta);
+
+    /// <summary>Makes the latest value count as unsent, unless an update is waiting to be sent anyway.</summary>
+    public void Resend()
+    {
+        if (_unsent is null)
+            Latest = new MetaVersion(Latest.Json) { IsResent = true };
+    }
 
     /// <summary>Completes with the server's reply to the latest version, or to a later one.</summary>
     public Task WhenAccepted() => (_unsent ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
@@ -44,6 +54,8 @@ internal sealed class DesiredMeta(JsonElement initial)
     {
         if (Latest == rejected)
             Latest = Accepted!;
+        else if (Latest.IsResent)
+            Latest = new MetaVersion(Accepted!.Json) { IsResent = true };
         CompleteSent(update => update.SetException(error));
     }
 

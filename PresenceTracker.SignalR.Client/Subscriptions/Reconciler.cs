@@ -12,6 +12,7 @@ internal sealed class Reconciler
 {
     private readonly Dictionary<string, TopicSubscription> _topics = new(StringComparer.Ordinal);
     private readonly List<Subscription> _subscriptions = [];
+    private int _removalsAccepted;
 
     public Reconciler(ClientLoop loop, IHubTransport transport, ClientJson json)
     {
@@ -75,8 +76,6 @@ internal sealed class Reconciler
         if (!plans.Exists(plan => plan.Step?.Kind == StepKind.Removal))
             _subscriptions.ForEach(subscription => subscription.WaitsForRemovals = false);
 
-        // Joins and other additions go before removals. Otherwise a user who switches rooms would briefly be in no room, and friends would
-        // see them go offline.
         var isAdding = plans.Exists(plan => plan is { Step.Kind: StepKind.Addition, Subscription.WaitsForRemovals: false });
         foreach (var (subscription, step) in plans)
         {
@@ -84,11 +83,16 @@ internal sealed class Reconciler
             if (step is null)
                 RemoveIfUnused(subscription);
 
-            var mustWait = step?.Kind == StepKind.Removal ? isAdding : subscription.WaitsForRemovals;
+            var mustWait = step?.Kind == StepKind.Removal ? isAdding && MustOutlastAdditions(subscription) : subscription.WaitsForRemovals;
             if (step is not null && subscription.InFlight is null && !mustWait)
                 Send(subscription, step);
         }
     }
+
+    // A user who switches rooms must never be in no room, or friends would see them go offline. A view is kept until its successor is open.
+    private bool MustOutlastAdditions(Subscription subscription) =>
+        subscription is not TopicSubscription topic
+        || (topic.Listing is (var key, IsKept: false) && !_topics.Values.Any(other => other.Listing == (key, true)));
 
     private void RemoveIfUnused(Subscription subscription)
     {
@@ -104,6 +108,7 @@ internal sealed class Reconciler
 
     private void Send(Subscription subscription, Step step)
     {
+        var removalsBefore = _removalsAccepted;
         subscription.InFlight = step;
         step.Sending?.Invoke();
         RequireSession().Invoke(step.Method, step.Arguments, OnAccepted, OnRejected);
@@ -111,6 +116,8 @@ internal sealed class Reconciler
         void OnAccepted(JsonElement _)
         {
             subscription.InFlight = null;
+            if (step.Kind == StepKind.Removal)
+                _removalsAccepted++;
             step.Accepted();
         }
 
@@ -119,7 +126,7 @@ internal sealed class Reconciler
             // A limit or an authorizer may allow the new room only after the old one has been left.
             subscription.WaitsForRemovals =
                 step is { Kind: StepKind.Addition, IsOptional: false }
-                && _subscriptions.Exists(other => NextStepOf(other)?.Kind == StepKind.Removal);
+                && (_removalsAccepted != removalsBefore || _subscriptions.Exists(other => NextStepOf(other)?.Kind == StepKind.Removal));
             subscription.InFlight = null;
             if (!subscription.WaitsForRemovals)
                 step.Rejected(error);
@@ -144,6 +151,7 @@ internal sealed class Reconciler
         OnTopicData("presence_count", (topic, count) => topic.Members.ApplyCount(count));
         OnTopicData("presence_message", (topic, message) => topic.OnMessage(message));
         On("presence_missed", 1, arguments => Find(arguments[0])?.OnMessagesMissed());
+        On("presence_update_rejected", 2, arguments => Find(arguments[0])?.OnUpdateRejected());
         On("keys_state", 1, arguments => Keys.OnState(arguments[0]));
         On("keys_diff", 1, arguments => Keys.OnDiff(arguments[0]));
         On("presence_keys_rejected", 1, arguments => Keys.OnKeysRejected(arguments[0]));

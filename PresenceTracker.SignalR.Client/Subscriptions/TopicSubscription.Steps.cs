@@ -187,7 +187,9 @@ internal sealed partial class TopicSubscription
 
         void OnRejected(HubException error)
         {
-            if (!owner.IsFromComponent)
+            if (version.IsResent && _requests.Contains(owner))
+                owner.Room.RaiseRefused(error);
+            if (!owner.IsFromComponent && !version.IsResent)
                 meta.RollBack(version, error);
             else if (DesiredPresence()?.Owner.Meta!.Latest == version)
                 _updateRetry.Fail(error);

@@ -21,6 +21,12 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
 
     public bool IsUnused => _requests.Count == 0 && !_removalRetry.IsBlocked;
 
+    /// <summary>The key under which the server lists this client, and whether that is to stay so. Null if it is not listed.</summary>
+    public (string? Key, bool IsKept)? Listing =>
+        _presence is var (key, _) && !_isServerStateUnknown
+            ? (key, InFlight?.Kind != StepKind.Removal && DesiredPresence() is { } desired && desired.Key == key)
+            : null;
+
     public void Add(RoomRequest request)
     {
         if (
@@ -163,10 +169,24 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
 
     public void OnMessagesMissed() => _requests.ForEach(request => request.HasMessageGap = true);
 
+    /// <summary>The server has rejected an update after its reply. The meta is sent again, and that call gets the verdict.</summary>
+    public void OnUpdateRejected()
+    {
+        if (DesiredPresence()?.Owner.Meta is { } meta)
+            meta.Resend();
+    }
+
     /// <summary>The server has ended the presence, the watch or the messages of this topic.</summary>
     public void OnEnded(HubException error)
     {
         _isServerStateUnknown = reconciler.Connector.Session is not null;
+        if (error.GetErrorCode() == PresenceErrorCodes.Disconnected)
+        {
+            // An operator has removed the presence, and a rejoin would undo that.
+            _requests.FindAll(request => request.WantsPresence).ForEach(request => request.EndByRemoval(error));
+            _requests.RemoveAll(request => request.WantsPresence);
+        }
+
         foreach (var request in _requests.Where(request => request.WasEverConfirmed && !request.Retry.IsBlocked))
             request.Suspend(error, isRevoked: true);
     }

@@ -15,6 +15,18 @@ public sealed class PresenceHubOptions
     public bool CloseOnAuthenticationExpiration { get; set; } = true;
 
     /// <summary>
+    /// Whether clients of <c>MapPresenceHub</c> can replace their token without reconnecting. The endpoint's authentication schemes and
+    /// authorization policy check such a token, but middleware, proxies and <c>OnConnectedAsync</c> do not. Default: false.
+    /// </summary>
+    public bool RenewTokensInPlace { get; set; }
+
+    /// <summary>
+    /// Whether your hub filters and your overrides of <see cref="PresenceHub"/> methods may run concurrently for one connection's calls
+    /// about different topics. If false, the calls that pass through them run one at a time. Default: false.
+    /// </summary>
+    public bool AllowConcurrentHubCode { get; set; }
+
+    /// <summary>
     /// Whether clients without an authenticated user or the API key can use presence at all. If false, their joins, reads and messages are
     /// rejected on every endpoint, including HTTP and Blazor, whatever the authorizer says. Default: true.
     /// </summary>

@@ -1,4 +1,3 @@
-using System.Security.Claims;
 using System.Text.Json;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
@@ -11,20 +10,14 @@ using PresenceTracker.SignalR.Socket;
 namespace PresenceTracker.SignalR.Hubs;
 
 /// <summary>Translates a session to the hub protocol.</summary>
-internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewClient
+internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
 {
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
-
-    private static readonly Refusal OtherUser = new(PresenceErrorCode.Unauthenticated, "The connection's user has changed. Connect again.");
 
     private readonly HubConnectionContext _connection;
     private readonly Tracker _tracker;
     private readonly ClientActivity? _activity = ClientActivity.Current;
-    private readonly IConnectionUserFeature? _user;
     private readonly DirectUpgrade? _upgrade;
-    private readonly Credentials _initialCredentials;
-    private readonly PresenceCaller _initialCaller;
-    private PresenceCaller _lastCheckedCaller;
     private volatile bool _isClosing;
 
     public HubClient(
@@ -36,15 +29,9 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewCl
         AccessPolicy policy
     )
     {
-        (_connection, _initialCredentials, _tracker) = (connection, credentials, tracker);
-        _user = connection.Features.Get<IConnectionUserFeature>();
-        _tokens = HubTokenValidator.For(connection.GetHttpContext());
+        (_connection, _tracker) = (connection, tracker);
+        Identity = new HubIdentity(this, credentials);
         _upgrade = connection.GetHttpContext()?.Features.Get<IHttpUpgradeFeature>() as DirectUpgrade;
-        _lastCheckedCaller = _initialCaller = new PresenceCaller(
-            connection.ConnectionId,
-            connection.UserIdentifier,
-            _user?.User ?? connection.User
-        );
         WantsJoinTimes = bool.TryParse(connection.GetHttpContext()?.Request.Query["since"], out var wants) && wants;
         Presences = new ConnectionPresences(sessions, feeds, policy, this);
     }
@@ -53,18 +40,11 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewCl
 
     public ClientKind Kind => ClientKind.Hub;
 
-    // The principal changes with each long-polling request, a stateful reconnect, and the authentication refresh of .NET 11.
-    public PresenceCaller Caller =>
-        (CurrentRenewal?.User ?? LaterRequestUser) is { } user ? _initialCaller with { User = user } : _initialCaller;
+    public HubIdentity Identity { get; }
 
-    public Credentials Credentials =>
-        CurrentRenewal is { } renewal ? _initialCredentials with { ExpiresAt = renewal.ExpiresAt }
-        : _initialCredentials.ExpiresAt is not null && LaterRequestUser is { } user
-            ? _initialCredentials with
-            {
-                ExpiresAt = HubCredentials.ExpiryOf(user) ?? _initialCredentials.ExpiresAt,
-            }
-        : _initialCredentials;
+    public PresenceCaller Caller => Identity.Caller;
+
+    public Credentials Credentials => Identity.Credentials;
 
     public bool WantsJoinTimes { get; }
 
@@ -84,10 +64,6 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewCl
 
     public ClientSession Session => Presences.Session;
 
-    // SignalR sets the user id once, at connect, and bans apply to that id. Claims of a different user must therefore be ignored.
-    private ClaimsPrincipal? LaterRequestUser =>
-        _user?.User is { } user && user != _initialCaller.User && IdentityOf(user) == IdentityOf(_initialCaller.User) ? user : null;
-
     /// <summary>Closes a connection so that its client reconnects, which it does not do after SignalR's Abort.</summary>
     public static void End(IFeatureCollection features, Action abort)
     {
@@ -101,22 +77,9 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewCl
         }
     }
 
-    /// <summary>Called once a second. Closes the session if the user has changed, and reauthorizes it if the claims have.</summary>
-    public void CheckIdentity()
-    {
-        if (_user?.User is not { } user || user == _lastCheckedCaller.User)
-            return;
+    public void CheckIdentity() => Identity.Check(_tracker);
 
-        var before = _lastCheckedCaller.User;
-        _lastCheckedCaller = _initialCaller with { User = user };
-        if (IdentityOf(user) != IdentityOf(_initialCaller.User))
-            Session.Close(OtherUser);
-        else if (!ClaimsOf(user).SequenceEqual(ClaimsOf(before)))
-            _tracker.Background.Observe(nameof(HubClient), Presences.IdentityChangedAsync());
-
-        static IEnumerable<(string, string)> ClaimsOf(ClaimsPrincipal? user) =>
-            user?.Claims.Select(claim => (claim.Type, claim.Value)) ?? [];
-    }
+    public Task<double?> RenewTokenAsync(string? token) => Identity.RenewTokenAsync(token);
 
     public async ValueTask SendAsync(FeedMessage message)
     {
@@ -192,7 +155,7 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewCl
     {
         _isClosing = true;
 
-        var isBanned = _initialCaller.UserId is not null && Bans.IsBannedEverywhere(_tracker, _initialCaller.UserId);
+        var isBanned = Caller.UserId is { } userId && Bans.IsBannedEverywhere(_tracker, userId);
         if (isBanned)
             reason = reason with { Code = PresenceErrorCode.Banned };
 
@@ -224,9 +187,6 @@ internal sealed partial class HubClient : IPresenceClient, IMessageSink, IViewCl
             _connection.GetHttpContext()?.Abort();
         Abort();
     }
-
-    private static (bool IsAuthenticated, string? Id) IdentityOf(ClaimsPrincipal? user) =>
-        (user?.Identity?.IsAuthenticated == true, user?.FindFirstValue(ClaimTypes.NameIdentifier) ?? user?.Identity?.Name);
 
     private ValueTask NotifyAsync(string name, params object?[] arguments) =>
         Session.Outbox.WatchForStallAsync(_connection.WriteAsync(new InvocationMessage(name, arguments)));

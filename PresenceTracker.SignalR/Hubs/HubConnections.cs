@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.SignalR.Protocol;
 using Microsoft.Extensions.Options;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Http;
+using PresenceTracker.SignalR.Hubs.Calls;
 
 namespace PresenceTracker.SignalR.Hubs;
 
@@ -31,6 +32,7 @@ internal sealed class HubConnections(
 
         // The backplane writes through the same send queue.
         connection.Features.Set(presences.Session.Outbox);
+        connection.Features.Set(new ConnectionCalls(client.Identity));
 
         // Start the session even if it joins nothing, so that a moderator can disconnect the user. A Blazor circuit has its own session.
         if (connection.Protocol.Name != "blazorpack")
@@ -79,7 +81,8 @@ internal sealed class HubConnections(
 
     /// <returns>Null for SignalR's own JSON and MessagePack. Newtonsoft's protocol is also named json, but garbles our payloads.</returns>
     private static string? NameIfUnsupported(IHubProtocol protocol) =>
-        protocol is LimitReportingProtocol limited ? NameIfUnsupported(limited.Inner)
+        protocol is MethodAliasProtocol aliased ? NameIfUnsupported(aliased.Inner)
+        : protocol is LimitReportingProtocol limited ? NameIfUnsupported(limited.Inner)
         : protocol is MessagePackProtocol ? null
         : protocol.Name != "json" ? protocol.Name
         : protocol.GetMessageBytes(Sample).Span.IndexOf("[\"ann\"]"u8) < 0 ? protocol.GetType().Name

@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Authorization.Policy;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http.Connections.Features;
-using Microsoft.AspNetCore.Routing;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -23,12 +22,12 @@ internal sealed partial class HubTokenValidator
 
     private readonly BearerAuthenticator _authenticator;
     private readonly Endpoint _endpoint;
-    private readonly KeyValuePair<string, object?>[] _routeValues;
+    private readonly ConnectRequest _connect;
     private readonly ILogger _logger;
 
     private HubTokenValidator(HttpContext connect, Endpoint endpoint)
     {
-        (_authenticator, _endpoint, _routeValues) = (new(connect), endpoint, connect.Request.RouteValues.ToArray());
+        (_authenticator, _endpoint, _connect) = (new(connect), endpoint, new(connect));
         _logger = connect.RequestServices.GetRequiredService<ILogger<HubTokenValidator>>();
     }
 
@@ -36,6 +35,9 @@ internal sealed partial class HubTokenValidator
     public static object RenewableEndpoint { get; } = new();
 
     public static Refusal NotRenewable { get; } = Refusal.Invalid("This connection cannot renew its token. Reconnect with the new token.");
+
+    public static Refusal NotEnabled { get; } =
+        Refusal.Invalid($"Reconnect with the new token, or set {nameof(PresenceHubOptions.RenewTokensInPlace)} on the server.");
 
     /// <returns>Null if the connection's endpoint does not support renewal.</returns>
     public static HubTokenValidator? For(HttpContext? connect) =>
@@ -84,7 +86,7 @@ internal sealed partial class HubTokenValidator
             throw NotRenewable.ToException();
 
         request.SetEndpoint(_endpoint);
-        request.Request.RouteValues = new RouteValueDictionary(_routeValues);
+        _connect.CopyTo(request);
         var policy = await PolicyAsync(services);
         var result = await AuthenticateAsync(request, policy);
 

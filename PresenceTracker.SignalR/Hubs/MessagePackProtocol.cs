@@ -10,21 +10,6 @@ using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Hubs;
 
-/// <summary>Adapts the application's JSON and MessagePack protocols to presence.</summary>
-/// <param name="bytesMax">The hub's <see cref="HubOptions.MaximumReceiveMessageSize"/>.</param>
-internal sealed class PresenceProtocolResolver(IHubProtocolResolver inner, long? bytesMax) : IHubProtocolResolver
-{
-    public IReadOnlyList<IHubProtocol> AllProtocols => inner.AllProtocols;
-
-    public IHubProtocol? GetProtocol(string protocolName, IReadOnlyList<string>? supportedProtocols) =>
-        inner.GetProtocol(protocolName, supportedProtocols) switch
-        {
-            { Name: MessagePackProtocol.ProtocolName } found => new LimitReportingProtocol(new MessagePackProtocol(found), bytesMax),
-            { Name: "json" } found => new LimitReportingProtocol(found, bytesMax),
-            var other => other,
-        };
-}
-
 /// <summary>
 /// Converts between JSON and MessagePack maps, for incoming metas and outgoing presence payloads. Other arguments pass through unchanged.
 /// </summary>

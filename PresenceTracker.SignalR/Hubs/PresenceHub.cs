@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using Microsoft.AspNetCore.SignalR;
+using PresenceTracker.SignalR.Hubs.Calls;
 
 namespace PresenceTracker.SignalR.Hubs;
 
@@ -8,8 +9,11 @@ namespace PresenceTracker.SignalR.Hubs;
 /// A ready-made hub that exposes the methods of <see cref="HubPresence"/> to clients. Map it as it is, derive your own hub from it, or use
 /// <see cref="HubPresence"/> in any other hub.
 /// </summary>
-/// <remarks>SignalR identifies methods by name. A derived hub that hides or overloads one of these fails at startup.</remarks>
-// Method names avoid those that derived hubs are likely to have, such as Send and LastSeen.
+/// <remarks>
+/// SignalR identifies methods by name. A derived hub's own method takes precedence over one that has a <see cref="HubMethodNameAttribute"/>
+/// here. A hub that hides or overloads any other fails at startup.
+/// </remarks>
+// A new method needs such an alias, and a row in PresenceMethods.
 public class PresenceHub(HubPresence presence) : Hub
 {
     /// <summary>
@@ -28,24 +32,20 @@ public class PresenceHub(HubPresence presence) : Hub
     /// cannot bypass your checks.
     /// </remarks>
     /// <inheritdoc cref="Join"/>
-    public virtual Task<string> TrackPresence(string topic, string? key, JsonElement? meta)
-    {
-        ThrowIfBypassing(TrackPresence, Join);
-        return presence.JoinWithoutListAsClientAsync(Context, topic, key, ParseMeta(meta));
-    }
+    [HubMethodName(MethodAliasProtocol.Prefix + nameof(TrackPresence))]
+    public virtual Task<string> TrackPresence(string topic, string? key, JsonElement? meta) =>
+        presence.JoinWithoutListAsClientAsync(Context, topic, key, ParseMeta(meta));
 
     /// <inheritdoc cref="HubPresence.WatchViewAsync(HubCallerContext, string, JsonElement)"/>
     /// <remarks>
     /// If your hub overrides <see cref="Watch"/>, <see cref="WatchCount"/> or <see cref="List"/>, this method fails with
     /// <c>InvalidRequest</c> unless you override it too, so that clients cannot bypass your checks.
     /// </remarks>
-    public virtual Task WatchPresenceView(string id, JsonElement query)
-    {
-        ThrowIfBypassing(WatchPresenceView, Watch, WatchCount, List);
-        return presence.WatchViewAsync(Context, id, query);
-    }
+    [HubMethodName(MethodAliasProtocol.Prefix + nameof(WatchPresenceView))]
+    public virtual Task WatchPresenceView(string id, JsonElement query) => presence.WatchViewAsync(Context, id, query);
 
     /// <inheritdoc cref="HubPresence.UnwatchViewAsync"/>
+    [HubMethodName(MethodAliasProtocol.Prefix + nameof(UnwatchPresenceView))]
     public virtual Task UnwatchPresenceView(string id) => presence.UnwatchViewAsync(Context, id);
 
     /// <inheritdoc cref="HubPresence.WatchAsync"/>
@@ -71,6 +71,7 @@ public class PresenceHub(HubPresence presence) : Hub
     /// If your hub overrides <see cref="SubscribeKeys"/>, this method fails with <c>InvalidRequest</c>, and clients use your override.
     /// To support both, also override this method, and call <see cref="HubPresence.WatchKeysAsync"/>.
     /// </remarks>
+    [HubMethodName(MethodAliasProtocol.Prefix + nameof(WatchPresenceKeys))]
     public virtual Task WatchPresenceKeys(IReadOnlyList<string> keys, int offset, int total) =>
         !IsOverridden(SubscribeKeys)
             ? presence.WatchKeysAsync(Context, keys, offset, total)
@@ -78,10 +79,11 @@ public class PresenceHub(HubPresence presence) : Hub
 
     /// <summary>
     /// Replaces the connection's access token, and authorizes its subscriptions again. A token of another user closes the connection.
-    /// Available only on an endpoint of <c>MapPresenceHub</c>.
+    /// Needs <c>MapPresenceHub</c> and <see cref="PresenceHubOptions.RenewTokensInPlace"/>. Hub filters do not see this call.
     /// </summary>
     /// <param name="token">Null to keep the current token.</param>
     /// <returns>The seconds until the connection's authentication expires; null if it does not.</returns>
+    [HubMethodName(MethodAliasProtocol.Prefix + nameof(RenewPresenceToken))]
     public Task<double?> RenewPresenceToken(string? token) => presence.RenewTokenAsync(Context, token);
 
     /// <inheritdoc cref="HubPresence.IsOnlineAsync"/>
@@ -103,19 +105,21 @@ public class PresenceHub(HubPresence presence) : Hub
     /// <inheritdoc cref="HubPresence.EnableNoticesAsync"/>
     public virtual Task EnablePresenceNotices() => presence.EnableNoticesAsync(Context);
 
+    /// <summary>
+    /// Lets this connection's presence calls about different topics run concurrently. Calls about one topic stay in order. See
+    /// <see cref="PresenceHubOptions.AllowConcurrentHubCode"/>. Hub filters do not see this call.
+    /// </summary>
+    [HubMethodName(MethodAliasProtocol.Prefix + nameof(EnableConcurrentPresenceCalls))]
+    public Task EnableConcurrentPresenceCalls()
+    {
+        ConnectionCalls.Of(Context).MayOverlap = true;
+        return Task.CompletedTask;
+    }
+
     internal static Meta MetaOf(JsonElement? meta) =>
         meta is { ValueKind: not JsonValueKind.Null } given ? Metas.Parse(JsonMarshal.GetRawUtf8Value(given)) : Meta.Empty;
 
-    private bool IsOverridden(Delegate method) => GetType() != typeof(PresenceHub) && method.Method.DeclaringType != typeof(PresenceHub);
-
-    /// <param name="equivalents">Other methods that give the same access. A hub written for an earlier release guards only those.</param>
-    private void ThrowIfBypassing(Delegate called, params Delegate[] equivalents)
-    {
-        if (!IsOverridden(called) && Array.Find(equivalents, IsOverridden) is { } guarded)
-            throw Refusal
-                .Invalid($"This hub overrides {guarded.Method.Name}, so it must also override {called.Method.Name} to offer it.")
-                .ToHubException();
-    }
+    private static bool IsOverridden(Delegate method) => method.Method.DeclaringType != typeof(PresenceHub);
 
     // SignalR hides the message of any other exception from the client.
     private static Meta ParseMeta(JsonElement? meta)

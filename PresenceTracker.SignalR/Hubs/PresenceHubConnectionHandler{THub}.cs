@@ -26,7 +26,11 @@ internal sealed class PresenceHubConnectionHandler<THub> : ShutdownAwareConnecti
         : base(
             new PresenceHubLifetimeManager<THub>(lifetimeManager, new Lazy<HubConnections>(services.GetRequiredService<HubConnections>)),
             services,
-            new PresenceProtocolResolver(protocolResolver, InEffect(hubOptions.Value, globalHubOptions.Value).MaximumReceiveMessageSize),
+            new PresenceProtocolResolver(
+                protocolResolver,
+                typeof(THub),
+                InEffect(hubOptions.Value, globalHubOptions.Value).MaximumReceiveMessageSize
+            ),
             globalHubOptions,
             hubOptions,
             new RefusalLogFilter(loggerFactory),

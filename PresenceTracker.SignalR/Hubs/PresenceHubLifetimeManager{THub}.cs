@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.AspNetCore.SignalR.Protocol;
+using PresenceTracker.SignalR.Hubs.Calls;
 
 namespace PresenceTracker.SignalR.Hubs;
 
@@ -98,7 +99,10 @@ internal sealed class PresenceHubLifetimeManager<THub>(HubLifetimeManager<THub> 
         string methodName,
         object?[] args,
         CancellationToken cancellationToken = default
-    ) => inner.InvokeConnectionAsync<T>(connectionId, methodName, args, cancellationToken);
+    ) =>
+        args == ConnectionCalls.FreeSlotRequest
+            ? Task.FromResult<T>(default!)
+            : inner.InvokeConnectionAsync<T>(connectionId, methodName, args, cancellationToken);
 
     public override Task SetConnectionResultAsync(string connectionId, CompletionMessage result) =>
         inner.SetConnectionResultAsync(connectionId, result);

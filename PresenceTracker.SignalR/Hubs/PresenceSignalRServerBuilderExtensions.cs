@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using PresenceTracker;
 using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.SignalR.Hubs.Calls;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -24,6 +25,7 @@ public static class PresenceSignalRServerBuilderExtensions
         }
 
         AzureSignalRGuards.AddTo(builder.Services);
+        PresenceCallFilter.AddTo(builder.Services);
         SessionRegistry.AddTo(builder.Services);
         builder.Services.TryAddSingleton<AuthorizerNotice>();
         builder.Services.AddHostedService<ClientTimeoutNotice>();

@@ -206,10 +206,11 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
     {
         var page = await chromium.OpenAsync(shared.Host, "/?room=garden&name=ann");
         await Expect(Row(page, "ann")).ToContainTextAsync("you");
+        await page.GetByText("Busy", new() { Exact = true }).ClickAsync();
+        await Expect(Row(page, "ann")).ToContainTextAsync("busy");
         (await shared.Host.Http.DeleteAsync("/api/presences?key=ann&topic=garden")).Dispose();
         await Expect(Row(page, "ann")).ToHaveCountAsync(0);
 
-        await page.GetByText("Busy", new() { Exact = true }).ClickAsync();
         await Expect(page.Locator("#problem")).ToHaveTextAsync("Your presence in garden was ended. You can join again.");
         await Expect(page.Locator("#own")).ToBeHiddenAsync();
         await JoinButton(page).ClickAsync();

@@ -118,5 +118,17 @@ public sealed class ClientNoticeTests : IAsyncLifetime
         Assert.Equal("hello", await NextEventAsync());
     }
 
+    [Fact]
+    public async Task A_room_whose_presence_is_removed_reports_the_reason_and_can_be_joined_again()
+    {
+        await _app.Tracker.UntrackKeyAsync(Topic, "ann", "spam");
+
+        Assert.Equal("Disconnected: spam", await NextEventAsync());
+        Assert.Equal(PresenceSubscriptionStatus.Failed, _room.Status);
+        Assert.Equal("NotJoined", (await Assert.ThrowsAsync<HubException>(() => _room.UpdateAsync(new { n = 2 }))).GetErrorCode());
+        await _room.JoinAsync().InTime();
+        Assert.Single(_app.Tracker.List(Topic));
+    }
+
     private Task<string?> NextEventAsync() => _events.Reader.ReadAsync().AsTask().InTime();
 }

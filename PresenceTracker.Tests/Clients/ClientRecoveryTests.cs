@@ -55,7 +55,7 @@ public sealed class ClientRecoveryTests
     }
 
     [Fact]
-    public async Task A_call_without_a_reply_is_repeated_on_a_new_connection_after_30_seconds()
+    public async Task A_call_without_a_reply_is_repeated_on_a_new_connection_after_35_seconds()
     {
         var (server, client, room) = Join(new());
         List<Exception?> causes = [];
@@ -63,7 +63,7 @@ public sealed class ClientRecoveryTests
         server.DelayNextReply(TimeSpan.FromHours(1));
 
         var updated = room.UpdateAsync(new { n = 2 });
-        server.Time.Advance(seconds: 32);
+        server.Time.Advance(seconds: 37);
 
         await updated.InTime();
         Assert.IsType<TimeoutException>(Assert.Single(causes));
@@ -251,6 +251,52 @@ public sealed class ClientRecoveryTests
         _ = room.JoinAsync("me");
         server.Time.Advance(seconds: 1);
         Assert.Equal((Active, Active, 1), (room.Status, counts.Status, counts.Counts["lobby"].Keys));
+    }
+
+    [Fact]
+    public void A_removed_presence_shows_the_reason_and_returns_only_when_the_application_joins_again()
+    {
+        var (server, client, room) = Join(new());
+        var (component, watcher) = (new PresenceRoom(client, "game"), new PresenceRoom(client, "lobby"));
+        List<string> reasons = [];
+        room.Refused += error => reasons.Add(error.Message);
+        component.SetDesiredState("me", new { n = 1 }, watchOnly: false);
+        _ = watcher.WatchAsync();
+        server.Time.Advance(seconds: 5);
+
+        server.Connections[0].Remove("lobby");
+        server.Connections[0].Remove("game");
+        server.Time.Advance(seconds: 60);
+        component.SetDesiredState("me", new { n = 2 }, watchOnly: false);
+        server.DropConnection();
+        server.Time.Advance(seconds: 60);
+
+        Assert.False(server.IsOnline("me"));
+        Assert.Equal((Failed, Failed, Active), (room.Status, component.Status, watcher.Status));
+        Assert.Equal((PresenceErrorCodes.Disconnected, "Spam."), (room.Error?.GetErrorCode(), component.Error?.Message));
+        Assert.Equal(["Spam."], reasons);
+
+        _ = room.JoinAsync("me");
+        server.Time.Advance(seconds: 5);
+        Assert.True(server.IsOnline("me"));
+    }
+
+    [Fact]
+    public void An_update_that_is_rejected_after_its_reply_is_reported_until_a_meta_is_accepted()
+    {
+        var (server, _, room) = Join(new());
+        List<string?> refusals = [];
+        room.Refused += error => refusals.Add(error.GetErrorCode());
+
+        server.Errors.Enqueue(PresenceErrorCodes.InvalidMeta);
+        server.Connections[0].RejectDeferredUpdate("lobby");
+        server.Time.Advance(seconds: 60);
+
+        Assert.Equal([PresenceErrorCodes.InvalidMeta], refusals);
+        Assert.Equal(PresenceErrorCodes.InvalidMeta, room.Error?.GetErrorCode());
+        _ = room.UpdateAsync(new { n = 2 });
+        server.Time.Advance(seconds: 5);
+        Assert.Equal(Active, room.Status);
     }
 
     private static (SimulatedServer Server, PresenceHubClient Client, PresenceRoom Room) Join(SimulatedServer server)

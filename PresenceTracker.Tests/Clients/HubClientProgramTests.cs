@@ -74,11 +74,11 @@ public sealed class HubClientProgramTests : WebServerTest
         client.Start();
         await room.JoinAsync().InTime();
 
-        await app.Tracker.UntrackKeyAsync(Room, "ann");
+        var first = Assert.Single(app.Tracker.List(Room)).Ref;
         await _connection!.StopAsync();
         await rejected.Task.InTime();
 
-        await Expect.UntilAsync(() => app.Tracker.List(Room).Contains("ann"), "ann to rejoin");
+        await Expect.UntilAsync(() => app.Tracker.List(Room).Any(own => own.Key == "ann" && own.Ref != first), "ann to rejoin");
     }
 
     [Fact]

@@ -11,6 +11,13 @@ internal static class JavaScriptClient
 
     public static Task BuiltAsync() => Built.Value;
 
+    /// <summary>Runs a scenario of <c>real-server.js</c> against a hub that needs no token.</summary>
+    public static async Task RunScenarioAsync(Uri hub, string scenario)
+    {
+        await BuiltAsync();
+        await ConsoleProcess.ExecuteAsync(Expect.WaitTimeout, "node", SupportFile("real-server.js"), $"{hub}", "", scenario);
+    }
+
     /// <summary>Runs npm in the package's folder. If npm fails, the test fails with its output.</summary>
     public static Task NpmAsync(params string[] arguments) => ConsoleProcess.ExecuteAsync("npm", ["--prefix", Folder, .. arguments]);
 

@@ -157,6 +157,16 @@ internal sealed partial class UserPrograms
         await BuildAsync(["Server", "Launcher"]);
     }
 
+    /// <summary>Builds the applications in <c>Data/Applications</c>. Each is named after the release that it was written for.</summary>
+    public Task AddReleasedApplicationsAsync()
+    {
+        var applications = new DirectoryInfo(Path.Combine(Repository.Root, "PresenceTracker.Tests", "Data", "Applications"));
+        CopySources(applications, _folder);
+        var versions = applications.GetDirectories().Select(folder => folder.Name).ToList();
+        versions.ForEach(version => WriteProject(version, "web", _referenceTo("PresenceTracker.SignalR")));
+        return BuildAsync(versions);
+    }
+
     private static void CopySources(DirectoryInfo source, string target)
     {
         Directory.CreateDirectory(target);

@@ -101,7 +101,11 @@ async function join(topic, name) {
     const meta = { name, device: deviceName(navigator.userAgent), status: chosenStatus() };
 
     // Set before the node responds, to prevent a second join. The URL is unchanged until then, so a reload still joins.
-    own = new OwnPresence(topic, name, meta, { connection: isConnected => connectionIs({ hasHub: isConnected }), problem: showProblem });
+    own = new OwnPresence(topic, name, meta, {
+        connection: isConnected => connectionIs({ hasHub: isConnected }),
+        problem: showProblem,
+        removed,
+    });
     showJoining(true);
     try {
         await own.join();
@@ -123,19 +127,11 @@ async function leave() {
     await left?.leave();
 }
 
-async function update(meta) {
-    try {
-        await own?.update(meta);
-    } catch (error) {
-        if (error.code !== 'NotJoined') {
-            throw error;
-        }
-
-        // An operator has ended the presence but not its connection.
-        await leave();
-        byId('name').focus();
-        throw new Error(`Your presence in ${room.topic} was ended. You can join again.`, { cause: error });
-    }
+/** An operator has ended the presence but not its connection. */
+async function removed() {
+    await leave();
+    byId('name').focus();
+    showProblem(new Error(`Your presence in ${room.topic} was ended. You can join again.`));
 }
 
 function showOwn() {
@@ -258,7 +254,7 @@ byId('join').addEventListener('submit', event => {
 
 byId('join').addEventListener('input', showButton);
 byId('leave').addEventListener('click', () => attempt(leave).then(() => byId('name').focus()));
-byId('status').addEventListener('change', () => attempt(() => update({ ...own?.meta, status: chosenStatus() })));
+byId('status').addEventListener('change', () => attempt(() => own?.update({ ...own.meta, status: chosenStatus() })));
 
 // A hidden tab keeps its presence but closes its stream, because browsers allow only six connections per site.
 document.addEventListener('visibilitychange', () => {

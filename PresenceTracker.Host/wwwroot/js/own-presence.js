@@ -9,7 +9,8 @@ const REJOIN_TIMEOUT_MS = 5000;
 
 /**
  * Stays in the room from a successful join() until leave() or the page closes. Calls the handler connection(isConnected) when the
- * connection is lost or restored, problem(error) when the node rejects a rejoin, and problem(null) when that is resolved.
+ * connection is lost or restored, problem(error) when the node rejects a rejoin, problem(null) when that is resolved, and removed() when an
+ * operator has ended the presence.
  */
 export class OwnPresence {
     #client;
@@ -37,7 +38,7 @@ export class OwnPresence {
         this.#client.onConnected(() => this.#found());
         this.#client.onDisconnected(error => this.#lost(error));
         this.#presence = new Presence(this.#client, topic);
-        this.#presence.onError(error => this.#problem(error));
+        this.#presence.onError(error => (this.#isRemovedBy(error) ? this.#handlers.removed() : this.#problem(error)));
     }
 
     get meta() {
@@ -110,6 +111,10 @@ export class OwnPresence {
         this.#cannotConnect = () => {};
         this.#handlers.connection(true);
         this.#handlers.problem(null);
+    }
+
+    #isRemovedBy(error) {
+        return error.code === 'Disconnected' && this.#presence.status === 'failed';
     }
 
     #problem(error) {

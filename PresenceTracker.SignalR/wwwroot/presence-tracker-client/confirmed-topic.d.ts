@@ -19,6 +19,8 @@ export declare class ConfirmedTopic {
     canTrack: boolean;
     /** The server may have less than this, so everything must be removed and added again. */
     isUncertain: boolean;
+    /** The server has rejected an update after its reply, so it may have another meta than `membership`. */
+    isMetaUncertain: boolean;
     constructor(name: string);
     /** Returns the ref of the presence. */
     join(session: Session, membership: Membership, feed: ServerFeed): Promise<string>;

@@ -8,6 +8,8 @@ export class ConfirmedTopic {
     canTrack = true;
     /** The server may have less than this, so everything must be removed and added again. */
     isUncertain = false;
+    /** The server has rejected an update after its reply, so it may have another meta than `membership`. */
+    isMetaUncertain = false;
     #name;
     constructor(name) {
         this.#name = name;
@@ -38,7 +40,17 @@ export class ConfirmedTopic {
     }
     /** Returns the ref of the presence. */
     async update(session, metaJson) {
-        const ref = await session.invoke("Update", this.#name, JSON.parse(metaJson));
+        // Cleared first, because the next rejection can arrive together with the reply.
+        const wasUncertain = this.isMetaUncertain;
+        this.isMetaUncertain = false;
+        let ref;
+        try {
+            ref = await session.invoke("Update", this.#name, JSON.parse(metaJson));
+        }
+        catch (error) {
+            this.isMetaUncertain ||= wasUncertain;
+            throw error;
+        }
         this.membership &&= { ...this.membership, metaJson };
         return ref;
     }

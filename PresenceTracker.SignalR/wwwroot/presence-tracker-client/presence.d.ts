@@ -1,5 +1,5 @@
 import type { PresenceClient } from "./presence-client.js";
-import type { RefusedError } from "./refused-error.js";
+import { RefusedError } from "./refused-error.js";
 import type { AnyMeta, Entries, Entry, JoinCallback, LeaveCallback, MessageCallback, SubscriptionStatus, UpdateCallback } from "./types.js";
 /** The events of `Presence.addListener`. Except for `status`, each is described at its setter, such as `onJoin`. */
 export interface PresenceEvents<TMeta extends object = AnyMeta> {

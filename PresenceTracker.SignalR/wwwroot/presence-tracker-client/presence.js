@@ -1,4 +1,5 @@
 import { Listeners } from "./listeners.js";
+import { RefusedError } from "./refused-error.js";
 import { TopicRequest } from "./topic-request.js";
 const EVENTS = ["join", "leave", "update", "sync", "error", "messagesMissed", "status"];
 /**
@@ -123,7 +124,8 @@ export class Presence {
     async update(meta) {
         const open = this.#open;
         if (!open?.request.isPresent) {
-            throw new Error(`The topic ${this.topic} was not joined. Call join() first.`);
+            const message = `The topic ${this.topic} was not joined. Call join() first.`;
+            throw this.error?.code === "Disconnected" ? new RefusedError(message, { code: "NotJoined", cause: this.error }) : new Error(message);
         }
         const { topic, request } = open;
         request.metaJson = JSON.stringify((meta instanceof Function ? meta(JSON.parse(request.metaJson)) : meta) ?? {});
@@ -156,6 +158,7 @@ export class Presence {
             message: ({ name, payload, sender }) => this.#inOrder(request, () => this.#messageListeners.emit(name, payload, sender)),
             messagesMissed: () => this.#inOrder(request, () => this.#listeners.emit("messagesMissed", this.topic)),
             interrupted: error => this.#inOrder(request, () => this.#listeners.emit("error", error)),
+            removed: error => this.#listeners.emit("error", error),
         });
         Object.assign(request, member, { wantsMessages: !this.#messageListeners.isEmpty });
         this.#latest = { topic, request };

@@ -5,7 +5,7 @@ import type { Session } from "./session.js";
 import type { TokenRenewal } from "./token-renewal.js";
 /** Hub calls that bring a subscription's confirmed state closer to its desired state. */
 export interface Step {
-    /** Removals wait for additions, so that a user who switches rooms is never in neither. Changes wait for nothing. */
+    /** Removals can wait for additions: see `mustOutlastAdditions`. Changes wait for nothing. */
     kind: "add" | "change" | "remove";
     /** Makes the calls, and records their effect in the confirmed state. */
     run(session: Session): Promise<void>;
@@ -16,6 +16,8 @@ export interface Subscription {
     readonly retries: readonly Retry[];
     /** Compares the desired and the confirmed state, without side effects. Returns undefined if no call is due. */
     nextStep(): Step | undefined;
+    /** Whether its removal waits until the additions of other subscriptions are complete. Default: true. */
+    mustOutlastAdditions?(): boolean;
     /** Forgets the confirmed state, because the connection has ended. */
     reset(): void;
     /** The client has a new token or connection. */
@@ -41,5 +43,5 @@ export declare class Reconciler implements RetryContext {
     sessionEnded(): void;
     retryAll(): void;
     /** Starts the due steps of one kind, whatever else is pending. */
-    start(kind: Step["kind"]): void;
+    start(kind: Step["kind"], mayStart?: (subscription: Subscription) => boolean): void;
 }

@@ -12,6 +12,7 @@ export class Reconciler {
     #isRunning = false;
     #mustRunAgain = false;
     #areRemovalsScheduled = false;
+    #removalsAccepted = 0;
     // An addition was rejected while a removal was waiting. The server may allow only so many topics, so the order is reversed for now.
     #removesFirst = false;
     constructor(connection, tokens) {
@@ -63,10 +64,10 @@ export class Reconciler {
         });
     }
     /** Starts the due steps of one kind, whatever else is pending. */
-    start(kind) {
+    start(kind, mayStart = () => true) {
         for (const subscription of this.subscriptions) {
             const step = this.isBusy(subscription) ? undefined : subscription.nextStep();
-            if (this.session && step?.kind === kind) {
+            if (this.session && step?.kind === kind && mayStart(subscription)) {
                 void this.#execute(subscription, step, this.session);
             }
         }
@@ -88,14 +89,14 @@ export class Reconciler {
             this.#areRemovalsScheduled = true;
             queueMicrotask(() => {
                 this.#areRemovalsScheduled = false;
-                if (!this.#has("add")) {
-                    this.start("remove");
-                }
+                const isAdding = this.#has("add");
+                this.start("remove", subscription => !isAdding || subscription.mustOutlastAdditions?.() === false);
             });
         }
     }
     async #execute(subscription, step, session) {
         this.#inFlight.set(subscription, step);
+        const removalsBefore = this.#removalsAccepted;
         let refusal;
         try {
             await step.run(session);
@@ -108,7 +109,8 @@ export class Reconciler {
             return;
         }
         this.run(() => {
-            const mayLackRoom = refusal && step.kind === "add" && this.#has("remove");
+            const mayLackRoom = refusal && step.kind === "add" && (this.#removalsAccepted !== removalsBefore || this.#has("remove"));
+            this.#removalsAccepted += Number(step.kind === "remove" && !refusal);
             this.#inFlight.delete(subscription);
             if (mayLackRoom) {
                 this.#removesFirst = true;

@@ -10,8 +10,11 @@ export declare class Session {
     readonly ended: AbortSignal;
     /** Whether the hub has accepted `EnablePresenceNotices`. Servers before 0.3 and hubs that only offer some of our methods do not. */
     isStandardHub: boolean;
-    /** @param drop Ends the connection because it has failed, or a newer login has replaced it. */
-    constructor(hub: HubConnection, ended: AbortSignal, drop: (cause: Error) => void);
+    /**
+     * @param isShared Whether the application can use the connection for its own calls.
+     * @param drop Ends the connection because it has failed, or a newer login has replaced it.
+     */
+    constructor(hub: HubConnection, isShared: boolean, ended: AbortSignal, drop: (cause: Error) => void);
     /** Calls a hub method. Rejects with a `RefusedError`, or with a `ConnectionLostError` if the session has ended. */
     invoke<T>(method: string, ...args: unknown[]): Promise<T>;
 }

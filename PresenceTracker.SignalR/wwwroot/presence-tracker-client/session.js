@@ -2,7 +2,10 @@ import { ConnectionLostError } from "./connection-lost-error.js";
 import { RefusedError } from "./refused-error.js";
 // SignalR closes the connection if a message exceeds 32 KiB with its envelope, and a retry would close the next one too.
 const CALL_BYTES_MAX = 32_000;
-const REPLY_TIMEOUT_MS = 30_000;
+// Longer than the server waits for its authorizer, so that a check that hangs fails only its own topic.
+const REPLY_TIMEOUT_MS = 35_000;
+// No hub has this method. SignalR rejects it as soon as none of the earlier calls is waiting for its turn.
+const PROBE_METHOD = "presence.probe";
 export const byteLength = (text) => new TextEncoder().encode(text).length;
 // SignalR rejects with strings too.
 export const asError = (error) => (error instanceof Error ? error : new Error(String(error)));
@@ -15,13 +18,18 @@ export class Session {
     /** Whether the hub has accepted `EnablePresenceNotices`. Servers before 0.3 and hubs that only offer some of our methods do not. */
     isStandardHub = false;
     #hub;
+    #isShared;
     #drop;
     // The reject functions of the calls that have no reply yet, oldest first.
     #pending = new Set();
     #replyTimer;
-    /** @param drop Ends the connection because it has failed, or a newer login has replaced it. */
-    constructor(hub, ended, drop) {
+    /**
+     * @param isShared Whether the application can use the connection for its own calls.
+     * @param drop Ends the connection because it has failed, or a newer login has replaced it.
+     */
+    constructor(hub, isShared, ended, drop) {
         this.#hub = hub;
+        this.#isShared = isShared;
         this.ended = ended;
         this.#drop = drop;
         ended.addEventListener("abort", () => {
@@ -71,12 +79,18 @@ export class Session {
             });
         });
     }
-    /** Times only the oldest call, because the server runs calls in order. Its outcome is unknown after a timeout, so the session ends. */
+    /** Times only the oldest call, because others may wait for it. Its outcome is unknown after a timeout, so the session ends. */
     #restartReplyTimer() {
         clearTimeout(this.#replyTimer);
-        if (this.#pending.size > 0 && !this.ended.aborted) {
-            const message = `The server did not respond to a call within ${REPLY_TIMEOUT_MS / 1000} seconds.`;
-            this.#replyTimer = setTimeout(() => this.#drop(new Error(message)), REPLY_TIMEOUT_MS);
-        }
+        const [oldest] = this.#pending;
+        const afterHalf = (action) => {
+            if (oldest && this.#pending.has(oldest) && !this.ended.aborted) {
+                this.#replyTimer = setTimeout(action, REPLY_TIMEOUT_MS / 2);
+            }
+        };
+        const message = `The server did not respond to a call within ${REPLY_TIMEOUT_MS / 1000} seconds.`;
+        const resume = () => afterHalf(() => this.#drop(new Error(message)));
+        // The probe pauses the timeout while our call waits behind one of the application, which a reconnect would cancel.
+        afterHalf(this.#isShared ? () => void this.#hub.invoke(PROBE_METHOD).then(resume, resume) : resume);
     }
 }

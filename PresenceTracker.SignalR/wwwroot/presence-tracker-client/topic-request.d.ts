@@ -18,6 +18,8 @@ export interface RequestObserver {
     messagesMissed(): void;
     /** The server ended the subscription, or rejected a call that no caller is waiting for. */
     interrupted?(error: RefusedError): void;
+    /** An operator has removed the presence, and the request is closed. */
+    removed?(error: RefusedError): void;
 }
 /** What one `Presence`, or one group of React hooks, wants from a topic, and what has been reported to it. */
 export declare class TopicRequest {
@@ -59,6 +61,7 @@ export declare class TopicRequest {
     resolveCallers(): void;
     /** Settles the callers, except those of a call in flight, which get its result. */
     close(reason: Error): void;
+    endByRemoval(error: RefusedError): void;
     setStatus(status: SubscriptionStatus, error: RefusedError | undefined): void;
     /** Reports a gap in the messages when they flow again, so that the application can fetch all that it has missed. */
     trackDelivery({ isListening, isServed }: {

@@ -92,6 +92,11 @@ export class TopicRequest {
         this.resolveCallers();
         this.#take(caller => !(this.isSending && caller.isSent)).forEach(caller => caller.reject(reason));
     }
+    endByRemoval(error) {
+        this.close(error);
+        this.setStatus("failed", error);
+        this.observer.removed?.(error);
+    }
     setStatus(status, error) {
         if (status !== this.status || error !== this.error) {
             this.status = status;

@@ -23,6 +23,10 @@ export declare class Topic implements Subscription {
     takeEnded(error: RefusedError, { onlyMessages }: {
         onlyMessages: boolean;
     }): void;
+    /** The server has rejected an update after its reply. The meta is sent again, and that call gets the verdict. */
+    resendMeta(): void;
+    /** A user who switches rooms must never be in no room, or friends would see them go offline. */
+    mustOutlastAdditions(): boolean;
     reset(): void;
     nextStep(): Step | undefined;
     publish(): void;

@@ -75,7 +75,12 @@ export class Topic {
             this.data.suspend();
         }
         this.#reconciler.run(() => {
-            for (const retry of new Set(affected.map(request => this.#retryOf(request)))) {
+            // An operator has removed the presence, and a rejoin would undo that.
+            if (error.code === "Disconnected" && !onlyMessages) {
+                this.#generation++;
+                this.#joiners.forEach(request => request.endByRemoval(error));
+            }
+            for (const retry of new Set(affected.filter(request => !request.closedBy).map(request => this.#retryOf(request)))) {
                 // Getting a new token can end the connection.
                 if (confirmed === this.#confirmed) {
                     retry.revoked(error);
@@ -83,6 +88,15 @@ export class Topic {
             }
             this.#reportInterruption(affected, error);
         });
+    }
+    /** The server has rejected an update after its reply. The meta is sent again, and that call gets the verdict. */
+    resendMeta() {
+        this.#reconciler.run(() => (this.#confirmed.isMetaUncertain = true));
+    }
+    /** A user who switches rooms must never be in no room, or friends would see them go offline. */
+    mustOutlastAdditions() {
+        const keepsUserOnline = (other) => other instanceof Topic && other.#confirmed.membership?.key === this.#confirmed.membership?.key && !other.#mustLeave;
+        return this.#hasObsoleteMembership && ![...this.#reconciler.subscriptions].some(keepsUserOnline);
     }
     reset() {
         this.#confirmed = new ConfirmedTopic(this.#name);
@@ -156,7 +170,7 @@ export class Topic {
         return this.requests.some(request => request.wantsMessages && this.serves(request));
     }
     get #needsUpdate() {
-        const isCurrent = this.#confirmed.membership?.metaJson === this.#desiredMembership.metaJson;
+        const isCurrent = !this.#confirmed.isMetaUncertain && this.#confirmed.membership?.metaJson === this.#desiredMembership.metaJson;
         return this.#joiners.some(request => !isCurrent || request.hasUnansweredCallers);
     }
     get #hasObsoleteMembership() {

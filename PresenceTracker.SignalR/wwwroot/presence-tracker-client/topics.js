@@ -44,6 +44,7 @@ export class Topics {
         on("presence_diff", (topic, diff) => topic.data.takeDiff(diff));
         on("presence_message", (topic, message) => notifyListeners(topic, observer => observer.message(message)));
         on("presence_missed", topic => notifyListeners(topic, observer => observer.messagesMissed()));
+        on("presence_update_rejected", topic => topic.resendMeta());
         on("presence_ended", (topic, notice) => topic.takeEnded(RefusedError.fromNotice(notice), { onlyMessages: notice.subscription === "messages" }));
     }
 }

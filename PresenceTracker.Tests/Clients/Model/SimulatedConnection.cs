@@ -75,6 +75,15 @@ internal sealed class SimulatedConnection
     public void DeliverClosingNotice(string code) =>
         _handlers["presence_closing"]([JsonSerializer.SerializeToElement(new { code, reason = "Closed." })]);
 
+    /// <summary>Removes the presence, as an operator does.</summary>
+    public void Remove(string topic)
+    {
+        Leave(topic);
+        Send("presence_ended", topic, new Rejection(PresenceErrorCodes.Disconnected, "Spam."));
+    }
+
+    public void RejectDeferredUpdate(string topic) => Send("presence_update_rejected", topic, Forbidden(topic));
+
     public void Reauthorize()
     {
         foreach (var (id, view) in Views.Where(entry => IsDenied(entry.Value)).ToList())

@@ -67,7 +67,7 @@ public sealed class ApplicationCluster : AccessCluster
             moderator,
             authorizer: Members,
             map: app => app.MapPresencePage(),
-            configure: options => options.CountInterval = TimeSpan.FromMilliseconds(20),
+            configure: options => (options.CountInterval, options.RenewTokensInPlace) = (TimeSpan.FromMilliseconds(20), true),
             add: services =>
             {
                 services.AddSingleton<TimeProvider>(Time).Configure<PresenceApiOptions>(api => api.ApiKey = ApiKey);

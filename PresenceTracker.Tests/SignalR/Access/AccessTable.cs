@@ -24,7 +24,7 @@ internal static class AccessTable
 
     /// <summary>These methods need no access check of their own, because they open no subscription.</summary>
     public static string[] HubMethodsWithoutAccess { get; } =
-    ["Update", "Leave", "UnlistenToTopic", "UnwatchPresenceView", "EnablePresenceNotices"];
+    ["Update", "Leave", "UnlistenToTopic", "UnwatchPresenceView", "EnablePresenceNotices", "EnableConcurrentPresenceCalls"];
 
     /// <summary>Routes that serve no presence data.</summary>
     public static string[] RoutesWithoutAccess { get; } =

@@ -141,7 +141,9 @@ public sealed class HubTokenRenewalTests : WebServerTest
         HttpTransportType transport = HttpTransportType.WebSockets
     )
     {
-        var app = DisposeAfterTest(await HubApp.StartAsync(map: MapHubs, add: AddServices));
+        var app = DisposeAfterTest(
+            await HubApp.StartAsync(map: MapHubs, add: AddServices, configure: options => options.RenewTokensInPlace = true)
+        );
         _connection = DisposeAfterTest(
             new HubConnectionBuilder()
                 .WithUrl(new Uri(app.Url, path), transport, http => http.AccessTokenProvider = () => Task.FromResult(token))

@@ -83,7 +83,7 @@ public sealed class InvisibleUserTests : WebServerTest
     [Fact]
     public async Task A_new_token_changes_the_visibility()
     {
-        await StartAsync();
+        await StartAsync(options => options.RenewTokensInPlace = true);
         var bob = await ConnectAsync("bob");
         await bob.JoinAsync(Topic, "bob");
 

@@ -16,7 +16,7 @@ public sealed class HiddenKeysTests : WebServerTest
         _app = DisposeAfterTest(
             await HubApp.StartAsync(
                 authorizer: _authorizer,
-                configure: options => options.HiddenKeysMax = 2,
+                configure: options => (options.HiddenKeysMax, options.RenewTokensInPlace) = (2, true),
                 add: services => TestTokens.AddTo(services.AddSingleton<TimeProvider>(_time))
             )
         );

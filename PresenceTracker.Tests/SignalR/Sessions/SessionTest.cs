@@ -30,6 +30,7 @@ public abstract class SessionTest : WebServerTest
         App = DisposeAfterTest(await HubApp.StartAsync(authorizer: Database, configure: configure, add: services =>
             {
                 TestTokens.AddTo(services.AddSingleton<TimeProvider>(Time).AddSingleton<ILoggerProvider>(Log));
+                services.Configure<PresenceHubOptions>(options => options.RenewTokensInPlace = true);
                 services.AddServerSideBlazor().AddPresence().UsePresenceAuthorizer();
             }));
 

@@ -24,6 +24,9 @@ export class ConfirmedTopic {
 
   /** The server may have less than this, so everything must be removed and added again. */
   isUncertain = false;
+
+  /** The server has rejected an update after its reply, so it may have another meta than `membership`. */
+  isMetaUncertain = false;
   readonly #name: string;
 
   constructor(name: string) {
@@ -60,7 +63,17 @@ export class ConfirmedTopic {
 
   /** Returns the ref of the presence. */
   async update(session: Session, metaJson: string): Promise<string> {
-    const ref = await session.invoke<string>("Update", this.#name, JSON.parse(metaJson));
+    // Cleared first, because the next rejection can arrive together with the reply.
+    const wasUncertain = this.isMetaUncertain;
+    this.isMetaUncertain = false;
+    let ref: string;
+    try {
+      ref = await session.invoke<string>("Update", this.#name, JSON.parse(metaJson));
+    } catch (error) {
+      this.isMetaUncertain ||= wasUncertain;
+      throw error;
+    }
+
     this.membership &&= { ...this.membership, metaJson };
     return ref;
   }

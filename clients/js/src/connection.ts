@@ -171,10 +171,13 @@ export class Connection {
 
     this.#endPhase();
     this.#closing = {};
-    const session = (this.session = new Session(hub, this.phase, cause => this.#drop(cause)));
+    const session = (this.session = new Session(hub, this.#buildHub === undefined, this.phase, cause => this.#drop(cause)));
 
     // Without this, the server closes the connection instead of sending a notice, from which the client recovers too.
     session.invoke("EnablePresenceNotices").then(() => (session.isStandardHub = true), () => {});
+
+    // Without this, as on servers before 0.5, a slow topic delays the others.
+    session.invoke("EnableConcurrentPresenceCalls").catch(() => {});
     this.#observer.sessionStarted(session);
   }
 

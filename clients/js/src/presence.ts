@@ -1,6 +1,6 @@
 import { Listeners } from "./listeners.js";
 import type { PresenceClient } from "./presence-client.js";
-import type { RefusedError } from "./refused-error.js";
+import { RefusedError } from "./refused-error.js";
 import type { Topic } from "./topic.js";
 import { type Feed, TopicRequest } from "./topic-request.js";
 import type { Change } from "./topic-state.js";
@@ -165,7 +165,8 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
   async update(meta: TMeta | ((current: TMeta) => TMeta)): Promise<string> {
     const open = this.#open;
     if (!open?.request.isPresent) {
-      throw new Error(`The topic ${this.topic} was not joined. Call join() first.`);
+      const message = `The topic ${this.topic} was not joined. Call join() first.`;
+      throw this.error?.code === "Disconnected" ? new RefusedError(message, { code: "NotJoined", cause: this.error }) : new Error(message);
     }
 
     const { topic, request } = open;
@@ -207,6 +208,7 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
         message: ({ name, payload, sender }) => this.#inOrder(request, () => this.#messageListeners.emit(name, payload, sender)),
         messagesMissed: () => this.#inOrder(request, () => this.#listeners.emit("messagesMissed", this.topic)),
         interrupted: error => this.#inOrder(request, () => this.#listeners.emit("error", error)),
+        removed: error => this.#listeners.emit("error", error),
       },
     );
     Object.assign(request, member, { wantsMessages: !this.#messageListeners.isEmpty });

@@ -7,7 +7,7 @@ import type { TokenRenewal } from "./token-renewal.js";
 
 /** Hub calls that bring a subscription's confirmed state closer to its desired state. */
 export interface Step {
-  /** Removals wait for additions, so that a user who switches rooms is never in neither. Changes wait for nothing. */
+  /** Removals can wait for additions: see `mustOutlastAdditions`. Changes wait for nothing. */
   kind: "add" | "change" | "remove";
 
   /** Makes the calls, and records their effect in the confirmed state. */
@@ -21,6 +21,9 @@ export interface Subscription {
 
   /** Compares the desired and the confirmed state, without side effects. Returns undefined if no call is due. */
   nextStep(): Step | undefined;
+
+  /** Whether its removal waits until the additions of other subscriptions are complete. Default: true. */
+  mustOutlastAdditions?(): boolean;
 
   /** Forgets the confirmed state, because the connection has ended. */
   reset(): void;
@@ -44,6 +47,7 @@ export class Reconciler implements RetryContext {
   #isRunning = false;
   #mustRunAgain = false;
   #areRemovalsScheduled = false;
+  #removalsAccepted = 0;
 
   // An addition was rejected while a removal was waiting. The server may allow only so many topics, so the order is reversed for now.
   #removesFirst = false;
@@ -105,10 +109,10 @@ export class Reconciler implements RetryContext {
   }
 
   /** Starts the due steps of one kind, whatever else is pending. */
-  start(kind: Step["kind"]): void {
+  start(kind: Step["kind"], mayStart: (subscription: Subscription) => boolean = () => true): void {
     for (const subscription of this.subscriptions) {
       const step = this.isBusy(subscription) ? undefined : subscription.nextStep();
-      if (this.session && step?.kind === kind) {
+      if (this.session && step?.kind === kind && mayStart(subscription)) {
         void this.#execute(subscription, step, this.session);
       }
     }
@@ -133,15 +137,15 @@ export class Reconciler implements RetryContext {
       this.#areRemovalsScheduled = true;
       queueMicrotask(() => {
         this.#areRemovalsScheduled = false;
-        if (!this.#has("add")) {
-          this.start("remove");
-        }
+        const isAdding = this.#has("add");
+        this.start("remove", subscription => !isAdding || subscription.mustOutlastAdditions?.() === false);
       });
     }
   }
 
   async #execute(subscription: Subscription, step: Step, session: Session): Promise<void> {
     this.#inFlight.set(subscription, step);
+    const removalsBefore = this.#removalsAccepted;
     let refusal: RefusedError | undefined;
     try {
       await step.run(session);
@@ -155,7 +159,8 @@ export class Reconciler implements RetryContext {
     }
 
     this.run(() => {
-      const mayLackRoom = refusal && step.kind === "add" && this.#has("remove");
+      const mayLackRoom = refusal && step.kind === "add" && (this.#removalsAccepted !== removalsBefore || this.#has("remove"));
+      this.#removalsAccepted += Number(step.kind === "remove" && !refusal);
       this.#inFlight.delete(subscription);
       if (mayLackRoom) {
         this.#removesFirst = true;

@@ -79,13 +79,15 @@ export class SharedTopic {
     const metaJson = hooks.find(hook => hook.metaJson !== undefined)?.metaJson;
     const isChanged = this.#hooks.length === 0 || key !== this.#request.key || metaJson !== this.#request.metaJson;
     this.#hooks = hooks;
-    if (isChanged) {
+    if (isChanged && !this.#request.closedBy) {
       this.#topic.put(Object.assign(this.#request, { key, metaJson }));
     }
   }
 
   leave(): void {
-    this.#topic.remove(this.#request, new Error("The component was unmounted.")).catch(console.error);
+    if (!this.#request.closedBy) {
+      this.#topic.remove(this.#request, new Error("The component was unmounted.")).catch(console.error);
+    }
   }
 
   #synced(): void {

@@ -25,6 +25,9 @@ export interface RequestObserver {
 
   /** The server ended the subscription, or rejected a call that no caller is waiting for. */
   interrupted?(error: RefusedError): void;
+
+  /** An operator has removed the presence, and the request is closed. */
+  removed?(error: RefusedError): void;
 }
 
 /** A pending `join`, `watch` or `update`. */
@@ -149,6 +152,12 @@ export class TopicRequest {
     this.hasData = false;
     this.resolveCallers();
     this.#take(caller => !(this.isSending && caller.isSent)).forEach(caller => caller.reject(reason));
+  }
+
+  endByRemoval(error: RefusedError): void {
+    this.close(error);
+    this.setStatus("failed", error);
+    this.observer.removed?.(error);
   }
 
   setStatus(status: SubscriptionStatus, error: RefusedError | undefined): void {

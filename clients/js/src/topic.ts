@@ -95,7 +95,13 @@ export class Topic implements Subscription {
     }
 
     this.#reconciler.run(() => {
-      for (const retry of new Set(affected.map(request => this.#retryOf(request)))) {
+      // An operator has removed the presence, and a rejoin would undo that.
+      if (error.code === "Disconnected" && !onlyMessages) {
+        this.#generation++;
+        this.#joiners.forEach(request => request.endByRemoval(error));
+      }
+
+      for (const retry of new Set(affected.filter(request => !request.closedBy).map(request => this.#retryOf(request)))) {
         // Getting a new token can end the connection.
         if (confirmed === this.#confirmed) {
           retry.revoked(error);
@@ -104,6 +110,18 @@ export class Topic implements Subscription {
 
       this.#reportInterruption(affected, error);
     });
+  }
+
+  /** The server has rejected an update after its reply. The meta is sent again, and that call gets the verdict. */
+  resendMeta(): void {
+    this.#reconciler.run(() => (this.#confirmed.isMetaUncertain = true));
+  }
+
+  /** A user who switches rooms must never be in no room, or friends would see them go offline. */
+  mustOutlastAdditions(): boolean {
+    const keepsUserOnline = (other: Subscription) =>
+      other instanceof Topic && other.#confirmed.membership?.key === this.#confirmed.membership?.key && !other.#mustLeave;
+    return this.#hasObsoleteMembership && ![...this.#reconciler.subscriptions].some(keepsUserOnline);
   }
 
   reset(): void {
@@ -192,7 +210,7 @@ export class Topic implements Subscription {
   }
 
   get #needsUpdate(): boolean {
-    const isCurrent = this.#confirmed.membership?.metaJson === this.#desiredMembership.metaJson;
+    const isCurrent = !this.#confirmed.isMetaUncertain && this.#confirmed.membership?.metaJson === this.#desiredMembership.metaJson;
     return this.#joiners.some(request => !isCurrent || request.hasUnansweredCallers);
   }
 

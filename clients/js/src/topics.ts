@@ -59,6 +59,7 @@ export class Topics {
     on<Diff>("presence_diff", (topic, diff) => topic.data.takeDiff(diff));
     on<TopicMessage>("presence_message", (topic, message) => notifyListeners(topic, observer => observer.message(message)));
     on("presence_missed", topic => notifyListeners(topic, observer => observer.messagesMissed()));
+    on("presence_update_rejected", topic => topic.resendMeta());
     on<Notice>("presence_ended", (topic, notice) =>
       topic.takeEnded(RefusedError.fromNotice(notice), { onlyMessages: notice.subscription === "messages" }),
     );

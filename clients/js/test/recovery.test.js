@@ -30,11 +30,11 @@ test("a token callback that never returns is abandoned after 15 s, and does not 
   assert.equal(ann.client.status, "stopped");
 });
 
-test("a call without a reply is repeated on a new connection after 30 s", async t => {
+test("a call without a reply is repeated on a new connection after 35 s", async t => {
   const { wait, join } = setUp(t);
   const ann = await join("ann");
   ann.network.faults.push({});
-  await Promise.all([ann.room.update({ n: 2 }), wait(31_000)]);
+  await Promise.all([ann.room.update({ n: 2 }), wait(36_000)]);
   assert.deepEqual([ann.network.sockets.length, ann.room.state.ann.metas[0].n], [2, 2]);
 });
 

@@ -3,7 +3,7 @@ using TeamChat;
 
 // One node of the chat. The launcher starts two, and gives them their ports, seeds, database and signing key.
 var builder = WebApplication.CreateBuilder(new WebApplicationOptions { Args = args, ContentRootPath = AppContext.BaseDirectory });
-builder.Services.AddSignalR().AddPresence(options => options.SortBy = "name");
+builder.Services.AddSignalR().AddPresence(options => (options.SortBy, options.RenewTokensInPlace) = ("name", true));
 builder.Services.AddSingleton<IPresenceAuthorizer, ChatAuthorizer>();
 builder.Services.AddSingleton(await ChatDatabase.OpenAsync(builder.Configuration.GetRequiredSection("Database").Value!));
 builder.Services.AddHostedService<SimulatedMembers>();

@@ -41,7 +41,7 @@ export class FakeHub {
   }
 
   invoke(method, ...args) {
-    if (method === "EnablePresenceNotices" || method === "WatchPresenceKeys") {
+    if (["EnablePresenceNotices", "EnableConcurrentPresenceCalls", "WatchPresenceKeys", "presence.probe"].includes(method)) {
       this.noticesEnabled += Number(method === "EnablePresenceNotices");
       return Promise.reject(new Error(`Failed to invoke '${method}' due to an error on the server. HubException: Method does not exist.`));
     }

@@ -162,6 +162,8 @@ class ModelConnection {
 
   EnablePresenceNotices() {}
 
+  EnableConcurrentPresenceCalls() {}
+
   Join(topic, key, meta) {
     const before = this.topics.get(topic);
     key ??= this.#token.user;

@@ -114,8 +114,8 @@ class Socket {
   #takeFault(target) {
     const [fault] = this.#network.faults;
 
-    // The server never rejects the first, and the second would tell the client that it has left.
-    const isImpossible = target === "EnablePresenceNotices" || (target === "Leave" && fault?.code === "NotJoined");
+    // The server answers the first calls without the authorizer, and the last fault would tell the client that it has left.
+    const isImpossible = /^Enable|^presence\.probe$/.test(target) || (target === "Leave" && fault?.code === "NotJoined");
     return !isImpossible && (fault?.method ?? target) === target && this.#network.faults.shift();
   }
 

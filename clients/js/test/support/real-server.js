@@ -54,6 +54,37 @@ function hostFor(prefix, isLegacy) {
 }
 
 const scenarios = {
+  /** The server answers for "slow" only after "release" has been joined. */
+  async slowRoom() {
+    const client = PresenceClient.connect(url);
+    const [kept, left, slow, release] = ["kept", "left", "slow", "release"].map(topic => new Presence(client, topic));
+    await Promise.all([kept.join("ann"), left.join("ann")]);
+    const joined = slow.join("ann");
+    await kept.update({ n: 2 });
+    await kept.send("said");
+    await left.leave();
+    assert.equal(slow.status, "pending");
+    await Promise.all([release.join("ann"), joined]);
+    await client.stop();
+  },
+
+  /** The server answers only once it has been asked about 16 rooms. */
+  async manyRooms() {
+    const client = PresenceClient.connect(url);
+    const rooms = Array.from({ length: 50 }, (_, index) => new Presence(client, `many:${index}`));
+    await Promise.all(rooms.map(room => room.join("ann")));
+    await eventually(() => assert.ok(rooms.every(room => room.state.ann)));
+    await client.stop();
+  },
+
+  async trackedFriend() {
+    const client = PresenceClient.connect(url);
+    client.friends.add("ann");
+    await new Presence(client, "room").track("ann");
+    await eventually(() => assert.ok(client.friends.online.has("ann")));
+    await client.stop();
+  },
+
   /** The short form of model.test.js. */
   async model(version) {
     const seed = Number(process.env.PRESENCE_SEED ?? 1);

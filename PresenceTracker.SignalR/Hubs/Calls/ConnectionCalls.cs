@@ -1,0 +1,81 @@
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.SignalR;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace PresenceTracker.SignalR.Hubs.Calls;
+
+/// <summary>Lets a connection's presence calls overlap, and keeps those with a common subject in order. Thread-safe.</summary>
+/// <remarks>
+/// SignalR gives a connection one slot for a running call. A presence call that has to wait frees the slot early, and SignalR sends its
+/// result as usual. Any other call keeps the slot.
+/// </remarks>
+internal sealed class ConnectionCalls(HubIdentity identity)
+{
+    // A further call keeps the slot, so SignalR stops reading from the client.
+    public const int OverlappingMax = 32;
+
+    private readonly List<(object?[] Subjects, Task Ended)> _overlapping = [];
+
+    /// <summary>
+    /// SignalR frees the slot of a call that requests a result from its client. <see cref="PresenceHubLifetimeManager{THub}"/> recognizes a
+    /// request with these arguments, and completes it without sending it.
+    /// </summary>
+    public static object?[] FreeSlotRequest { get; } = new object?[1];
+
+    public HubIdentity Identity => identity;
+
+    public KeyParts KeyParts => field ??= new();
+
+    /// <summary>Whether the client has declared that it relies only on the order within a subject.</summary>
+    public bool MayOverlap { get; set; }
+
+    public static ConnectionCalls Of(HubCallerContext connection) => connection.Features.GetRequiredFeature<ConnectionCalls>();
+
+    /// <summary>Runs a call after the earlier calls that share a subject with it.</summary>
+    /// <param name="subjects">Null to wait for all earlier calls.</param>
+    public async ValueTask<object?> RunInOrderAsync(HubInvocationContext call, object?[]? subjects, HubPipeline run)
+    {
+        foreach (var earlier in EarlierCalls(subjects))
+            await earlier;
+        return await run(call);
+    }
+
+    /// <summary>Like <see cref="RunInOrderAsync"/>, but lets later calls start meanwhile.</summary>
+    public async ValueTask<object?> RunOverlappingAsync(HubInvocationContext call, object?[] subjects, HubPipeline run)
+    {
+        var result = RunInOrderAsync(call, subjects, run);
+        if (result.IsCompleted)
+            return await result;
+
+        var running = result.AsTask();
+        if (EarlierCalls(subjects: null) is { Length: >= OverlappingMax } earlier && await Task.WhenAny([running, .. earlier]) == running)
+            return await running;
+
+        var ended = call.ServiceProvider.GetRequiredService<CallScope>().Ended;
+        lock (_overlapping)
+            _overlapping.Add((subjects, ended));
+        await call.Hub.Clients.Caller.InvokeCoreAsync<object?>(nameof(FreeSlotRequest), FreeSlotRequest, CancellationToken.None);
+        return await running;
+    }
+
+    private Task[] EarlierCalls(object?[]? subjects)
+    {
+        lock (_overlapping)
+        {
+            _overlapping.RemoveAll(call => call.Ended.IsCompleted);
+            return _overlapping.Count == 0
+                ? []
+                : [.. _overlapping.Where(call => subjects?.Any(call.Subjects.Contains) ?? true).Select(call => call.Ended)];
+        }
+    }
+
+    /// <summary>SignalR disposes a call's services after it has written the result, so unread results count against the limit.</summary>
+    internal sealed class CallScope : IDisposable
+    {
+        private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public Task Ended => _ended.Task;
+
+        public void Dispose() => _ended.TrySetResult();
+    }
+}

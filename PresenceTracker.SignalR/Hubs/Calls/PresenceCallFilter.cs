@@ -1,0 +1,73 @@
+global using HubPipeline = System.Func<Microsoft.AspNetCore.SignalR.HubInvocationContext, System.Threading.Tasks.ValueTask<object?>>;
+using System.Collections.Concurrent;
+using System.Security.Claims;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.SignalR;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+
+namespace PresenceTracker.SignalR.Hubs.Calls;
+
+/// <summary>The outermost hub filter. It runs each call of a <see cref="PresenceHub"/> as its <see cref="HubRoute"/> says.</summary>
+internal sealed class PresenceCallFilter(IServiceProvider services) : IHubFilter, IConfigureOptions<HubOptions>
+{
+    private readonly ConcurrentDictionary<Type, HubRoutes> _hubs = [];
+
+    public static void AddTo(IServiceCollection services)
+    {
+        if (services.Any(service => service.ServiceType == typeof(ConnectionCalls.CallScope)))
+            return;
+
+        // Filters run in the order of their registration.
+        services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<HubOptions>, PresenceCallFilter>());
+        services.AddScoped<ConnectionCalls.CallScope>();
+    }
+
+    public void Configure(HubOptions options) => options.AddFilter(this);
+
+    public ValueTask<object?> InvokeMethodAsync(HubInvocationContext invocationContext, HubPipeline next)
+    {
+        var call = invocationContext;
+        if (call.Hub is not PresenceHub)
+            return next(call);
+
+        var calls = ConnectionCalls.Of(call.Context);
+        if (calls.Identity.WasRenewed)
+        {
+            call.Hub.Context = new RenewedContext(call.Context, calls.Identity);
+            call = new(call.Hub.Context, call.ServiceProvider, call.Hub, call.HubMethod, call.HubMethodArguments);
+        }
+
+        var hub = _hubs.GetOrAdd(call.HubMethod.ReflectedType!, CreateRoutes, services);
+        var route = hub.Find(call.HubMethod);
+        var run = route?.Run ?? next;
+        if (!calls.MayOverlap || (route is null && !hub.IsSequential))
+            return run(call);
+
+        var subjects = route?.Method.Subjects?.Invoke(call.HubMethodArguments);
+        return subjects is not null && route!.MayOverlap
+            ? calls.RunOverlappingAsync(call, subjects, run)
+            : calls.RunInOrderAsync(call, subjects, run);
+    }
+
+    private static HubRoutes CreateRoutes(Type hubType, IServiceProvider services) =>
+        new(hubType, new ApplicationFilters(hubType, services), services.GetRequiredService<IOptions<PresenceHubOptions>>().Value);
+
+    /// <summary>SignalR's own context keeps the user of the first token.</summary>
+    private sealed class RenewedContext(HubCallerContext inner, HubIdentity identity) : HubCallerContext
+    {
+        public override ClaimsPrincipal? User => identity.Caller.User;
+
+        public override string ConnectionId => inner.ConnectionId;
+
+        public override string? UserIdentifier => inner.UserIdentifier;
+
+        public override IDictionary<object, object?> Items => inner.Items;
+
+        public override IFeatureCollection Features => inner.Features;
+
+        public override CancellationToken ConnectionAborted => inner.ConnectionAborted;
+
+        public override void Abort() => inner.Abort();
+    }
+}

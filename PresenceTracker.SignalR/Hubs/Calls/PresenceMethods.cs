@@ -1,0 +1,110 @@
+using System.Text.Json;
+using Microsoft.AspNetCore.SignalR;
+using PresenceTracker.SignalR.Feeds;
+
+namespace PresenceTracker.SignalR.Hubs.Calls;
+
+/// <summary>A call of a <see cref="PresenceHub"/> method.</summary>
+internal sealed record HubCall(string Method, params object?[] Arguments);
+
+/// <summary>How the calls of one <see cref="PresenceHub"/> method are ordered and guarded.</summary>
+/// <param name="Subjects">What a call is about. Calls that share a subject stay in order. Null to wait for all earlier calls.</param>
+internal sealed record PresenceMethod(Func<IReadOnlyList<object?>, object?[]>? Subjects)
+{
+    /// <summary>Older methods that give the same access. An application written for an earlier release guards only those.</summary>
+    public string[] StandsFor { get; init; } = [];
+
+    /// <summary>Translates a call into calls of the older methods.</summary>
+    public Func<HubInvocationContext, HubCall[]>? ToOlderCalls { get; init; }
+
+    /// <summary>Whether our clients call the older method after the error <c>InvalidRequest</c>.</summary>
+    public bool HasFallback { get; init; }
+}
+
+/// <summary>Has a row for every method of <see cref="PresenceHub"/>.</summary>
+internal static class PresenceMethods
+{
+    private static readonly PresenceMethod OfTopic = new(arguments => [arguments[0]]);
+    private static readonly PresenceMethod OfKeys = new(_ => [Subject.Keys]);
+
+    private enum Subject
+    {
+        Keys,
+        Token,
+        View,
+
+        // A connection holds one large result in memory at a time.
+        LargeResult,
+    }
+
+    public static IReadOnlyDictionary<string, PresenceMethod> ByName { get; } =
+        new Dictionary<string, PresenceMethod>
+        {
+            [nameof(PresenceHub.Join)] = OfTopic,
+            [nameof(PresenceHub.Watch)] = OfTopic,
+            [nameof(PresenceHub.WatchCount)] = OfTopic,
+            [nameof(PresenceHub.Update)] = OfTopic,
+            [nameof(PresenceHub.Leave)] = OfTopic,
+            [nameof(PresenceHub.SendToTopic)] = OfTopic,
+            [nameof(PresenceHub.ListenToTopic)] = OfTopic,
+            [nameof(PresenceHub.UnlistenToTopic)] = OfTopic,
+            [nameof(PresenceHub.List)] = new(arguments => [arguments[0], Subject.LargeResult]),
+            [nameof(PresenceHub.SubscribeKeys)] = OfKeys,
+            [nameof(PresenceHub.IsOnline)] = OfKeys,
+            [nameof(PresenceHub.SecondsSinceSeen)] = OfKeys,
+            [nameof(PresenceHub.EnablePresenceNotices)] = new(Subjects: null),
+            [nameof(PresenceHub.EnableConcurrentPresenceCalls)] = new(Subjects: null),
+            [nameof(PresenceHub.RenewPresenceToken)] = new(_ => [Subject.Token]),
+            [nameof(PresenceHub.UnwatchPresenceView)] = new(arguments => [(Subject.View, arguments[0])]),
+            [nameof(PresenceHub.TrackPresence)] = OfTopic with
+            {
+                StandsFor = [nameof(PresenceHub.Join)],
+                ToOlderCalls = call => [new(nameof(PresenceHub.Join), call.HubMethodArguments.ToArray())],
+                HasFallback = true,
+            },
+            [nameof(PresenceHub.WatchPresenceKeys)] = OfKeys with
+            {
+                StandsFor = [nameof(PresenceHub.SubscribeKeys)],
+                ToOlderCalls = call =>
+                    [new(nameof(PresenceHub.SubscribeKeys), ConnectionCalls.Of(call.Context).KeyParts.KeysToCheck(call))],
+                HasFallback = true,
+            },
+            [nameof(PresenceHub.WatchPresenceView)] = new(SubjectsOfView)
+            {
+                StandsFor = [nameof(PresenceHub.Watch), nameof(PresenceHub.WatchCount), nameof(PresenceHub.List)],
+                ToOlderCalls = call => WatchCallsOf((JsonElement)call.HubMethodArguments[1]!),
+            },
+        };
+
+    // A view follows the join of its topic, on which the authorizer's answer may depend.
+    private static object?[] SubjectsOfView(IReadOnlyList<object?> arguments) =>
+        TryParse((JsonElement)arguments[1]!)?.Topic is { } topic ? [(Subject.View, arguments[0]), topic] : [(Subject.View, arguments[0])];
+
+    private static HubCall[] WatchCallsOf(JsonElement json)
+    {
+        if (TryParse(json) is not { } query)
+            return [];
+        if (query.Topic is { } topic)
+            return [new(nameof(PresenceHub.Watch), topic)];
+
+        // Any member besides the topics may ask for more than their counts.
+        var isCountsOnly = json.EnumerateObject().Count(member => member.Value.ValueKind != JsonValueKind.Null) == 1;
+        return
+        [
+            .. query.Topics.Select(name => new HubCall(isCountsOnly ? nameof(PresenceHub.WatchCount) : nameof(PresenceHub.Watch), name)),
+        ];
+    }
+
+    /// <returns>Null for an invalid query, which the method itself rejects.</returns>
+    private static ViewQuery? TryParse(JsonElement query)
+    {
+        try
+        {
+            return ViewQueryJson.Parse(query);
+        }
+        catch (Exception invalid) when (Refusal.Of(invalid) is not null)
+        {
+            return null;
+        }
+    }
+}

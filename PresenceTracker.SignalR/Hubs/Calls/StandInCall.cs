@@ -1,0 +1,134 @@
+using System.Reflection;
+using System.Text.Json;
+using Microsoft.AspNetCore.SignalR;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace PresenceTracker.SignalR.Hubs.Calls;
+
+/// <summary>
+/// Runs one call of a newer method through the application's filters: first as each older call that it stands for, and then under its own
+/// name. The method runs once, after every pass has let it through, and every pass receives its outcome.
+/// </summary>
+internal sealed partial class StandInCall(
+    HubInvocationContext call,
+    PresenceMethod method,
+    ApplicationFilters filters,
+    IReadOnlyDictionary<string, MethodInfo> hubMethods
+)
+{
+    // A filter that holds a lock during each call would wait forever for its own earlier pass.
+    private static readonly TimeSpan PassTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly TaskCompletionSource<object?> _outcome = new();
+    private readonly List<Task> _olderPasses = [];
+
+    public async Task<object?> RunAsync()
+    {
+        var running = RunPassesAsync();
+        await ((Task)running).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _outcome.SetFromTask(running);
+        await Task.WhenAll([.. _olderPasses, _outcome.Task]);
+        return await running;
+    }
+
+    private static bool AreEqual(object? left, object? right) =>
+        (left, right) switch
+        {
+            (HubCall first, HubCall second) => first.Method == second.Method && AreEqual(first.Arguments, second.Arguments),
+            (JsonElement first, JsonElement second) => first.GetRawText() == second.GetRawText(),
+            (IReadOnlyList<object?> first, IReadOnlyList<object?> second) => first.Count == second.Count
+                && first.Zip(second, AreEqual).All(isEqual => isEqual),
+            _ => Equals(left, right),
+        };
+
+    [LoggerMessage(3220, LogLevel.Warning, "A hub filter failed for {Method}, so the client is asked to call {OlderMethod} instead")]
+    private static partial void LogFilterFailed(ILogger logger, Exception exception, string method, string olderMethod);
+
+    private async Task<object?> RunPassesAsync()
+    {
+        List<HubCall> allowed = [];
+        foreach (var older in method.ToOlderCalls!(call))
+        {
+            var arrived = new TaskCompletionSource<HubInvocationContext>();
+            var pass = RunOlderPassAsync(older, arrived);
+            var filtered = await WaitForFiltersAsync(pass, arrived) ?? throw Unsupported($"A hub filter did not pass on {older.Method}");
+            _olderPasses.Add(pass);
+            allowed.Add(new(filtered.HubMethodName, filtered.HubMethodArguments.ToArray()));
+        }
+
+        return await RunOwnPassAsync(rewritten: AreEqual(allowed, method.ToOlderCalls(call)) ? null : allowed);
+    }
+
+    private async Task RunOlderPassAsync(HubCall older, TaskCompletionSource<HubInvocationContext> arrived)
+    {
+        // Filters expect a scope for each call, for example to begin a transaction in.
+        await using var scope = call.ServiceProvider.CreateAsyncScope();
+        await filters.RunAsync(new(call.Context, scope.ServiceProvider, call.Hub, hubMethods[older.Method], older.Arguments), filtered =>
+        {
+            arrived.TrySetResult(filtered);
+            return new(_outcome.Task);
+        });
+    }
+
+    /// <param name="rewritten">The older calls, if a filter has changed them.</param>
+    private async Task<object?> RunOwnPassAsync(List<HubCall>? rewritten)
+    {
+        var arrived = new TaskCompletionSource<HubInvocationContext>();
+        var pass = filters.RunAsync(call, async filtered =>
+        {
+            // Throws if this pass has timed out.
+            arrived.TrySetResult(filtered);
+            await arrived.Task;
+            if (rewritten is not null && !AreEqual(rewritten, method.ToOlderCalls!(filtered)))
+                throw Unsupported($"A hub filter changes the arguments of {rewritten[0].Method}");
+
+            var result = await HubRoutes.InvokeAsync(filtered);
+            ConnectionCalls.Of(call.Context).KeyParts.Record(filtered);
+            return result;
+        });
+
+        // Filters that allow the older method but not this one may not know it, so the client is asked to fall back.
+        try
+        {
+            if (await WaitForFiltersAsync(pass, arrived) is null && method.HasFallback)
+                throw Unsupported($"A hub filter did not pass on {call.HubMethodName}");
+        }
+        catch (Exception failure) when (method.HasFallback && failure.GetType().DeclaringType != typeof(CodedHubExceptions))
+        {
+            if (failure is HubException)
+                throw Refusal.Invalid(failure.Message).ToHubException();
+
+            LogFilterFailed(
+                call.ServiceProvider.GetRequiredService<ILogger<StandInCall>>(),
+                failure,
+                call.HubMethodName,
+                method.StandsFor[0]
+            );
+            throw Unsupported("A hub filter failed");
+        }
+
+        return await pass;
+    }
+
+    /// <returns>The call as the last filter passed it on; null if a filter returned without doing so.</returns>
+    private async Task<HubInvocationContext?> WaitForFiltersAsync(Task pass, TaskCompletionSource<HubInvocationContext> arrived)
+    {
+        Task decided = Task.WhenAny(arrived.Task, pass);
+        await decided
+            .WaitAsync(_olderPasses.Count == 0 ? Timeout.InfiniteTimeSpan : PassTimeout)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!arrived.TrySetCanceled())
+            return await arrived.Task;
+        if (!pass.IsCompleted)
+            throw Unsupported($"A hub filter held up a nested call for {PassTimeout.TotalSeconds} s");
+
+        await pass;
+        return null;
+    }
+
+    private HubException Unsupported(string cause) =>
+        Refusal
+            .Invalid($"{cause}. Call {method.StandsFor[0]} instead, or override {call.HubMethodName} in the hub and guard it there.")
+            .ToHubException();
+}

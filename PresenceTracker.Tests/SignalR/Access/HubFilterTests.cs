@@ -1,0 +1,227 @@
+using Microsoft.AspNetCore.Authorization;
+using Microsoft.AspNetCore.Builder;
+using PresenceTracker.SignalR.Client;
+using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.Tests.Clients;
+
+namespace PresenceTracker.Tests.SignalR.Access;
+
+/// <summary>A newer hub method meets the rules that an application has for the method that it stands for.</summary>
+public sealed class HubFilterTests : WebServerTest
+{
+    private static readonly string[] Friends = ["bob", "cat"];
+    private static readonly string[] Topics = ["lobby", Room];
+
+    private HubApp _app = null!;
+
+    [Fact]
+    public async Task A_filter_that_denies_either_name_denies_the_call()
+    {
+        var denied = "";
+        var client = await ConnectAsync(DelegateHubFilter.Denying(call => call.HubMethodName == denied));
+        (string Older, string Newer, object?[] Arguments)[] calls =
+        [
+            ("Join", "TrackPresence", [Room, "ann", null]),
+            ("Watch", "WatchPresenceView", ["view", new { topic = Room, limit = 5 }]),
+            ("Watch", "WatchPresenceView", ["view", new { topic = Room, keys = Friends }]),
+            ("WatchCount", "WatchPresenceView", ["view", new { topics = Topics }]),
+            ("SubscribeKeys", "WatchPresenceKeys", [Friends, 0, 2]),
+        ];
+
+        foreach (var (older, newer, arguments) in calls)
+        {
+            denied = older;
+            await client.AssertRejectedAsync($"'{newer}' on the server. HubException: Denied.", newer, arguments);
+            await client.AssertRejectedAsync("Denied.", newer.ToUpperInvariant(), arguments);
+            denied = newer;
+            await client.AssertRejectedAsync("Denied.", newer, arguments);
+            denied = "";
+            await client.CallAsync(newer, arguments);
+        }
+    }
+
+    [Fact]
+    public async Task A_filter_of_one_hub_that_denies_a_topic_denies_its_views()
+    {
+        var filter = DelegateHubFilter.Denying(call => call.HubMethodArguments is [Room, ..]);
+        await using var app = await HubApp.StartAsync(add: services =>
+            services.AddSignalR().AddHubOptions<PresenceHub>(hub => hub.AddFilter(filter))
+        );
+        await using var client = await SignalRClient.ConnectAsync(app);
+
+        await client.AssertRejectedAsync("Denied.", "WatchPresenceView", "view", new JsonObject { ["TOPIC"] = Room, ["limit"] = 5 });
+        await client.AssertRejectedAsync("Denied.", "WatchPresenceView", "view", new { topics = Topics });
+        await client.CallAsync("WatchPresenceView", "view", new { topic = "lobby", limit = 5 });
+    }
+
+    [Fact]
+    public async Task A_filter_sees_the_whole_of_a_friends_list_that_arrives_in_parts()
+    {
+        var client = await ConnectAsync(
+            DelegateHubFilter.Denying(call => call.HubMethodArguments is [IReadOnlyList<string> { Count: > 3 }])
+        );
+
+        await client.CallAsync("WatchPresenceKeys", Friends, 0, 4);
+
+        await client.AssertRejectedAsync("Denied.", "WatchPresenceKeys", Topics, 2, 4);
+    }
+
+    [Fact]
+    public async Task A_filter_sees_the_outcome_of_the_real_call()
+    {
+        ConcurrentQueue<object?> joined = [];
+        var client = await ConnectAsync(
+            new(
+                async (call, next) =>
+                {
+                    var result = await next(call);
+                    if (call.HubMethodName == "Join")
+                        joined.Enqueue(result);
+                    return result;
+                }
+            )
+        );
+
+        await client.AssertRejectedAsync("ForbiddenHubException", "TrackPresence", "cellar", "ann", null);
+        var joinedRef = await client.CallAsync("TrackPresence", Room, "ann", null);
+
+        Assert.Equal(joinedRef.GetString(), Assert.Single(joined));
+    }
+
+    [Fact]
+    public async Task A_filter_that_rewrites_arguments_must_rewrite_those_of_the_newer_method_too()
+    {
+        HashSet<string> rewritten = ["Join"];
+        var client = await ConnectAsync(
+            new(
+                (call, next) =>
+                    next(
+                        rewritten.Contains(call.HubMethodName)
+                            ? new(
+                                call.Context,
+                                call.ServiceProvider,
+                                call.Hub,
+                                call.HubMethod,
+                                ["acme:room", .. call.HubMethodArguments.Skip(1)]
+                            )
+                            : call
+                    )
+            )
+        );
+
+        await client.AssertRejectedAsync("InvalidRequestHubException", "TrackPresence", Room, "ann", null);
+        rewritten.Add("TrackPresence");
+        await client.CallAsync("TrackPresence", Room, "ann", null);
+
+        Assert.Empty(_app.Tracker.List(Room));
+        Assert.Single(_app.Tracker.List("acme:room"));
+    }
+
+    [Fact]
+    public async Task A_filter_that_drops_Join_without_an_error_stops_TrackPresence()
+    {
+        var client = await ConnectAsync(new((call, next) => call.HubMethodName == "Join" ? default : next(call)));
+
+        await client.AssertRejectedAsync("InvalidRequestHubException", "TrackPresence", Room, "ann", null);
+        Assert.Empty(_app.Tracker.List(Room));
+    }
+
+    [Fact]
+    [Trait(Suite.Name, Suite.Integration)]
+    public async Task A_filter_that_holds_a_lock_during_each_call_does_not_block_the_connection()
+    {
+        using var gate = new SemaphoreSlim(1);
+        var client = await ConnectAsync(
+            new(
+                async (call, next) =>
+                {
+                    await gate.WaitAsync();
+                    try
+                    {
+                        return await next(call);
+                    }
+                    finally
+                    {
+                        gate.Release();
+                    }
+                }
+            )
+        );
+
+        await client.AssertRejectedAsync("Call Join instead", "TrackPresence", Room, "ann", null);
+
+        await client.JoinAsync("lobby", "ann");
+        Assert.Empty(_app.Tracker.List(Room));
+    }
+
+    [Fact]
+    public async Task The_client_falls_back_if_a_filter_allows_only_older_methods()
+    {
+        await ConnectAsync(AllowList());
+        var client = DisposeAfterTest(new PresenceHubClient($"{_app.Hub}"));
+        client.Friends.Add("ann");
+        client.Start();
+
+        await new PresenceRoom(client, Room).TrackAsync("ann").InTime();
+
+        await Expect.UntilAsync(() => client.Friends.Online.Contains("ann"), "ann to be online");
+    }
+
+    [NodeFact]
+    [Trait(Suite.Name, Suite.Integration)]
+    public async Task The_JavaScript_client_falls_back_if_a_filter_allows_only_older_methods()
+    {
+        await ConnectAsync(AllowList());
+
+        await JavaScriptClient.RunScenarioAsync(_app.Hub, "trackedFriend");
+    }
+
+    [Fact]
+    public async Task A_derived_hub_keeps_its_own_methods_that_have_the_names_of_newer_ones()
+    {
+        await using var app = await HubApp.StartAsync(map: routes => routes.MapHub<NamesakeHub>("/own"));
+        await using var plain = await SignalRClient.ConnectAsync(new Uri(app.Url, "/own"));
+        await using var client = new PresenceHubClient($"{app.Url}own");
+        client.Start();
+
+        Assert.Equal("page home", (await plain.CallAsync("TrackPresence", "home")).GetString());
+        Assert.Equal("view home", (await plain.CallAsync("WatchPresenceView", "home")).GetString());
+        await new PresenceRoom(client, Room).TrackAsync("ann").InTime();
+        Assert.Single(app.Tracker.List(Room));
+    }
+
+    [Fact]
+    public async Task An_Authorize_attribute_on_Join_cannot_be_bypassed()
+    {
+        await using var app = await HubApp.StartAsync(map: routes => routes.MapHub<MembersHub>("/members"));
+        await using var client = new PresenceHubClient($"{app.Url}members");
+        client.Start();
+
+        var error = await Assert.ThrowsAsync<HubException>(() => new PresenceRoom(client, Room).TrackAsync("ann").InTime());
+
+        Assert.Contains("unauthorized", error.Message, StringComparison.Ordinal);
+    }
+
+    private static DelegateHubFilter AllowList() =>
+        DelegateHubFilter.Denying(call => call.HubMethodName is not ("Join" or "SubscribeKeys" or "EnablePresenceNotices"));
+
+    private async Task<SignalRClient> ConnectAsync(DelegateHubFilter filter)
+    {
+        _app = DisposeAfterTest(await HubApp.StartAsync(add: filter.AddTo, authorizer: new NoCellarAuthorizer()));
+        return DisposeAfterTest(await SignalRClient.ConnectAsync(_app));
+    }
+
+    private sealed class NamesakeHub(HubPresence presence) : PresenceHub(presence)
+    {
+        public object? TrackPresence(string page) => Context.Items["location"] = $"page {page}";
+
+        [HubMethodName("watchPresenceView")]
+        public object? Open(string view) => Context.Items["location"] = $"view {view}";
+    }
+
+    private sealed class MembersHub(HubPresence presence) : PresenceHub(presence)
+    {
+        [Authorize]
+        public override Task<string> Join(string topic, string? key, JsonElement? meta) => base.Join(topic, key, meta);
+    }
+}
