@@ -60,6 +60,7 @@ internal static class ScenarioCatalog
             new FanOutScenario(),
             new StartScenario(),
             new MassJoinScenario(),
+            new ManyRoomsScenario(),
             new ReconnectScenario(),
             connections,
             new BulkScenario(),
