@@ -11,10 +11,15 @@ internal static class Releases
 
     public const string Second = "0.2.0";
 
-    /// <summary>The latest release, which must form one cluster with the current code.</summary>
-    public const string Previous = "0.3.0";
+    public const string Third = "0.3.0";
 
-    public static IReadOnlyList<string> All { get; } = [First, Second, Previous];
+    /// <summary>The latest release, which must form one cluster with the current code.</summary>
+    public const string Previous = "0.4.0";
+
+    public static IReadOnlyList<string> All { get; } = [First, Second, Third, Previous];
+
+    /// <summary>The releases whose samples are built. That is slow, so only <c>.ci/long</c> builds all of them.</summary>
+    public static IReadOnlyList<string> WithSamples { get; } = LongTests.AreOn ? All : [Previous];
 
     /// <returns>A tar stream of the Host's assemblies.</returns>
     public static Stream OpenHost(string version) => Open($"{version}-host.tar.gz");

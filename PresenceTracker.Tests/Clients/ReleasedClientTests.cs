@@ -66,9 +66,11 @@ public sealed class ReleasedClientTests : IAsyncLifetime
         Assert.Equal("nobody may enter the cellar", forbidden.Message);
         Assert.Matches("^banned until .*: spam$", banned.Message);
 
-        // How 0.2.0 and 0.3.0 decide whether to reconnect for a new token. 0.1.0 never does.
-        if (release != "0.1.0")
+        // How 0.2.0 and 0.3.0 decide whether to reconnect for a new token. 0.1.0 never does, and later releases use the code.
+        if (release is Releases.Second or Releases.Third)
             Assert.Equal([true, false, false], new[] { forbidden, banned, tooLarge }.Select(WouldRequestNewToken));
+        else if (release != Releases.First)
+            Assert.Equal(["Forbidden", "Banned", "TooLarge"], new[] { forbidden, banned, tooLarge }.Select(CodeOf));
 
         await connection.StopAsync();
         await ((Task)room.UpdateAsync((object)new { n = 2 })).InTime();
@@ -79,6 +81,14 @@ public sealed class ReleasedClientTests : IAsyncLifetime
 
         Task<HubException> RefusalAsync(string topic, string key, object? meta) =>
             Assert.ThrowsAsync<HubException>(() => ((Task)((dynamic)New("PresenceRoom", client, topic)).JoinAsync(key, meta)).InTime());
+
+        string? CodeOf(HubException refused) =>
+            (string?)
+                assembly
+                    .GetTypes()
+                    .Single(type => type.Name == "HubExceptionExtensions")
+                    .GetMethod("GetErrorCode")!
+                    .Invoke(null, [refused]);
 
         bool WouldRequestNewToken(HubException refused)
         {

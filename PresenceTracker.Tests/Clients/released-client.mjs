@@ -19,7 +19,7 @@ assert.deepEqual([forbidden.name, forbidden.message], ["RefusedError", "nobody m
 const banned = await refusal("hall", "banned");
 assert.match(banned.message, /^banned until .*: spam$/);
 
-// How 0.2.0 and 0.3.0 decide whether to reconnect for a new token. 0.1.0 never does.
+// How each release decides whether to reconnect for a new token. 0.1.0 never does.
 if (version !== "0.1.0") {
   const tooLarge = await refusal("hall", "ann", { text: "x".repeat(5000) });
   const anonymous = await refusal("hall", null);
@@ -27,9 +27,11 @@ if (version !== "0.1.0") {
   if (version === "0.2.0") {
     assert.deepEqual(errors.map(error => error.isForEverybody), [false, true, false]);
     assert.deepEqual(errors.map(error => error.isOfStranger), [false, false, true]);
-  } else {
+  } else if (version === "0.3.0") {
     assert.deepEqual(errors.map(error => error.isAboutAccess), [true, false, true]);
     assert.deepEqual(errors.map(error => error.needsToken), [false, false, true]);
+  } else {
+    assert.deepEqual(errors.map(error => error.code), ["Forbidden", "TooLarge", "Unauthenticated"]);
   }
 }
 

@@ -43,10 +43,10 @@ public sealed class ConnectionLimitTests
         Assert.Contains("passed", printed, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public async Task A_Host_of_the_previous_release_lists_the_session_that_has_replaced_another()
+    [LongFact]
+    public async Task A_Host_of_a_release_without_the_policy_lists_the_session_that_has_replaced_another()
     {
-        using var older = HostFolder.OfRelease(Releases.Previous);
+        using var older = HostFolder.OfRelease(Releases.Third);
         await using var cluster = await HostCluster.StartAsync(1, older);
         await using var a = PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0, Seeds = { cluster.Hosts[0].NodeAddress } });
         await using var b = PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0, Seeds = { cluster.Hosts[0].NodeAddress } });

@@ -7,7 +7,7 @@ namespace PresenceTracker.Tests.Packages;
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class ReleasedSamplesTests(PackageFolder packages, ClusterOfOne cluster) : IClassFixture<ClusterOfOne>
 {
-    public static TheoryData<string> Versions => [.. Releases.All];
+    public static TheoryData<string> Versions => [.. Releases.WithSamples];
 
     [Theory]
     [MemberData(nameof(Versions))]

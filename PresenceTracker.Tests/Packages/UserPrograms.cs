@@ -17,12 +17,12 @@ internal sealed partial class UserPrograms
 
     private UserPrograms(string folder, Func<string, string> referenceTo) => (_folder, _referenceTo) = (folder, referenceTo);
 
-    /// <summary>Builds the programs from the packages. The samples of each release are built too, in <c>VERSION/samples/NAME</c>.</summary>
+    /// <summary>Builds the programs from the packages. The samples of releases are built too, in <c>VERSION/samples/NAME</c>.</summary>
     public static async Task<UserPrograms> FromPackagesAsync(string folder, string packages)
     {
         var programs = await WithPackagesAsync(folder, packages);
         programs.CreateComponents();
-        await programs.BuildAsync([.. programs.Create(), Components, .. Releases.All.SelectMany(programs.UnpackSamples)]);
+        await programs.BuildAsync([.. programs.Create(), Components, .. Releases.WithSamples.SelectMany(programs.UnpackSamples)]);
         return programs;
     }
 
@@ -288,6 +288,9 @@ internal sealed partial class UserPrograms
 
             """
         );
+
+        // The archive has TeamChat's server without its page.
+        Write(Path.Combine(version, "samples", "TeamChat", "Directory.Build.targets"), """<Project><Target Name="CopyPage" /></Project>""");
         foreach (var project in Directory.GetFiles(folder, "*.csproj", SearchOption.AllDirectories))
         {
             UsePackageReferences(project);

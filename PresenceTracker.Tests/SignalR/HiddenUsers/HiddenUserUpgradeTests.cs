@@ -15,7 +15,7 @@ public sealed class HiddenUserUpgradeTests : WebServerTest
     [LongFact]
     public async Task A_viewer_gets_the_same_data_with_and_without_a_hidden_user_across_a_rolling_upgrade_and_a_crash()
     {
-        using var release = HostFolder.OfRelease(Releases.Previous);
+        using var release = HostFolder.OfRelease(Releases.Third);
         int[] ports = [FreePorts.Take(), FreePorts.Take()];
         var (local, remote) = (Launch(ports[0], release.Program), Launch(ports[1], release.Program));
         await WaitUntilUpAsync();
