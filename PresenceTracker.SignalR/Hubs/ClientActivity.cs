@@ -30,8 +30,9 @@ internal sealed class ClientActivity : PipeReader, IDuplexPipe
 
     public PipeWriter Output { get; }
 
-    /// <summary>The time since the client's last sign of life. Closing the transport counts as one.</summary>
-    public TimeSpan Silence => _closed.IsCancellationRequested ? TimeSpan.Zero : _time.GetElapsedTime(Volatile.Read(ref _receivedAt));
+    /// <summary>The time since the client's last sign of life. Closing the transport counts as one, unless the server caused it.</summary>
+    public TimeSpan Silence =>
+        _closed.IsCancellationRequested && !_isAbortedByServer ? TimeSpan.Zero : _time.GetElapsedTime(Volatile.Read(ref _receivedAt));
 
     /// <summary>Whether the server has aborted the connection. SignalR cancels the read at once, but its token only later.</summary>
     public bool IsAbortedByServer => _isAbortedByServer;

@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.Tests.Blazor;
 
@@ -78,8 +79,10 @@ public sealed class SilentClientTests
         Assert.Equal(calledAt, app.Tracker.LastSeen("ann"));
     }
 
-    [Fact]
-    public async Task Blazor_page_that_times_out_was_last_seen_at_its_last_message()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Blazor_page_that_times_out_was_last_seen_at_its_last_message(bool transportClosesFirst)
     {
         await using var app = await StartAsync();
         await using var page = new BlazorPage(app.Services, "ann");
@@ -88,7 +91,13 @@ public sealed class SilentClientTests
 
         // Blazor's hub notifies the circuit from OnDisconnectedAsync in the same way.
         var recorder = app.Services.GetRequiredService<ConnectionRecorder>();
-        recorder.Disconnected = page.LoseConnectionAsync;
+        recorder.Disconnected = async () =>
+        {
+            var closed = recorder.Connection!.Features.Get<IConnectionLifetimeFeature>()!.ConnectionClosed;
+            if (transportClosesFirst)
+                await Task.Delay(Timeout.Infinite, closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await page.LoseConnectionAsync();
+        };
         await using var client = new HubConnectionBuilder().WithUrl(app.Hub).WithKeepAliveInterval(TimeSpan.FromHours(1)).Build();
         await client.StartAsync().InTime();
         await client.InvokeAsync("List", "room:1").InTime();
