@@ -257,6 +257,19 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
         await HasTextAsync(page, "statuses", "ann here");
     }
 
+    [BrowserAndNpmFact]
+    public async Task Text_that_an_idle_user_inserts_without_a_keystroke_is_kept()
+    {
+        var page = await OpenAsync(_app, new { shown = "Draft", idleMs = 200 });
+        await page.FocusAsync("input");
+        await HasTextAsync(page, "draft", "idle");
+
+        await page.EvaluateAsync("() => { const now = Date.now(); Date.now = () => now; }");
+        await page.Keyboard.InsertTextAsync("dictated");
+
+        await HasTextAsync(page, "draft", "active dictated");
+    }
+
     private static async Task<string> BuildBundleAsync()
     {
         await JavaScriptClient.BuiltAsync();

@@ -1,30 +1,26 @@
 const INPUT_EVENTS = ["pointermove", "pointerdown", "keydown", "input", "wheel"];
 // A longer delay overflows, and the timer fires immediately.
 const TIMER_DELAY_MAX_MS = 2 ** 31 - 1;
-/** Reports whether the page has had no user input for `timeoutMs`, now and on each change. Returns a function that stops this. */
+/** Reports whether the page has had no user input for `timeoutMs`, now and after each change. Returns a function that stops this. */
 export function watchIdle(timeoutMs, report) {
     // Uses Date.now(), because performance.now() pauses while most devices sleep.
-    let lastInputAt = 0;
+    let lastInputAt = Date.now();
     let timer;
     const check = () => {
         const remainingMs = lastInputAt + timeoutMs - Date.now();
         timer = remainingMs > 0 ? setTimeout(check, Math.min(remainingMs, TIMER_DELAY_MAX_MS)) : undefined;
-        if (timer === undefined) {
-            report(true);
-        }
+        report(timer === undefined);
     };
     const onInput = () => {
         lastInputAt = Date.now();
-        if (timer === undefined) {
-            report(false);
-            check();
-        }
+        // Reports after the event. A render before React has handled it would reset a controlled input to its old value.
+        timer ??= setTimeout(check);
     };
     // Captures, so that events whose propagation the application stops count too.
     const listening = new AbortController();
     INPUT_EVENTS.forEach(event => addEventListener(event, onInput, { capture: true, passive: true, signal: listening.signal }));
     addEventListener("focus", onInput, { signal: listening.signal });
-    onInput();
+    check();
     return () => {
         listening.abort();
         clearTimeout(timer);

@@ -34,6 +34,12 @@ const components = {
     return output("track", hooks.useTrackPresence(topic, { meta: { status: isIdle ? "away" : status } }).status);
   },
 
+  Draft({ idleMs }) {
+    const [text, setText] = useState("");
+    const input = h("input", { key: "input", value: text, onChange: event => setText(event.target.value) });
+    return [output("draft", `${hooks.useIdle(idleMs) ? "idle" : "active"} ${text}`), input];
+  },
+
   Counts() {
     const { counts } = hooks.usePresenceCounts(["lobby", "games"]);
     return output("counts", [...counts].map(([topic, { keys }]) => `${topic} ${keys}`).join(", "));
