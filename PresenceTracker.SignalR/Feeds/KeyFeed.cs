@@ -47,9 +47,14 @@ internal sealed class KeyFeed(Tracker tracker, IReadOnlyCollection<string> keys,
 
                 // A null diff means that the keys that must appear offline to this client have changed.
                 var visible = diff is null ? Between(applied.Filter(online), hidden.Filter(online)) : Without(diff, hidden);
+                var changesLastSeen = diff is null && keys.Except(online).Any(key => applied.Contains(key) != hidden.Contains(key));
                 (online, applied) = (diff is null ? online : _subscription.ReaderState, hidden);
                 if (visible.CameOnline.Count + visible.WentOffline.Count > 0)
                     await source.SendAsync(FeedMessage.KeysDiff(visible));
+
+                // An offline key has no diff, but loses or regains its last-seen time. A state makes clients read the times again.
+                if (changesLastSeen)
+                    await source.SendAsync(FeedMessage.KeysState(applied.Filter(online)));
             }
         }
         catch (OperationCanceledException) when (_end.IsCancellationRequested)

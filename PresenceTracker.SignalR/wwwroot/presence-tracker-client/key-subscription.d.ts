@@ -15,7 +15,10 @@ export declare class KeySubscription implements Subscription {
     readonly retries: readonly Retry[];
     status: SubscriptionStatus;
     error: RefusedError | undefined;
+    /** Called when the server has sent the state of all keys. */
+    onState: () => void;
     constructor(reconciler: Reconciler, observer: KeyObserver);
+    get hasState(): boolean;
     /** Whether the server is reporting this key's changes. */
     serves(key: string): boolean;
     setKeys(keys: ReadonlySet<string>): void;

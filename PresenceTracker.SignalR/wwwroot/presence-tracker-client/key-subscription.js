@@ -19,6 +19,8 @@ export class KeySubscription {
     retries;
     status = "idle";
     error;
+    /** Called when the server has sent the state of all keys. */
+    onState = () => { };
     #reconciler;
     #observer;
     #retry;
@@ -32,6 +34,9 @@ export class KeySubscription {
         this.#retry = new Retry(reconciler);
         this.retries = [this.#retry];
         reconciler.subscriptions.add(this);
+    }
+    get hasState() {
+        return this.#confirmed.hasState;
     }
     /** Whether the server is reporting this key's changes. */
     serves(key) {
@@ -50,6 +55,7 @@ export class KeySubscription {
         on("keys_state", online => {
             const state = new Set(online);
             this.#confirmed.hasState = true;
+            this.onState();
             this.#apply(online, [...this.online].filter(key => !state.has(key)));
         });
         on("keys_diff", ({ online, offline }) => this.#apply(online, offline));

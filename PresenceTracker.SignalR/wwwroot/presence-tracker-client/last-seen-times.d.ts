@@ -12,7 +12,7 @@ export declare class LastSeenTimes implements Subscription {
     /** @param keys Keys that are also on the friends list. */
     setKeys(keys: readonly string[]): void;
     reset(): void;
-    /** The server sends no event when it hides or reveals an offline key, although the key loses or regains its time. */
+    /** Servers before 0.5 send no event when they hide or reveal an offline key. */
     accessMayHaveChanged(): void;
     nextStep(): Step | undefined;
     publish(): void;

@@ -16,6 +16,8 @@ export class LastSeenTimes {
         this.#retry = new Retry(reconciler);
         this.retries = [this.#retry];
         friends.addListener("change", key => this.#entries.has(key) && this.#entries.set(key, {}));
+        // The server sends a state when it hides or reveals an offline key, which then loses or regains its time.
+        friends.subscription.onState = () => this.reset();
         reconciler.subscriptions.add(this);
     }
     get(key) {
@@ -31,7 +33,7 @@ export class LastSeenTimes {
     reset() {
         this.#entries.forEach(({ time }, key) => this.#entries.set(key, { time }));
     }
-    /** The server sends no event when it hides or reveals an offline key, although the key loses or regains its time. */
+    /** Servers before 0.5 send no event when they hide or reveal an offline key. */
     accessMayHaveChanged() {
         this.reset();
     }
@@ -43,7 +45,8 @@ export class LastSeenTimes {
             keys.forEach(key => Object.assign(entries.get(key), { time: times.get(key), isConfirmed: true }));
             this.#notify();
         };
-        return keys.length > 0 && this.#retry.isDue ? { kind: "change", run, rejected: error => this.#retry.revoked(error) } : undefined;
+        const isDue = keys.length > 0 && this.#retry.isDue && this.#friends.subscription.hasState;
+        return isDue ? { kind: "change", run, rejected: error => this.#retry.revoked(error) } : undefined;
     }
     publish() {
         if (this.#missingKeys.length === 0) {

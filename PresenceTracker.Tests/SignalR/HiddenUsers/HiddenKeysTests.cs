@@ -134,6 +134,26 @@ public sealed class HiddenKeysTests : WebServerTest
         Assert.Contains("\"dan\"", diff?.Data, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_friends_list_gets_a_new_state_when_an_offline_friend_is_hidden_or_revealed()
+    {
+        await _app.Tracker.UntrackKeyEverywhereAsync("ann");
+        var client = await ConnectAsync();
+        string[] friends = ["ann", "bob"];
+        await client.CallAsync("SubscribeKeys", [friends]);
+        await client.NextAsync();
+
+        foreach (var (hidden, lastSeen) in new[] { ("ann", JsonValueKind.Null), ("cat", JsonValueKind.Number) })
+        {
+            _authorizer.Hide(hidden);
+            await _app.Tracker.ReauthorizeAsync(Viewer.UserId);
+
+            var state = await client.NextAsync();
+            Assert.Equal((HubEvent.KeysState, """["bob"]"""), (state.Name, state.Data.GetRawText()));
+            Assert.Equal(lastSeen, (await client.CallAsync("SecondsSinceSeen", [friends])).GetProperty("ann").ValueKind);
+        }
+    }
+
     private Task<TrackResult> TrackAsync(string key) => _app.Tracker.TrackAsync(Room, key, Owner.Connection(key));
 
     private async Task<SignalRClient> ConnectAsync() =>

@@ -34,6 +34,9 @@ export class KeySubscription implements Subscription {
   readonly retries: readonly Retry[];
   status: SubscriptionStatus = "idle";
   error: RefusedError | undefined;
+
+  /** Called when the server has sent the state of all keys. */
+  onState = (): void => {};
   readonly #reconciler: Reconciler;
   readonly #observer: KeyObserver;
   readonly #retry: Retry;
@@ -49,6 +52,10 @@ export class KeySubscription implements Subscription {
     this.#retry = new Retry(reconciler);
     this.retries = [this.#retry];
     reconciler.subscriptions.add(this);
+  }
+
+  get hasState(): boolean {
+    return this.#confirmed.hasState;
   }
 
   /** Whether the server is reporting this key's changes. */
@@ -71,6 +78,7 @@ export class KeySubscription implements Subscription {
     on<string[]>("keys_state", online => {
       const state = new Set(online);
       this.#confirmed.hasState = true;
+      this.onState();
       this.#apply(online, [...this.online].filter(key => !state.has(key)));
     });
     on<{ online: string[]; offline: string[] }>("keys_diff", ({ online, offline }) => this.#apply(online, offline));

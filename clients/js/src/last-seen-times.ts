@@ -22,6 +22,9 @@ export class LastSeenTimes implements Subscription {
     this.#retry = new Retry(reconciler);
     this.retries = [this.#retry];
     friends.addListener("change", key => this.#entries.has(key) && this.#entries.set(key, {}));
+
+    // The server sends a state when it hides or reveals an offline key, which then loses or regains its time.
+    friends.subscription.onState = () => this.reset();
     reconciler.subscriptions.add(this);
   }
 
@@ -42,7 +45,7 @@ export class LastSeenTimes implements Subscription {
     this.#entries.forEach(({ time }, key) => this.#entries.set(key, { time }));
   }
 
-  /** The server sends no event when it hides or reveals an offline key, although the key loses or regains its time. */
+  /** Servers before 0.5 send no event when they hide or reveal an offline key. */
   accessMayHaveChanged(): void {
     this.reset();
   }
@@ -55,7 +58,8 @@ export class LastSeenTimes implements Subscription {
       keys.forEach(key => Object.assign(entries.get(key)!, { time: times.get(key), isConfirmed: true }));
       this.#notify();
     };
-    return keys.length > 0 && this.#retry.isDue ? { kind: "change", run, rejected: error => this.#retry.revoked(error) } : undefined;
+    const isDue = keys.length > 0 && this.#retry.isDue && this.#friends.subscription.hasState;
+    return isDue ? { kind: "change", run, rejected: error => this.#retry.revoked(error) } : undefined;
   }
 
   publish(): void {

@@ -287,3 +287,18 @@ test("the last-seen time of a hidden offline friend is removed at the next token
   await wait(11_000);
   assert.equal(store.lastSeen.get("bob"), undefined);
 });
+
+test("the last-seen time of an offline friend is removed as soon as the server hides them", async t => {
+  const { server, wait, done, join } = setUp(t);
+  const { client } = await join("ann");
+  const store = new PresenceStore(() => client);
+  store.open();
+  await done(store.addKeys(["bob"], { withLastSeen: true }));
+  assert.ok(store.lastSeen.get("bob"));
+
+  const [connection] = server.connections;
+  connection.SecondsSinceSeen = () => ({ bob: null });
+  connection.emit("keys_state", []);
+  await wait(100);
+  assert.equal(store.lastSeen.get("bob"), undefined);
+});
