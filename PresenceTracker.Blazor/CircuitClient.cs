@@ -88,8 +88,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
             // Some providers have no state outside an interactive circuit.
         }
 
-        var userId =
-            user?.Identities.Any(identity => identity.IsAuthenticated) == true ? user.FindFirstValue(ClaimTypes.NameIdentifier) : null;
+        var userId = user?.Identities.Any(identity => identity.IsAuthenticated) == true ? _sessions.Options.UserIdOf(user) : null;
         lock (_gate)
         {
             var before = _caller.UserId;

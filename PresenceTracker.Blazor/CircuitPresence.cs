@@ -47,7 +47,7 @@ public sealed partial class CircuitPresence
     internal BackgroundTasks Background => _tracker.Background;
 
     /// <summary>
-    /// Returns the default key: the authenticated user's <see cref="ClaimTypes.NameIdentifier"/> claim or, for an anonymous visitor, a name
+    /// Returns the default key: the authenticated user's ID (see <c>PresenceHubOptions.UseUserId</c>) or, for an anonymous visitor, a name
     /// such as <c>guest-1f0c9a72be</c> that is different for each page load.
     /// </summary>
     /// <exception cref="InvalidOperationException">The user is authenticated but has no id.</exception>

@@ -28,6 +28,9 @@ public static class PresenceServerSideBlazorBuilderExtensions
             builder.Services.AddPresenceTracker();
         }
 
+        PresenceUserIdProvider.AddTo(builder.Services);
+        builder.Services.Configure<UserIdNotice.Endpoints>(endpoints => endpoints.HasOtherThanHubs = true);
+
         // Our handler records each circuit's last sign of life. The last registration wins, so replace only SignalR's default.
         var handler = typeof(HubConnectionHandler<>);
         if (builder.Services.LastOrDefault(service => service.ServiceType == handler)?.ImplementationType == handler)

@@ -32,4 +32,11 @@ public sealed partial class Tracker
         Settings.CheckKey(userId);
         return _reauthorizations.SendAsync(userId).WaitAsync(cancellationToken);
     }
+
+    /// <summary>Notifies the client endpoints of every node that a sign-in has ended.</summary>
+    internal Task SignOutAsync(string userId, string signInId)
+    {
+        Settings.CheckKey(userId);
+        return _reauthorizations.SendAsync(userId, signInId);
+    }
 }

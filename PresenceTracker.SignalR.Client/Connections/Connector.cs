@@ -23,6 +23,9 @@ internal sealed class Connector
     private IDisposable? _reconnectTimer;
     private int _failures;
 
+    // Explains failures after a sign-out until a connection lasts, because a rejected WebSocket carries no code.
+    private HubException? _signedOut;
+
     // Cancelled when the client stops. Each start has its own, so that an earlier connection cannot cause a reconnect after a restart.
     private CancellationTokenSource _run = new();
 
@@ -192,7 +195,7 @@ internal sealed class Connector
     private void OnClosed(Exception? error, bool wasStable, CancellationToken run)
     {
         if (wasStable)
-            _failures = 0;
+            (_failures, _signedOut) = (0, null);
 
         var notice = _closingNotice.Task;
         _loop.When(error is HubException ? notice : Task.CompletedTask, ClosingNoticeWait, "The server", _ =>
@@ -202,13 +205,20 @@ internal sealed class Connector
 
             var code = notice.IsCompleted ? notice.Result.GetErrorCode() : null;
             if (code is not null)
+            {
                 error = (error as HubException ?? new HubException(notice.Result.Message, error)).WithCode(code);
+                _signedOut = code == PresenceErrorCodes.Unauthenticated ? notice.Result : null;
+            }
+
             ScheduleReconnect(error, wasStable && ErrorPolicy.NeedsToken(code) ? TimeSpan.Zero : _loop.Backoff(_failures++));
         });
     }
 
     private void ScheduleReconnect(Exception? cause, TimeSpan delay)
     {
+        if (_signedOut is not null && (cause as HubException)?.GetErrorCode() is null)
+            cause = new HubException(_signedOut.Message, cause).WithCode(PresenceErrorCodes.Unauthenticated);
+
         Error = cause;
         Disconnected?.Invoke(cause);
         _reconnectTimer = _loop.After(delay, () => Connect());

@@ -1,3 +1,4 @@
+using System.Security.Claims;
 using PresenceTracker.SignalR.Configuration;
 
 namespace PresenceTracker.SignalR.Hubs;
@@ -7,6 +8,7 @@ namespace PresenceTracker.SignalR.Hubs;
 public sealed class PresenceHubOptions
 {
     private TimeSpan? _diffWindowPerConnection;
+    private Func<ClaimsPrincipal, string?>? _userIdSelector;
 
     /// <summary>
     /// Whether connections of <c>MapPresenceHub</c> and <c>MapPresenceSocket</c>, and event streams, close when their authentication
@@ -201,6 +203,8 @@ public sealed class PresenceHubOptions
     /// </remarks>
     internal TimeSpan OpenConnectionsTimeout { get; set; } = TimeSpan.FromSeconds(1);
 
+    internal bool HasUserIdSelector => _userIdSelector is not null;
+
     internal RequiredMetas RequiredMetas { get; } = new();
 
     /// <summary>
@@ -215,4 +219,24 @@ public sealed class PresenceHubOptions
         RequiredMetas.Add(topicPrefix, typeof(TMeta));
         return this;
     }
+
+    /// <summary>
+    /// Sets how the user ID is derived for hubs, sockets, HTTP and Blazor. It is also SignalR's <c>UserIdentifier</c>, so do not register
+    /// an <c>IUserIdProvider</c>. Default: the <see cref="ClaimTypes.NameIdentifier"/> claim.
+    /// </summary>
+    /// <param name="selector">
+    /// Returns the ID of an authenticated user, or null if they have none. It is called often and on any thread, and must depend only on
+    /// the claims.
+    /// </param>
+    public PresenceHubOptions UseUserId(Func<ClaimsPrincipal, string?> selector)
+    {
+        ArgumentNullException.ThrowIfNull(selector);
+        _userIdSelector = selector;
+        return this;
+    }
+
+    internal string? UserIdOf(ClaimsPrincipal? user) =>
+        _userIdSelector is null ? user?.FindFirst(ClaimTypes.NameIdentifier)?.Value
+        : user?.Identities.Any(identity => identity.IsAuthenticated) == true && _userIdSelector(user) is { Length: > 0 } id ? id
+        : null;
 }

@@ -1,4 +1,4 @@
-using System.Security.Claims;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 
 namespace PresenceTracker.SignalR.Http;
@@ -12,7 +12,11 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
     public static bool IsAdminPage(HttpContext context) => context.GetEndpoint()?.Metadata.Contains(AdminPageMetadata) == true;
 
     public static PresenceCaller CallerOf(HttpContext context) =>
-        new(context.Connection.Id, context.User.FindFirstValue(ClaimTypes.NameIdentifier), context.User);
+        new(
+            context.Connection.Id,
+            context.RequestServices.GetRequiredService<SessionRegistry>().Options.UserIdOf(context.User),
+            context.User
+        );
 
     public bool HasApiKey(HttpContext context) => ApiKey.IsInHeader(context.Request, options.Value);
 
@@ -22,7 +26,7 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
     public bool IsBackend(HttpContext context) =>
         HasApiKey(context) || (options.Value.ApiKey is null && !policy.HasAuthorizer && sessions.Options.AllowAnonymous);
 
-    /// <summary>Rejects an expired token, which an authentication scheme accepts for some minutes of clock skew.</summary>
+    /// <summary>Rejects a signed-out user, and an expired token, which a scheme accepts for some minutes of clock skew.</summary>
     public static ValueTask<object?> RejectExpiredToken(EndpointFilterInvocationContext context, EndpointFilterDelegate next)
     {
         CheckToken(context.HttpContext);
@@ -175,6 +179,8 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
     {
         if (!Credentials.TryRead(context, out var credentials) && !credentials.IsBackend)
             Credentials.Expired.Throw();
+        if (!credentials.IsBackend)
+            SignOuts.RefusalOf(context)?.Throw();
     }
 
     private static Requester RequesterOf(HttpContext context)

@@ -16,6 +16,7 @@ public static class PresenceApiEndpoints
     public static RouteGroupBuilder MapPresenceApi(this IEndpointRouteBuilder endpoints)
     {
         AuthorizerNotice.EndpointMapped(endpoints.ServiceProvider);
+        UserIdNotice.EndpointMapped(endpoints.ServiceProvider);
         var group = endpoints
             .MapGroup("/api")
             .AddEndpointFilter<ProblemsFilter>()

@@ -71,7 +71,7 @@ internal sealed partial class HubTokenValidator
     }
 
     /// <summary>The id that SignalR would give to a connection opened by this request. An application can take it from any claim.</summary>
-    private static async Task<string?> UserIdOfAsync(HttpContext request)
+    public static async Task<string?> UserIdOfAsync(HttpContext request)
     {
         await using var connection = new DefaultConnectionContext { User = request.User };
         connection.Features.Set<IHttpContextFeature>(new HttpContextFeature { HttpContext = request });

@@ -14,6 +14,7 @@ public static class PresenceHubEndpointRouteBuilderExtensions
 {
     private static readonly EndpointGuard ExpiryGuard = new(CheckExpiryAsync);
     private static readonly EndpointGuard ApiKeyGuard = new(CheckApiKeyAsync);
+    private static readonly EndpointGuard SignOutGuard = new(CheckSignOutAsync);
 
     /// <summary>Maps <see cref="PresenceHub"/>. Use <c>MapHub</c> for a hub that derives from it.</summary>
     /// <remarks>
@@ -46,6 +47,7 @@ public static class PresenceHubEndpointRouteBuilderExtensions
         if (canRenewTokens)
             hub.WithMetadata(HubTokenValidator.RenewableEndpoint);
         hub.Add(ExpiryGuard.AddTo);
+        hub.Add(SignOutGuard.AddTo);
         return DirectUpgrade.EnableFor(hub);
     }
 
@@ -63,6 +65,12 @@ public static class PresenceHubEndpointRouteBuilderExtensions
 
     private static Task CheckExpiryAsync(HttpContext context, RequestDelegate next) =>
         HubCredentials.TryStore(context) ? next(context) : Credentials.Expired.ToProblem(context.Response).ExecuteAsync(context);
+
+    // A request with an id belongs to a connection. Its session closes it, and a poll must still be able to fetch the reason.
+    private static Task CheckSignOutAsync(HttpContext context, RequestDelegate next) =>
+        !context.Request.Query.ContainsKey("id") && SignOuts.RefusalOf(context) is { } signedOut
+            ? signedOut.ToProblem(context.Response).ExecuteAsync(context)
+            : next(context);
 
     private static Task CheckApiKeyAsync(HttpContext context, RequestDelegate next)
     {

@@ -27,6 +27,7 @@ public static class PresenceSignalRServerBuilderExtensions
         AzureSignalRGuards.AddTo(builder.Services);
         PresenceCallFilter.AddTo(builder.Services);
         SessionRegistry.AddTo(builder.Services);
+        PresenceUserIdProvider.AddTo(builder.Services);
         builder.Services.TryAddSingleton<AuthorizerNotice>();
         builder.Services.AddHostedService<ClientTimeoutNotice>();
         builder.Services.AddSingleton<HubConnections>();

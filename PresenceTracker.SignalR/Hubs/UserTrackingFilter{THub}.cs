@@ -142,7 +142,7 @@ internal sealed class UserTrackingFilter<THub>(
         var topic = _options.Topic;
         if (client.Caller.UserId is null && !client.Session.Requester.IsAnonymous)
         {
-            _log.NotListed("NoUserId", topic, "The user has no id. Add a NameIdentifier claim, or register an IUserIdProvider.");
+            _log.NotListed("NoUserId", topic, "The user has no id. Add a NameIdentifier claim, or set the option UseUserId.");
         }
 
         var events = (UserEventSubscriber?)

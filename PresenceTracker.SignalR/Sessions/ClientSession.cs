@@ -89,6 +89,7 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
     {
         Driver.Apply(new SessionInput.Identified(Client.Caller.UserId));
         _expiry.Schedule();
+        Registry.CloseIfSignedOut(this);
     }
 
     /// <summary>Reloads the hidden keys, checks every subscription again, and revokes those that fail.</summary>

@@ -22,12 +22,14 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
     private readonly ConcurrentDictionary<string, ClientSession> _sessions = new(StringComparer.Ordinal);
     private readonly Dictionary<string, HashSet<ClientSession>> _byUser = new(StringComparer.Ordinal);
     private readonly ILogger _logger;
+    private readonly SignOuts? _signOuts;
 
     public SessionRegistry(
         Tracker tracker,
         IOptions<PresenceHubOptions> options,
         ILogger<SessionRegistry> logger,
-        TimeProvider? time = null
+        TimeProvider? time = null,
+        SignOuts? signOuts = null
     )
     {
         (Options, _logger, Time) = (options.Value, logger, time ?? TimeProvider.System);
@@ -48,6 +50,8 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
             OfOwner(id)?.Driver.Post(new SessionInput.Called(SlotId.OfTopic(topic), new NoteUntrackedCall()));
         tracker.Events.ConnectionPresenceRemoved += OnPresenceRemoved;
         tracker.ConnectionRemoved += OnConnectionRemoved;
+        _signOuts = signOuts;
+        signOuts?.Added += userId => Array.ForEach(Of(userId), CloseIfSignedOut);
         tracker.UserRemoved += (userId, reason) => Array.ForEach(Of(userId), session => session.Close(Kicked(reason)));
         tracker.BanChanged += (key, _) => Array.ForEach(Of(key), session => session.Reauthorize());
         tracker.ReauthorizationRequested += userId => Array.ForEach(Of(userId), session => session.Reauthorize());
@@ -87,6 +91,7 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
     public static void AddTo(IServiceCollection services)
     {
         PresenceHubOptionsSetup.AddTo(services);
+        SignOuts.AddTo(services);
         services.TryAddSingleton<IPresenceAuthorizer, UserIdAuthorizer>();
         services.TryAddSingleton<AccessPolicy>();
         services.TryAddSingleton<SessionRegistry>();
@@ -119,6 +124,16 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
                 _byUser[userId] = sessions = [];
             sessions.Add(session);
         }
+
+        // A sign-out that has just arrived did not find the session.
+        CloseIfSignedOut(session);
+    }
+
+    public void CloseIfSignedOut(ClientSession session)
+    {
+        var caller = session.Client.Caller;
+        if (_signOuts?.RefusalOf(caller.UserId, caller.User) is { } signedOut)
+            session.Close(signedOut);
     }
 
     public void Remove(ClientSession session, IEnumerable<string> userIds)

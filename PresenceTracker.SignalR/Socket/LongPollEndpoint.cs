@@ -180,6 +180,12 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
             return;
         }
 
+        if (SignOuts.RefusalOf(context) is { } signedOut)
+        {
+            await ForbidAsync(context.Response, signedOut);
+            return;
+        }
+
         if (_sockets.Count >= ConnectionsMax || _stopping.IsCancellationRequested)
         {
             var refusal = _stopping.IsCancellationRequested

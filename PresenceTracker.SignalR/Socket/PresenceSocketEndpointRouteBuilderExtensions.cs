@@ -1,4 +1,3 @@
-using System.Security.Claims;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -23,7 +22,7 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
     /// <remarks>
     /// <para>CORS does not apply to WebSockets, so any site can connect with a user's cookies. To restrict that, call
     /// <c>services.Configure&lt;WebSocketOptions&gt;(options => options.AllowedOrigins.Add("https://chat.example"))</c>.</para>
-    /// <para>The user id is the claim <see cref="ClaimTypes.NameIdentifier"/>. An <c>IUserIdProvider</c> only applies to hubs.</para>
+    /// <para>The user id comes from <see cref="PresenceHubOptions.UseUserId"/>. An <c>IUserIdProvider</c> only applies to hubs.</para>
     /// </remarks>
     /// <param name="pattern">If it ends with <c>/websocket</c>, long polling is also mapped, at <c>/longpoll</c> next to it.</param>
     /// <exception cref="InvalidOperationException"><c>AddSignalR().AddPresence()</c> has not been called.</exception>
@@ -35,6 +34,7 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
         }
 
         AuthorizerNotice.EndpointMapped(endpoints.ServiceProvider);
+        UserIdNotice.EndpointMapped(endpoints.ServiceProvider);
 
         // One group, so that conventions such as authorization apply to both WebSockets and long polling.
         var group = endpoints.MapGroup("");
@@ -86,6 +86,12 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
         if (!Credentials.TryRead(context, out var credentials))
         {
             await Credentials.Expired.ToProblem(context.Response).ExecuteAsync(context);
+            return;
+        }
+
+        if (SignOuts.RefusalOf(context) is { } signedOut)
+        {
+            await signedOut.ToProblem(context.Response).ExecuteAsync(context);
             return;
         }
 

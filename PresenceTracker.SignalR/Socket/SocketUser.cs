@@ -1,6 +1,6 @@
-using System.Security.Claims;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Socket;
 
@@ -14,6 +14,7 @@ internal sealed partial class SocketUser
     private static readonly TimeSpan RejectedFor = TimeSpan.FromSeconds(5);
 
     private readonly BearerAuthenticator _authenticator;
+    private readonly PresenceHubOptions _options;
     private readonly ILogger _logger;
     private readonly TimeProvider _time;
     private readonly Identity _initialIdentity;
@@ -24,9 +25,10 @@ internal sealed partial class SocketUser
     public SocketUser(HttpContext context, Credentials credentials = default)
     {
         _authenticator = new BearerAuthenticator(context);
+        _options = context.RequestServices.GetRequiredService<SessionRegistry>().Options;
         _logger = context.RequestServices.GetRequiredService<ILogger<SocketUser>>();
         _time = context.RequestServices.GetService<TimeProvider>() ?? TimeProvider.System;
-        var caller = new PresenceCaller(Guid.NewGuid().ToString("N"), IdOf(context.User), context.User);
+        var caller = new PresenceCaller(Guid.NewGuid().ToString("N"), _options.UserIdOf(context.User), context.User);
         _current = _initialIdentity = new Identity(caller, credentials, Token: null);
     }
 
@@ -59,7 +61,7 @@ internal sealed partial class SocketUser
             var credentials = _initialIdentity.Credentials with { ExpiresAt = expiresAt };
             var next =
                 result.Principal is { } user && !(expiresAt <= _time.GetUtcNow())
-                    ? new(_initialIdentity.Caller with { UserId = IdOf(user), User = user }, credentials, token)
+                    ? new(_initialIdentity.Caller with { UserId = _options.UserIdOf(user), User = user }, credentials, token)
                     : _initialIdentity;
             await beforeChange(next.Caller.UserId);
             _current = next;
@@ -84,8 +86,6 @@ internal sealed partial class SocketUser
     public Refusal Explain(Refusal refusal) => refusal.Code == PresenceErrorCode.Unauthenticated ? _tokenRejection ?? refusal : refusal;
 
     public void DropToken() => _current = _initialIdentity;
-
-    private static string? IdOf(ClaimsPrincipal user) => user.FindFirstValue(ClaimTypes.NameIdentifier);
 
     [LoggerMessage(3201, LogLevel.Warning, "The default authentication scheme failed to validate the token of a Supabase client")]
     private partial void LogAuthenticationFailed(Exception exception);

@@ -9,12 +9,21 @@ internal static class UserConnections
     // These cannot collide with a real owner id, which always contains a colon.
     private const string DisconnectOwner = "user";
     private const string ReauthorizeOwner = "rights";
+    private const string SignOutPrefix = "out-";
 
     /// <summary>Asks the node to close the user's connections.</summary>
     public static Presence ToDisconnect(NodeId node, string userId) => Placeholder(node, userId, DisconnectOwner);
 
     /// <summary>Asks the node to authorize the user's subscriptions again.</summary>
     public static Presence ToReauthorize(NodeId node, string userId) => Placeholder(node, userId, ReauthorizeOwner);
+
+    /// <summary>Asks the node to close the connections of one sign-in of the user.</summary>
+    /// <param name="signInId">A short text without a colon.</param>
+    public static Presence ToSignOut(NodeId node, string userId, string signInId) => Placeholder(node, userId, SignOutPrefix + signInId);
+
+    /// <returns>Null if this is not a request to sign out.</returns>
+    public static string? SignInIdOf(PresenceId id) =>
+        id.Owner.StartsWith(SignOutPrefix, StringComparison.Ordinal) && !id.Owner.Contains(':') ? id.Owner[SignOutPrefix.Length..] : null;
 
     public static bool IsDisconnect(PresenceId id) => id.Owner == DisconnectOwner;
 

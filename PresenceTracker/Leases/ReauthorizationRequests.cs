@@ -5,8 +5,8 @@ using PresenceTracker.Protocol.Leases;
 namespace PresenceTracker.Leases;
 
 /// <summary>
-/// Asks every node to authorize a user again. A request for an unreachable node is kept until that node acknowledges it or is removed, so
-/// that a block made during a network partition applies after it. Repeating a request is harmless. Thread-safe.
+/// Asks every node to authorize a user again, or to sign them out. A request for an unreachable node is kept until that node acknowledges
+/// it or is removed, so that a block made during a network partition applies after it. Repeating a request is harmless. Thread-safe.
 /// </summary>
 internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwarding forwarding)
 {
@@ -17,25 +17,33 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
     // Each entry has one running retry loop, which removes the entry when it ends.
-    private readonly Dictionary<string, HashSet<string>> _pendingUsersByAddress = [];
+    private readonly Dictionary<string, HashSet<Request>> _pendingUsersByAddress = [];
 
-    public async Task<HoldersResult> SendAsync(string userId)
+    /// <param name="endedSignInId">Null to only authorize the user again.</param>
+    public async Task<HoldersResult> SendAsync(string userId, string? endedSignInId = null)
     {
+        var request = new Request(userId, endedSignInId);
         var nodesByIsDown = runtime.Directory.Nodes.ToLookup(node => node.State == MemberState.Down, node => node.Record.Node);
         foreach (var node in nodesByIsDown[true])
-            KeepForRetry(node.Address, userId);
+            KeepForRetry(node.Address, request);
 
-        // The request travels as a disconnect of a placeholder presence. The receiver recognizes that, and closes no connection.
-        var requests = nodesByIsDown[false].Append(runtime.Directory.Self).Select(node => UserConnections.ToReauthorize(node, userId));
+        // The request travels as a disconnect of a placeholder presence. The receiver recognizes it by its owner.
+        var nodes = nodesByIsDown[false].Append(runtime.Directory.Self);
+        var requests = nodes.Select(request.To);
+
+        // Nodes before release 0.5 ignore a sign-out, so they kick the user instead.
+        if (endedSignInId is not null)
+            requests = requests.Concat(nodes.Select(node => UserConnections.ToDisconnect(node, userId)));
+
         var result = await forwarding
             .SendToHoldersAsync(HolderAction.Disconnect, requests, text: "", CancellationToken.None)
             .ConfigureAwait(false);
         foreach (var node in result.Unanswered)
-            KeepForRetry(node.Address, userId);
+            KeepForRetry(node.Address, request);
         return result;
     }
 
-    private void KeepForRetry(string address, string userId)
+    private void KeepForRetry(string address, Request request)
     {
         lock (_pendingUsersByAddress)
         {
@@ -45,7 +53,7 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
                 runtime.Background.StartLoop(nameof(ReauthorizationRequests), () => RetryAsync(address));
             }
 
-            if (users.Count < PendingUsersPerNodeMax && users.Add(userId) && users.Count == PendingUsersPerNodeMax)
+            if (users.Count < PendingUsersPerNodeMax && users.Add(request) && users.Count == PendingUsersPerNodeMax)
                 runtime.Events.Log.ReauthorizationBacklogFull(address, PendingUsersPerNodeMax);
         }
     }
@@ -59,7 +67,7 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
             if (member?.State == MemberState.Down)
                 continue;
 
-            string[] batch;
+            Request[] batch;
             lock (_pendingUsersByAddress)
             {
                 var users = _pendingUsersByAddress[address];
@@ -75,7 +83,7 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
             }
 
             if (!await TrySendAsync(member.Value.Node, batch))
-                Array.ForEach(batch, userId => KeepForRetry(address, userId));
+                Array.ForEach(batch, request => KeepForRetry(address, request));
         }
     }
 
@@ -90,11 +98,11 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
         return address == runtime.Directory.Self.Address ? (runtime.Directory.Self, MemberState.Up) : null;
     }
 
-    private async Task<bool> TrySendAsync(NodeId node, string[] userIds)
+    private async Task<bool> TrySendAsync(NodeId node, Request[] batch)
     {
         try
         {
-            var requests = userIds.Select(userId => UserConnections.ToReauthorize(node, userId));
+            var requests = batch.Select(request => request.To(node));
             return await forwarding.SendToHoldersAsync(HolderAction.Disconnect, requests, text: "", CancellationToken.None)
                 is { Unanswered: [] };
         }
@@ -103,5 +111,11 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
             // Too many calls are waiting for other nodes, or this node is stopping.
             return false;
         }
+    }
+
+    private readonly record struct Request(string UserId, string? EndedSignInId)
+    {
+        public Presence To(NodeId node) =>
+            EndedSignInId is null ? UserConnections.ToReauthorize(node, UserId) : UserConnections.ToSignOut(node, UserId, EndedSignInId);
     }
 }

@@ -16,6 +16,9 @@ internal sealed class NodeEvents
 
     public event Action<string>? ReauthorizationRequested;
 
+    /// <summary>Raised with the user id and the id of the sign-in that has ended.</summary>
+    public event Action<string, string>? SignedOut;
+
     public event Action<Presence>? Refreshed;
 
     public event Action<string, PresenceBan>? BanChanged;
@@ -41,8 +44,19 @@ internal sealed class NodeEvents
     /// </summary>
     public void RemoveConnections(HolderCall call)
     {
+        HashSet<string> signedOut = [];
+        foreach (var id in call.Ids)
+        {
+            if (UserConnections.SignInIdOf(id) is { } signInId)
+            {
+                signedOut.Add(id.Key);
+                Raise(SignedOut, nameof(SignedOut), id.Key, signInId);
+            }
+        }
+
         // Users come first. A client whose connection is closed may reconnect at once, and must not be kicked again by its user id.
-        foreach (var id in call.Ids.Where(UserConnections.IsDisconnect))
+        // The kick that accompanies a sign-out is meant for nodes before release 0.5.
+        foreach (var id in call.Ids.Where(id => UserConnections.IsDisconnect(id) && !signedOut.Contains(id.Key)))
         {
             RemoveUser(id.Key, call.Text);
         }

@@ -24,6 +24,8 @@ export class Connection {
     #stopping;
     // Why the current connection is closing: the server's notice, a failure that this client detected, or a new token.
     #closing = {};
+    // Explains failures after a sign-out until a connection lasts, because browsers hide the status of a rejected WebSocket.
+    #signedOut;
     // Skips the delay before the next connection attempt, if there is one.
     #endWait = () => { };
     #attempt = 0;
@@ -58,6 +60,7 @@ export class Connection {
     }
     start() {
         this.isStarted = true;
+        this.#signedOut = undefined;
         this.#isPageLeft = false;
         PAGE_EVENTS.forEach(event => globalThis.addEventListener?.(event, this.#pageChanged));
         void this.#connect(this.phase);
@@ -153,12 +156,19 @@ export class Connection {
         if (!this.isStarted || phase.aborted) {
             return;
         }
+        if (notice) {
+            this.#signedOut = notice.code === "Unauthenticated" ? notice : undefined;
+        }
         if (isClosed) {
             void this.#connectLater(phase, isForToken && this.#attempt === 0 ? 0 : Math.random());
         }
         if (!this.#isPageLeft) {
-            this.#observer.failed(notice ? new RefusedError(cause?.message ?? notice.reason, { cause, code: notice.code }) : cause, isForToken);
+            const error = notice ? new RefusedError(cause?.message ?? notice.reason, { cause, code: notice.code }) : this.#explain(cause);
+            this.#observer.failed(error, isForToken);
         }
+    }
+    #explain(cause) {
+        return this.#signedOut ? new RefusedError(this.#signedOut.reason, { cause, code: this.#signedOut.code }) : cause;
     }
     /** Returns the signal of the next phase, which is already aborted if a listener has stopped the client. */
     #endPhase() {
@@ -168,6 +178,7 @@ export class Connection {
         const { signal } = (this.#phase = new AbortController());
         if (session) {
             if (performance.now() - session.startedAt > STABLE_AFTER_MS) {
+                this.#signedOut = undefined;
                 this.#attempt = 0;
             }
             this.#observer.sessionEnded();
@@ -207,7 +218,7 @@ export class Connection {
                 console.error(error);
             }
             if (!phase.aborted && !this.#isPageLeft) {
-                this.#observer.failed(asError(error), false);
+                this.#observer.failed(this.#explain(asError(error)), false);
             }
             // The wait begins after the callback, or a callback that always calls `connectNow` would cause a tight loop.
             if (!phase.aborted) {

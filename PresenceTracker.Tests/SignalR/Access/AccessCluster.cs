@@ -7,6 +7,7 @@ using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Http;
+using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.SignalR.Access;
 
@@ -49,7 +50,7 @@ public abstract class AccessCluster : IAsyncLifetime
 }
 
 /// <summary>An application whose authorizer looks up its members.</summary>
-public sealed class ApplicationCluster : AccessCluster
+public class ApplicationCluster : AccessCluster
 {
     /// <summary>The Blazor application of the edge node.</summary>
     internal ServiceProvider Pages { get; private set; } = null!;
@@ -67,7 +68,7 @@ public sealed class ApplicationCluster : AccessCluster
             moderator,
             authorizer: Members,
             map: app => app.MapPresencePage(),
-            configure: options => (options.CountInterval, options.RenewTokensInPlace) = (TimeSpan.FromMilliseconds(20), true),
+            configure: Configure,
             add: services =>
             {
                 services.AddSingleton<TimeProvider>(Time).Configure<PresenceApiOptions>(api => api.ApiKey = ApiKey);
@@ -75,7 +76,8 @@ public sealed class ApplicationCluster : AccessCluster
             }
         );
         var pages = new ServiceCollection().AddLogging().AddSingleton(Edge.Tracker).AddSingleton<IPresenceAuthorizer>(Members);
-        pages.AddServerSideBlazor().AddPresence().UsePresenceAuthorizer();
+        pages.Configure<PresenceHubOptions>(Configure).AddServerSideBlazor().AddPresence().UsePresenceAuthorizer();
+        pages.AddSingleton(Edge.Services.GetRequiredService<SignOuts>());
         Pages = pages.BuildServiceProvider();
     }
 
@@ -86,6 +88,9 @@ public sealed class ApplicationCluster : AccessCluster
     }
 
     internal override string TokenOf(Visitor visitor) => visitor.User is null ? "" : TestTokens.For(visitor.User, visitor.Expiry);
+
+    protected virtual void Configure(PresenceHubOptions options) =>
+        (options.CountInterval, options.RenewTokensInPlace) = (TimeSpan.FromMilliseconds(20), true);
 }
 
 /// <summary>Allows everything to members who have not signed out, and nothing to others.</summary>

@@ -80,7 +80,10 @@ internal sealed record Visitor(AccessCluster Cluster, string Topic, string? User
 
     public string Token => Cluster.TokenOf(this);
 
-    public string Key => User ?? "guest";
+    /// <summary>What the application puts before the name in the token to form the user ID.</summary>
+    public string KeyPrefix { get; init; } = "";
+
+    public string Key => KeyPrefix + (User ?? "guest");
 
     /// <summary>
     /// The marker key that is tracked in a step, and the text of that step's message. Marker 0 is present from the start.

@@ -47,6 +47,9 @@ export class Connection {
   // Why the current connection is closing: the server's notice, a failure that this client detected, or a new token.
   #closing: { notice?: Notice; cause?: Error; isForToken?: boolean } = {};
 
+  // Explains failures after a sign-out until a connection lasts, because browsers hide the status of a rejected WebSocket.
+  #signedOut: Notice | undefined;
+
   // Skips the delay before the next connection attempt, if there is one.
   #endWait: () => void = () => {};
   #attempt = 0;
@@ -88,6 +91,7 @@ export class Connection {
 
   start(): void {
     this.isStarted = true;
+    this.#signedOut = undefined;
     this.#isPageLeft = false;
     PAGE_EVENTS.forEach(event => globalThis.addEventListener?.(event, this.#pageChanged));
     void this.#connect(this.phase);
@@ -195,13 +199,22 @@ export class Connection {
       return;
     }
 
+    if (notice) {
+      this.#signedOut = notice.code === "Unauthenticated" ? notice : undefined;
+    }
+
     if (isClosed) {
       void this.#connectLater(phase, isForToken && this.#attempt === 0 ? 0 : Math.random());
     }
 
     if (!this.#isPageLeft) {
-      this.#observer.failed(notice ? new RefusedError(cause?.message ?? notice.reason, { cause, code: notice.code }) : cause, isForToken);
+      const error = notice ? new RefusedError(cause?.message ?? notice.reason, { cause, code: notice.code }) : this.#explain(cause);
+      this.#observer.failed(error, isForToken);
     }
+  }
+
+  #explain(cause: Error | undefined): Error | undefined {
+    return this.#signedOut ? new RefusedError(this.#signedOut.reason, { cause, code: this.#signedOut.code }) : cause;
   }
 
   /** Returns the signal of the next phase, which is already aborted if a listener has stopped the client. */
@@ -212,6 +225,7 @@ export class Connection {
     const { signal } = (this.#phase = new AbortController());
     if (session) {
       if (performance.now() - session.startedAt > STABLE_AFTER_MS) {
+        this.#signedOut = undefined;
         this.#attempt = 0;
       }
 
@@ -259,7 +273,7 @@ export class Connection {
       }
 
       if (!phase.aborted && !this.#isPageLeft) {
-        this.#observer.failed(asError(error), false);
+        this.#observer.failed(this.#explain(asError(error)), false);
       }
 
       // The wait begins after the callback, or a callback that always calls `connectNow` would cause a tight loop.

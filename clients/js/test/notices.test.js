@@ -108,6 +108,20 @@ test("missed messages are reported when the server says so, and after a rejoin",
   assert.equal(await again, "room");
 });
 
+test("after a sign-out, rejected connection attempts still report Unauthenticated", async t => {
+  const { hub, client } = await joined(t);
+  hub.startError = new Error("WebSocket failed to connect. Check that sticky sessions are enabled.");
+
+  hub.send("presence_closing", { code: "Unauthenticated", reason: "The user has signed out." });
+  hub.break();
+  const error = await next(client, "onDisconnected");
+
+  assert.deepEqual([error.code, error.message, error.cause], ["Unauthenticated", "The user has signed out.", hub.startError]);
+  hub.startError = null;
+  await next(client, "onConnected");
+  assert.equal(client.error, undefined);
+});
+
 test("the code with which the server closes reaches onDisconnected, for that connection only", async t => {
   const { hub, client } = await joined(t);
   const codes = [];

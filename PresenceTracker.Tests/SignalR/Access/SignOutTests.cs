@@ -1,0 +1,125 @@
+using System.Security.Claims;
+using Microsoft.AspNetCore.Authentication;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.DataProtection;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Time.Testing;
+using PresenceTracker.SignalR.Client;
+using PresenceTracker.SignalR.Hubs;
+
+namespace PresenceTracker.Tests.SignalR.Access;
+
+/// <summary>A cookie sign-out whose response never reaches the tabs. <see cref="UserIdTests"/> covers the other endpoints.</summary>
+public sealed class SignOutTests : WebServerTest
+{
+    private readonly EphemeralDataProtectionProvider _keys = new();
+    private readonly FakeTimeProvider _time = TestTokens.NewClock();
+
+    [Fact]
+    public async Task All_tabs_on_all_nodes_stay_unauthenticated_and_another_device_stays_connected()
+    {
+        var first = await StartAsync();
+        Uri[] hubs = [first.Hub, (await StartAsync(first)).Hub];
+        var unused = await StartAsync(first);
+        await Expect.UntilAsync(() => first.Tracker.Nodes.Count == 3, "the nodes to join");
+        var laptop = await SignInAsync(first, "laptop");
+        var tabs = await Task.WhenAll(Enumerable.Range(0, 15).Select(tab => OpenTabAsync(hubs[tab % 2], laptop)));
+        var phone = await OpenTabAsync(hubs[1], await SignInAsync(first, "phone"));
+
+        Assert.Equal(HttpStatusCode.OK, await GetAsync(first, "/out", laptop));
+
+        await Expect.UntilAsync(() => tabs.All(tab => tab.Count >= 2), "every tab to fail to reconnect");
+        Assert.All(tabs.SelectMany(tab => tab), outcome => Assert.Equal("Unauthenticated", outcome));
+        await Expect.UntilAsync(() => first.Tracker.GetByKey(Room, "ann").Count == 1, "only the phone to stay listed");
+        Assert.Empty(phone);
+        Assert.Equal(HttpStatusCode.Unauthorized, await GetAsync(unused, "/api/keys/ann", laptop));
+        Assert.Equal(HttpStatusCode.OK, await GetAsync(unused, "/api/keys/ann", await SignInAsync(first, "again")));
+    }
+
+    [Fact]
+    public async Task Without_the_sid_claim_the_user_is_rejected_for_five_seconds()
+    {
+        var app = await StartAsync();
+        await GetAsync(app, "/out", await SignInAsync(app, sid: ""));
+        var phone = await SignInAsync(app, sid: "");
+
+        _time.Advance(TimeSpan.FromSeconds(4));
+        Assert.Equal(HttpStatusCode.Unauthorized, await GetAsync(app, "/api/keys/ann", phone));
+        _time.Advance(TimeSpan.FromSeconds(1));
+        Assert.Equal(HttpStatusCode.OK, await GetAsync(app, "/api/keys/ann", phone));
+    }
+
+    [Fact]
+    public async Task An_application_hub_with_its_own_user_IDs_closes_the_connection_and_each_reconnect()
+    {
+        var app = await StartAsync(provider: new UserIdTests.TenantProvider());
+        var cookie = await SignInAsync(app, "laptop");
+        var tab = await OpenTabAsync(new Uri(app.Url, "/own"), cookie);
+
+        await GetAsync(app, "/out", cookie);
+
+        await Expect.UntilAsync(() => tab.Count(outcome => outcome == "Unauthenticated") >= 2, "the reconnect to be closed");
+        await Expect.UntilAsync(() => !app.Tracker.IsOnline("acme:ann"), "ann to leave");
+    }
+
+    private static async Task<string> SignInAsync(HubApp app, string sid)
+    {
+        using var response = await app.Http.GetAsync($"/in?sid={sid}");
+        return response.Headers.GetValues("Set-Cookie").Single().Split(';')[0];
+    }
+
+    private static async Task<HttpStatusCode> GetAsync(HubApp app, string path, string cookie)
+    {
+        using var http = new HttpClient { DefaultRequestHeaders = { { "Cookie", cookie } } };
+        using var response = await http.GetAsync(new Uri(app.Url, path));
+        return response.StatusCode;
+    }
+
+    /// <returns>Each later connection of the tab, and the code of each failure.</returns>
+    private async Task<ConcurrentQueue<string?>> OpenTabAsync(Uri hub, string cookie)
+    {
+        var connection = new HubConnectionBuilder().WithUrl(hub, http => http.Headers["Cookie"] = cookie).Build();
+        var client = DisposeAfterTest(new PresenceHubClient(connection));
+        var (outcomes, connections) = (new ConcurrentQueue<string?>(), 0);
+        client.Disconnected += error => outcomes.Enqueue((error as HubException)?.GetErrorCode());
+        client.Connected += () =>
+        {
+            if (++connections > 1)
+                outcomes.Enqueue("reconnected");
+        };
+        await client.StartAsync().InTime();
+        await new PresenceRoom(client, Room).JoinAsync().InTime();
+        return outcomes;
+    }
+
+    private async Task<HubApp> StartAsync(HubApp? first = null, IUserIdProvider? provider = null) =>
+        DisposeAfterTest(
+            await HubApp.StartAsync(
+                "presence.leave-grace = 0 s",
+                first,
+                add: services =>
+                {
+                    services
+                        .AddSingleton<TimeProvider>(_time)
+                        .AddAuthentication()
+                        .AddCookie(cookie => cookie.DataProtectionProvider = _keys);
+                    if (provider is not null)
+                        services.AddSingleton(provider);
+                },
+                map: app =>
+                {
+                    app.MapHub<PresenceHub>("/own");
+                    app.MapGet("/in", (HttpContext context, string sid) =>
+                    {
+                        Claim[] claims = sid == "" ? [] : [new("sid", sid)];
+                        return context.SignInAsync(new(new ClaimsIdentity([new(ClaimTypes.NameIdentifier, "ann"), .. claims], "cookie")));
+                    });
+                    app.MapGet("/out", async context =>
+                    {
+                        await context.SignOutAsync();
+                        await context.SignOutOfPresenceAsync();
+                    });
+                }
+            )
+        );
+}
