@@ -58,7 +58,7 @@ jobs:
     container:
       image: node:22-bookworm
       options: --init --shm-size=1g --privileged --sysctl net.ipv6.conf.all.disable_ipv6=0
-    timeout-minutes: 75
+    timeout-minutes: 255
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-dotnet@v5

@@ -43,6 +43,7 @@ public sealed class AkkaClusterTests
 
     // By default, the test downs the member manually. With long tests on, the split brain resolver downs the minority side of a partition.
     [Fact]
+    [HasLongForm]
     public async Task Downed_node_stops_with_a_reason_and_can_rejoin_after_a_restart()
     {
         var network = new ProxyNetwork();

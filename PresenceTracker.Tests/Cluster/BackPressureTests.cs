@@ -11,12 +11,12 @@ public sealed class BackPressureTests(ITestOutputHelper output)
     private static readonly string[] Topics = [.. Enumerable.Range(0, 16).Select(topic => $"room:{topic}")];
 
     // Long enough for the connection to time out and the peer to be suspected. With long tests on, the peer is also marked down.
-    private static readonly TimeSpan PausedFor = TimeSpan.FromSeconds(LongTests.AreOn ? 60 : 5);
+    private static readonly TimeSpan PausedFor = TimeSpan.FromSeconds(60);
 
     // Memory always grows at first, from JIT compilation and heap sizing.
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(10);
 
-    [Fact]
+    [LongFact]
     public async Task Writer_memory_stays_bounded_while_a_peer_is_paused_and_the_peer_catches_up_within_5_s()
     {
         await using var cluster = await ProcessCluster.StartAsync(2);

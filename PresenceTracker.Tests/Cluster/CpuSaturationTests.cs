@@ -8,9 +8,9 @@ public sealed class CpuSaturationTests(ITestOutputHelper output) : SeveralNodesT
     private const int Count = 10;
     private const string Topic = "nodes";
 
-    private static readonly TimeSpan LoadDuration = LongTests.AreOn ? TimeSpan.FromMinutes(10) : TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan LoadDuration = TimeSpan.FromMinutes(10);
 
-    [Fact]
+    [LongFact]
     public async Task No_node_is_marked_down_while_every_core_is_busy()
     {
         await Task.WhenAll(

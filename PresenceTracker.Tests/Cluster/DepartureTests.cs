@@ -11,6 +11,7 @@ public sealed class DepartureTests(ITestOutputHelper output)
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     [Fact]
+    [HasLongForm]
     public async Task Presences_of_a_killed_process_leave_with_NodeDown_within_8_s()
     {
         var times = new List<TimeSpan>();

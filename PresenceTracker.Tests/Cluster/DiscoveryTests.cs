@@ -5,6 +5,7 @@ namespace PresenceTracker.Tests.Cluster;
 /// <summary>Forms clusters with each discovery method, using several actor systems in one process.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
+[HasLongForm]
 public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const string Room = "room:1";

@@ -19,7 +19,12 @@ internal sealed class LongFactAttribute : FactAttribute, ITraitAttribute
     public LongFactAttribute() => Skip = LongTests.AreOn ? null : "Set PRESENCE_LONG_TESTS=1 to run this test.";
 }
 
-/// <summary>Adds the trait by which <c>.ci/long</c> selects the tests that run only at full size.</summary>
+/// <summary>Marks a test, or all tests of a class, that <c>.ci/run</c> runs at a reduced size and <c>.ci/long</c> at full size.</summary>
+[AttributeUsage(AttributeTargets.Method | AttributeTargets.Class)]
+[TraitDiscoverer(LongTraitDiscoverer.TypeName, LongTraitDiscoverer.AssemblyName)]
+internal sealed class HasLongFormAttribute : Attribute, ITraitAttribute;
+
+/// <summary>Adds the trait by which <c>.ci/long</c> selects its tests.</summary>
 public sealed class LongTraitDiscoverer : ITraitDiscoverer
 {
     internal const string TypeName = "PresenceTracker.Tests.Cluster." + nameof(LongTraitDiscoverer);

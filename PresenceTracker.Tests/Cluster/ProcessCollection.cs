@@ -1,5 +1,6 @@
 using PresenceTracker.Tests.Cluster.Applications;
 using PresenceTracker.Tests.Library.Wire;
+using PresenceTracker.Tests.SignalR.Sockets;
 using PresenceTracker.Tests.Simulator;
 
 // Many tests mostly wait for timers or child processes, so more of them run at once than a small machine has cores.
@@ -40,6 +41,8 @@ public sealed class LongestFirst : ITestCollectionOrderer
         nameof(SwarmTests),
         nameof(ExtensionTests),
         nameof(NodePortTests),
+        nameof(SlowSocketClientTests),
+        nameof(ClientsTests),
     ];
 
     public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections) =>

@@ -19,12 +19,9 @@ public sealed class ProcessPartitionTests(ITestOutputHelper output)
     public Task Nodes_converge_soon_after_a_partition_of_any_length_and_kind_heals() =>
         PartitionAndHealAsync(Enum.GetValues<PartitionLength>(), Enum.GetValues<PartitionKind>(), inAkkaCluster: false);
 
-    // Replication works the same way in an Akka.Cluster, so only one brief partition is tested unless long tests are on.
-    [Fact]
+    [LongFact]
     public Task Akka_Cluster_members_converge_after_a_partition_if_none_is_downed() =>
-        LongTests.AreOn
-            ? PartitionAndHealAsync(Enum.GetValues<PartitionLength>(), Enum.GetValues<PartitionKind>(), inAkkaCluster: true)
-            : PartitionAndHealAsync([PartitionLength.UntilChanged], [PartitionKind.Reset], inAkkaCluster: true);
+        PartitionAndHealAsync(Enum.GetValues<PartitionLength>(), Enum.GetValues<PartitionKind>(), inAkkaCluster: true);
 
     /// <summary>
     /// Partitions of the same length run concurrently to save time, but heal one at a time because healing is timed. Different lengths run
@@ -66,7 +63,7 @@ public sealed class ProcessPartitionTests(ITestOutputHelper output)
         {
             var incarnations = await IncarnationsAsync(cluster);
             IsolateFirstNode(network, cluster, kind);
-            await ChangeBothSidesAsync(cluster, name, inAkkaCluster && !LongTests.AreOn ? 200 : ChangesMin);
+            await ChangeBothSidesAsync(cluster, name);
             return new ClusterPartition(name, length, kind, cluster, network, incarnations);
         }
         catch
@@ -113,7 +110,7 @@ public sealed class ProcessPartitionTests(ITestOutputHelper output)
     }
 
     /// <summary>Makes at least the given number of changes on each side, and removes half of each writer's initial presences.</summary>
-    private async Task ChangeBothSidesAsync(ProcessCluster cluster, string partition, ulong changesMin)
+    private async Task ChangeBothSidesAsync(ProcessCluster cluster, string partition)
     {
         var writers = cluster.Nodes.Take(2).ToArray();
         var before = await OwnOperationsAsync(writers);
@@ -124,7 +121,7 @@ public sealed class ProcessPartitionTests(ITestOutputHelper output)
         await Eventually.HoldsAsync($"{partition}: changes on both sides", WaitTimeout, async () =>
         {
             var changed = (await OwnOperationsAsync(writers)).Zip(before, (now, then) => now - then).ToArray();
-            return changed.Any(changes => changes < changesMin) ? $"{string.Join(" and ", changed)} changes" : null;
+            return changed.Any(changes => changes < ChangesMin) ? $"{string.Join(" and ", changed)} changes" : null;
         });
         var churned = await Task.WhenAll(writers.Select(node => node.AskAsync(it => it.StopChurn())));
         Figures.Print(

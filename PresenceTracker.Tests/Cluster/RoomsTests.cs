@@ -10,7 +10,7 @@ public sealed class RoomsTests(ITestOutputHelper output) : SeveralNodesTest(coun
     private static readonly Owner Owner = Owner.Lease(TimeSpan.FromHours(24));
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
-    [Fact]
+    [LongFact]
     public async Task Every_node_lists_the_expected_users_after_each_day_of_the_trace()
     {
         Tracker[] nodes = [.. Nodes.Select(node => node.Tracker)];

@@ -3,6 +3,7 @@ namespace PresenceTracker.Tests.Host;
 /// <summary>One room with 2,000 hub connections and 200 joins and leaves per second. Without long tests, a tenth of that.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
+[HasLongForm]
 public sealed class BigRoomTests(ITestOutputHelper output)
 {
     private const int Megabyte = 1024 * 1024;

@@ -3,6 +3,7 @@ namespace PresenceTracker.Tests.Host;
 /// <summary>Hosts that start at the same time, with a shared cluster token, find each other with each discovery method.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
+[HasLongForm]
 public sealed class HostDiscoveryTests(ITestOutputHelper output)
 {
     private const string Token = "a secret of the cluster";

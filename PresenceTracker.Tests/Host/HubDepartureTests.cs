@@ -5,6 +5,7 @@ namespace PresenceTracker.Tests.Host;
 /// </summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
+[HasLongForm]
 public sealed class HubDepartureTests(ThreeHosts hosts, ITestOutputHelper output) : IClassFixture<ThreeHosts>
 {
     private static readonly int UserCount = LongTests.AreOn ? 1_000 : 60;

@@ -16,15 +16,16 @@ public sealed class LargeClusterTests(ITestOutputHelper output)
     // Starting more at once would starve them of CPU for JIT compilation, and exceed the readiness timeout.
     private static readonly int StartedAtOnce = Environment.ProcessorCount;
 
-    private static readonly (int Hosts, int FullMeshLimit, int Changes, int Kills) Size = LongTests.AreOn
-        ? (Hosts: 20, FullMeshLimit: 8, Changes: 200, Kills: 5)
-        : (Hosts: 6, FullMeshLimit: 3, Changes: 10, Kills: 2);
+    private static readonly (int Hosts, int FullMeshLimit, int Changes, int Kills) Size = (
+        Hosts: 20,
+        FullMeshLimit: 8,
+        Changes: 200,
+        Kills: 5
+    );
 
-    // The long test uses the default failure detection periods, to which the 15 s target applies.
-    private static readonly string Periods = LongTests.AreOn ? "" : "membership { protocol-period = 300 ms, probe-timeout = 150 ms }";
     private static readonly string Cluster = $"{Size.Hosts} Hosts, full mesh up to {Size.FullMeshLimit}";
 
-    [Fact]
+    [LongFact]
     public Task Changes_and_node_failures_reach_every_Host_over_the_overlay() =>
         MachineStalls.RetryAsync(output, WorstChangeMax / 2, RunAsync);
 
@@ -34,7 +35,7 @@ public sealed class LargeClusterTests(ITestOutputHelper output)
         await using var cluster = await HostCluster.StartAsync(
             1,
             "--config",
-            folder.Write("node.conf", $"presence {{ overlay.full-mesh-limit = {Size.FullMeshLimit}, {Periods} }}")
+            folder.Write("node.conf", $"presence {{ overlay.full-mesh-limit = {Size.FullMeshLimit} }}")
         );
         await GrowClusterAsync(cluster);
         var streams = await Task.WhenAll(cluster.Hosts.Select(host => EventStream.OpenAsync(host.Url, Room)));

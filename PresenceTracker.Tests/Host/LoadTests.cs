@@ -27,7 +27,7 @@ public sealed class LoadTests(ITestOutputHelper output)
 
     private static readonly TimeSpan MedianLatencyMax = TimeSpan.FromMilliseconds(100);
 
-    [Fact]
+    [LongFact]
     public async Task A_joining_Host_is_ready_only_after_it_has_all_100000_presences()
     {
         await using var cluster = await HostCluster.StartAsync(3);

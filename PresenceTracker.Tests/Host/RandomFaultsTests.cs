@@ -13,6 +13,7 @@ namespace PresenceTracker.Tests.Host;
 /// <remarks>A ghost is a presence that stays listed after it has ended.</remarks>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
+[HasLongForm]
 public sealed class RandomFaultsTests(ITestOutputHelper output)
 {
     private const string SeedVariable = "PRESENCE_HOST_SEED";

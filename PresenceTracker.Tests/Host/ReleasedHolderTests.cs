@@ -9,7 +9,7 @@ public sealed class ReleasedHolderTests
     private const string Lease = "10m";
 
     /// <summary>0.1.0 has no request to remove a key, but it does have one to end a lease.</summary>
-    [Fact]
+    [LongFact]
     public async Task Removing_a_key_on_a_0_1_Host_ends_leases_and_reports_connections_as_unanswered()
     {
         using var release = HostFolder.OfRelease(Releases.First);
@@ -39,7 +39,7 @@ public sealed class ReleasedHolderTests
         Assert.Equal([older.NodeAddress], problem["unanswered"]!.AsArray().Select(node => (string)node!));
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_0_2_Host_ignores_a_request_to_reauthorize()
     {
         using var release = HostFolder.OfRelease(Releases.Second);

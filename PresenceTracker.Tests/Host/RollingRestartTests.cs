@@ -8,6 +8,7 @@ namespace PresenceTracker.Tests.Host;
 /// </summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
+[HasLongForm]
 public sealed class RollingRestartTests(ThreeHosts hosts, ITestOutputHelper output) : IClassFixture<ThreeHosts>
 {
     private const int UserCount = 200;

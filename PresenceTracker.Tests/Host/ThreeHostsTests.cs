@@ -103,6 +103,7 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
 
     /// <summary>A pause of 2 s causes no leave. Longer pauses may, but all presences return afterwards.</summary>
     [Fact]
+    [HasLongForm]
     public async Task A_Host_that_is_paused_loses_nothing()
     {
         var (a, b, c) = await hosts.ReadyAsync();

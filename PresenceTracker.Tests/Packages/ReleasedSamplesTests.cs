@@ -5,6 +5,7 @@ namespace PresenceTracker.Tests.Packages;
 /// <summary>Programs written against each release build unchanged with the current packages, and still work.</summary>
 [Collection(UserProgramCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
+[HasLongForm]
 public sealed class ReleasedSamplesTests(PackageFolder packages, ClusterOfOne cluster) : IClassFixture<ClusterOfOne>
 {
     public static TheoryData<string> Versions => [.. Releases.WithSamples];

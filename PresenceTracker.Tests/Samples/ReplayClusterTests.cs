@@ -13,10 +13,10 @@ public sealed class ReplayClusterTests(ITestOutputHelper output)
 {
     private const int StayEventsMin = 500;
 
-    private static readonly int Days = LongTests.AreOn ? 365 : 21;
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(LongTests.AreOn ? 10 : 2);
+    private const int Days = 365;
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromMinutes(10);
 
-    [Fact]
+    [LongFact]
     public async Task Hosts_and_event_streams_match_the_trace_after_a_replay()
     {
         await using var cluster = await HostCluster.StartAsync(3);
@@ -26,7 +26,7 @@ public sealed class ReplayClusterTests(ITestOutputHelper output)
         await AssertListsMatchTraceAsync(cluster);
     }
 
-    [Fact]
+    [LongFact]
     public async Task Hosts_match_the_trace_when_one_is_killed_and_restarted_during_the_replay()
     {
         await using var cluster = await HostCluster.StartAsync(3);

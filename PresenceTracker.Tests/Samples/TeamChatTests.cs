@@ -21,6 +21,7 @@ public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITe
     private string Url => $"http://127.0.0.1:{_port}/";
 
     [BrowserAndNpmFact]
+    [HasLongForm]
     public async Task Three_users_can_use_every_feature_and_their_pages_recover_when_a_node_is_killed()
     {
         using var folder = new TestFolder();

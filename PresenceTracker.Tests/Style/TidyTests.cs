@@ -13,6 +13,7 @@ public sealed partial class TidyTests
     private const int WidthMax = 140;
 
     private static readonly string[] Files = [.. Repository.SourceFiles()];
+    private static readonly ConcurrentDictionary<string, CompilationUnitSyntax> Parsed = new();
 
     // The layer order decides their folder, but their released namespace is public API or a log category.
     private static readonly string[] FilesWithReleasedNamespace =
@@ -81,6 +82,16 @@ public sealed partial class TidyTests
         );
 
     [Fact]
+    public void Tests_that_have_a_long_form_are_selected_by_the_long_run() =>
+        AssertNone(
+            from file in Files
+            where file.EndsWith("Tests.cs", StringComparison.Ordinal)
+            let text = Repository.Read(file)
+            where text.Contains("LongTests.AreOn") && !text.Contains("[HasLongForm]") && Path.GetFileName(file) != "LongTests.cs"
+            select $"{file} has a long form that never runs. Add [HasLongForm], or use [LongFact] and remove the short form."
+        );
+
+    [Fact]
     public void Protocol_references_only_the_base_library_and_hashing()
     {
         var baseLibrary = Path.GetDirectoryName(typeof(object).Assembly.Location)!;
@@ -113,7 +124,8 @@ public sealed partial class TidyTests
         Assert.True(found.Count == 0, string.Join('\n', found));
     }
 
-    private static CompilationUnitSyntax Parse(string file) => CSharpSyntaxTree.ParseText(Repository.Read(file)).GetCompilationUnitRoot();
+    private static CompilationUnitSyntax Parse(string file) =>
+        Parsed.GetOrAdd(file, _ => CSharpSyntaxTree.ParseText(Repository.Read(file)).GetCompilationUnitRoot());
 
     // The brackets keep the pattern from matching its own source.
     [GeneratedRegex("TO[D]O|TB[D]|FIXM[E]|HAC[K]")]

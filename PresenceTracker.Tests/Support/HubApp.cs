@@ -1,7 +1,12 @@
 using System.Security.Claims;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.Extensions.Logging.Abstractions;
 using PresenceTracker.SignalR.Access;
+using PresenceTracker.SignalR.Enrichment;
+using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.SignalR.Sessions;
 
 namespace PresenceTracker.Tests.Support;
 
@@ -41,20 +46,39 @@ internal sealed class HubApp : WebServer
                 options.OpenConnectionsTimeout = Expect.WaitTimeout;
                 configure?.Invoke(options);
             });
-        builder.Services.AddPresenceApi();
+        var api = new LazyPresenceApi();
+        builder.Services.AddSingleton(api).AddSingleton<IStartupFilter>(api).AddPresenceApi();
         if (authorizer is not null)
             builder.Services.AddSingleton(authorizer);
         add?.Invoke(builder.Services);
         var app = builder.Build();
         app.MapPresenceHub();
         app.MapPresenceSocket();
-        app.MapPresenceApi();
+        api.MapTo(app);
         map?.Invoke(app);
         await app.StartAsync().InTime();
         var started = new HubApp(app);
         await started.Tracker.Ready.InTime();
         return started;
     }
+
+    /// <summary>Replaces the clock for batching, which is not the application's. Pass the result as <c>add</c>.</summary>
+    public static Action<IServiceCollection> BatchingClock(TimeProvider time) =>
+        services =>
+            services.AddSingleton(provider =>
+            {
+                var (sessions, enricher) = (provider.GetRequiredService<SessionRegistry>(), provider.GetRequiredService<EnricherCalls>());
+                return new TopicFeeds(
+                    sessions.Tracker,
+                    enricher,
+                    sessions.Options,
+                    sessions.Budget.Presence,
+                    NullLogger<TopicFeeds>.Instance
+                )
+                {
+                    Time = time,
+                };
+            });
 
     /// <summary>Authenticates each request as the user in its <c>user</c> query parameter. Pass this method as <c>map</c>.</summary>
     public static void SignInByQuery(WebApplication app) =>

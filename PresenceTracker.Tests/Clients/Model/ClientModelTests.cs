@@ -6,6 +6,7 @@ namespace PresenceTracker.Tests.Clients.Model;
 public sealed class ClientModelTests
 {
     [Fact]
+    [HasLongForm]
     public void The_client_converges_and_becomes_idle_on_a_simulated_server() =>
         Gen.Select(ModelRun.Steps, Gen.Int, Gen.Bool, Gen.Bool).ForAll(Simulate, iter: LongTests.AreOn ? 10_000 : 300);
 

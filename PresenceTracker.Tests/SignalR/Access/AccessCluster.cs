@@ -75,6 +75,7 @@ public class ApplicationCluster : AccessCluster
                 TestTokens.AddTo(services);
             }
         );
+        Edge.Services.GetRequiredService<LazyPresenceApi>().Build();
         var pages = new ServiceCollection().AddLogging().AddSingleton(Edge.Tracker).AddSingleton<IPresenceAuthorizer>(Members);
         pages.Configure<PresenceHubOptions>(Configure).AddServerSideBlazor().AddPresence().UsePresenceAuthorizer();
         pages.AddSingleton(Edge.Services.GetRequiredService<SignOuts>());

@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Time.Testing;
+
 namespace PresenceTracker.Tests.SignalR.Feeds;
 
 /// <summary>Clients that receive a topic's counts instead of its members.</summary>
@@ -20,18 +22,21 @@ public sealed class CountTests() : HubTest(hocon: $"presence.shards = {Shards}",
     [Fact]
     public async Task Many_joins_produce_at_most_one_count_per_interval()
     {
-        var began = Stopwatch.GetTimestamp();
+        var time = new FakeTimeProvider();
+        var app = DisposeAfterTest(
+            await HubApp.StartAsync(add: HubApp.BatchingClock(time), configure: options => options.CountInterval = Interval)
+        );
+        _client = DisposeAfterTest(await SignalRClient.ConnectAsync(app));
         await _client.CallAsync("WatchCount", Room);
         Assert.Equal((0, 0), await NextCountAsync());
 
         for (var n = 0; n < JoinCount; n++)
         {
-            await App.Tracker.TrackAsync(Room, $"user {n % (JoinCount / 2)}", Owner.Connection($"c{n}"));
+            await app.Tracker.TrackAsync(Room, $"user {n % (JoinCount / 2)}", Owner.Connection($"c{n}"));
         }
 
-        // The bound depends on the elapsed time, so it also holds on a slow machine.
-        var received = await ReadUntilCountAsync((JoinCount / 2, JoinCount));
-        Assert.InRange(received, 1, (int)Math.Ceiling(Stopwatch.GetElapsedTime(began) / Interval));
+        time.Advance(Interval);
+        Assert.Equal((JoinCount / 2, JoinCount), await NextCountAsync());
     }
 
     [Fact]
@@ -109,16 +114,9 @@ public sealed class CountTests() : HubTest(hocon: $"presence.shards = {Shards}",
     }
 
     /// <summary>Reads events until the expected count arrives, and asserts that all of them are counts.</summary>
-    /// <returns>The number of events read.</returns>
-    private async Task<int> ReadUntilCountAsync((int Keys, int Metas) expected)
+    private async Task ReadUntilCountAsync((int Keys, int Metas) expected)
     {
-        for (var received = 1; ; received++)
-        {
-            if (await NextCountAsync() == expected)
-            {
-                return received;
-            }
-        }
+        while (await NextCountAsync() != expected) { }
     }
 
     private async Task<(int Keys, int Metas)> NextCountAsync()

@@ -6,6 +6,7 @@ namespace PresenceTracker.Tests.SignalR.Hubs;
 /// <summary>Clients on two nodes receive each change exactly once, with and without a backplane.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
+[HasLongForm]
 public sealed class GapFreeTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan Time = TimeSpan.FromSeconds(LongTests.AreOn ? 10 : 2);

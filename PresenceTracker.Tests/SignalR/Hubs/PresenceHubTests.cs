@@ -1,3 +1,5 @@
+using Microsoft.Extensions.Hosting;
+
 namespace PresenceTracker.Tests.SignalR.Hubs;
 
 public sealed class PresenceHubTests() : HubTest(count: 2, LongGrace)
@@ -246,14 +248,16 @@ public sealed class PresenceHubTests() : HubTest(count: 2, LongGrace)
     [Fact]
     public async Task A_stop_of_the_server_ends_its_connections_at_once()
     {
-        await using var app = await HubApp.StartAsync(LongGrace, App);
+        await using var app = await HubApp.StartAsync(LongGrace, App, add: services =>
+            services.Configure<HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromHours(1))
+        );
         await using var alice = await SignalRClient.ConnectAsync(app);
         await alice.JoinAndReadStateAsync(Room, "alice");
 
         var stopping = app.StopAsync();
 
         await alice.ClosedAsync();
-        await stopping.WaitAsync(TimeSpan.FromSeconds(10));
+        await stopping.InTime();
     }
 
     [Fact]

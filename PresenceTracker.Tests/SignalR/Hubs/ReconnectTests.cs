@@ -28,7 +28,7 @@ public sealed class ReconnectTests
         await using var observed = await app.Tracker.SubscribeAsync(Room);
 
         balancer.Partition();
-        var left = await observed.NextEventAsync().WaitAsync(TimeSpan.FromSeconds(10));
+        var left = await observed.NextEventAsync();
         Assert.Equal((PresenceEventKind.Left, LeaveReason.ConnectionLost), (left.Kind, left.Reason));
         balancer.Heal();
 

@@ -5,6 +5,7 @@ namespace PresenceTracker.Tests.SignalR.Sending;
 
 /// <summary>A seeded mix of clients that flood, do not read, read slowly and reconnect in a loop, against small budgets.</summary>
 [Trait(Suite.Name, Suite.Integration)]
+[HasLongForm]
 public sealed class RandomOveruseTests(ITestOutputHelper output) : WebServerTest
 {
     private const int ConnectionBudget = 512 * 1024;

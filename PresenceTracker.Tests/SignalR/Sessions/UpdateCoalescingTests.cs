@@ -70,21 +70,19 @@ public sealed class UpdateCoalescingTests
     public async Task Only_the_last_update_of_each_interval_is_published()
     {
         const int Updates = 100;
-        var interval = TimeSpan.FromMilliseconds(200);
-        await using var app = await HubApp.StartAsync(configure: options => options.UpdateInterval = interval);
-        await using var alice = await SignalRClient.ConnectAsync(app);
-        await using var room = await app.Tracker.SubscribeAsync(Room);
-        await alice.JoinAndReadStateAsync(Room, "alice", new { n = 0 });
-        Assert.Equal(["alice"], (await room.NextAsync()).KeysJoined);
-        var began = Stopwatch.GetTimestamp();
-        for (var n = 1; n <= Updates; n++)
-        {
-            await alice.CallAsync("Update", Room, new { n });
-        }
+        await using var node = PresenceNode.StartInMemory();
+        using var connections = new FakeConnections(node.Tracker);
+        var alice = connections.Open(new FakePresenceClient(), time: _time);
+        await alice.JoinAsync(Room, "alice", Numbered(0));
+        await using var room = await node.Tracker.SubscribeAsync(Room);
 
-        // The first update is published immediately, followed by at most one per interval.
-        var published = await room.CountUntilAsync($$"""{"n":{{Updates}}}""");
-        Assert.InRange(published, 1, 1 + (int)Math.Ceiling(Stopwatch.GetElapsedTime(began) / interval));
+        for (var n = 1; n <= Updates; n++)
+            await alice.UpdateAsync(Room, Numbered(n));
+
+        Assert.Equal($"{Numbered(1)}", $"{(await room.NextEventAsync()).Presence.Meta}");
+        _time.Advance(_interval);
+        Assert.Equal($"{Numbered(Updates)}", $"{(await room.NextEventAsync()).Presence.Meta}");
+        await alice.CloseAsync();
     }
 
     [Fact]

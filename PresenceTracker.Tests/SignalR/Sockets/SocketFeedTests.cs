@@ -1,4 +1,5 @@
 using System.Net.WebSockets;
+using Microsoft.Extensions.Time.Testing;
 
 namespace PresenceTracker.Tests.SignalR.Sockets;
 
@@ -11,7 +12,8 @@ public sealed class SocketFeedTests
     public async Task Rapid_updates_are_coalesced_and_the_last_is_published(string topic, string name, string payload)
     {
         const int Updates = 100;
-        await using var app = await HubApp.StartAsync(configure: options => options.UpdateInterval = TimeSpan.FromMilliseconds(200));
+        var time = new FakeTimeProvider();
+        await using var app = await HubApp.StartAsync(add: HubApp.BatchingClock(time));
         await using var room = await app.Tracker.SubscribeAsync(topic);
         using var client = await SocketClient.ConnectAsync(app.Url);
         await client.SendAsync($$$$"""["1","1","{{{{topic}}}}","phx_join",{"key":"ann","config":{"presence":{"key":"ann"}}}]""");
@@ -24,7 +26,10 @@ public sealed class SocketFeedTests
         Assert.All(await client.ReadRepliesAsync(2 + Updates), reply =>
             Assert.Contains("\"status\":\"ok\"", reply, StringComparison.Ordinal)
         );
-        Assert.InRange(await room.CountUntilAsync($$"""{"n":{{Updates}}}"""), 1, Updates / 2);
+
+        // The join, the first update and the last one.
+        time.Advance(TimeSpan.FromSeconds(1));
+        Assert.InRange(await room.CountUntilAsync($$"""{"n":{{Updates}}}"""), 1, 3);
     }
 
     [Fact]
