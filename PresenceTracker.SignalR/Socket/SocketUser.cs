@@ -15,6 +15,7 @@ internal sealed partial class SocketUser
 
     private readonly BearerAuthenticator _authenticator;
     private readonly PresenceHubOptions _options;
+    private readonly SignOuts _signOuts;
     private readonly ILogger _logger;
     private readonly TimeProvider _time;
     private readonly Identity _initialIdentity;
@@ -26,6 +27,7 @@ internal sealed partial class SocketUser
     {
         _authenticator = new BearerAuthenticator(context);
         _options = context.RequestServices.GetRequiredService<SessionRegistry>().Options;
+        _signOuts = context.RequestServices.GetRequiredService<SignOuts>();
         _logger = context.RequestServices.GetRequiredService<ILogger<SocketUser>>();
         _time = context.RequestServices.GetService<TimeProvider>() ?? TimeProvider.System;
         var caller = new PresenceCaller(Guid.NewGuid().ToString("N"), _options.UserIdOf(context.User), context.User);
@@ -59,8 +61,9 @@ internal sealed partial class SocketUser
             var result = await _authenticator.AuthenticateAsync(token, BearerAuthenticator.UseDefaultSchemeAsync, aborted);
             var expiresAt = BearerAuthenticator.ExpiryOf(result);
             var credentials = _initialIdentity.Credentials with { ExpiresAt = expiresAt };
+            var signedOut = _signOuts.RefusalOf(_options.UserIdOf(result.Principal), result.Principal);
             var next =
-                result.Principal is { } user && !(expiresAt <= _time.GetUtcNow())
+                result.Principal is { } user && signedOut is null && !(expiresAt <= _time.GetUtcNow())
                     ? new(_initialIdentity.Caller with { UserId = _options.UserIdOf(user), User = user }, credentials, token)
                     : _initialIdentity;
             await beforeChange(next.Caller.UserId);
@@ -70,7 +73,7 @@ internal sealed partial class SocketUser
 
             _tokenRejection =
                 _current.Token is not null ? null
-                : result.Succeeded ? BearerAuthenticator.Expired
+                : result.Succeeded ? signedOut ?? BearerAuthenticator.Expired
                 : BearerAuthenticator.ReasonOf(result.Failure);
         }
         catch (Exception failure) when (!aborted.IsCancellationRequested)
