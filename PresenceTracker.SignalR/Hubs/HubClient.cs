@@ -30,7 +30,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
     )
     {
         (_connection, _tracker) = (connection, tracker);
-        Identity = new HubIdentity(this, credentials);
+        Identity = new HubIdentity(this, credentials, sessions.Options);
         _upgrade = connection.GetHttpContext()?.Features.Get<IHttpUpgradeFeature>() as DirectUpgrade;
         WantsJoinTimes = bool.TryParse(connection.GetHttpContext()?.Request.Query["since"], out var wants) && wants;
         Presences = new ConnectionPresences(sessions, feeds, policy, this);

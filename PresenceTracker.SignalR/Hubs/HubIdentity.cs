@@ -10,6 +10,7 @@ internal sealed class HubIdentity
     private static readonly Refusal OtherUser = new(PresenceErrorCode.Unauthenticated, "The connection's user has changed. Connect again.");
 
     private readonly HubClient _client;
+    private readonly PresenceHubOptions _options;
     private readonly IConnectionUserFeature? _user;
     private readonly Credentials _initialCredentials;
     private readonly PresenceCaller _initialCaller;
@@ -19,10 +20,10 @@ internal sealed class HubIdentity
     private ClaimsPrincipal? _lastCheckedUser;
     private volatile Renewal? _renewal;
 
-    public HubIdentity(HubClient client, Credentials credentials)
+    public HubIdentity(HubClient client, Credentials credentials, PresenceHubOptions options)
     {
         var connection = client.Connection;
-        (_client, _initialCredentials) = (client, credentials);
+        (_client, _initialCredentials, _options) = (client, credentials, options);
         _user = connection.Features.Get<IConnectionUserFeature>();
         _tokens = HubTokenValidator.For(connection.GetHttpContext());
         _initialCaller = new PresenceCaller(connection.ConnectionId, connection.UserIdentifier, _user?.User ?? connection.User);
@@ -91,8 +92,8 @@ internal sealed class HubIdentity
         return (Credentials.ExpiresAt - Session.Registry.Time.GetUtcNow())?.TotalSeconds;
     }
 
-    private static (bool IsAuthenticated, string? Id) IdentityOf(ClaimsPrincipal? user) =>
-        (user?.Identity?.IsAuthenticated == true, user?.FindFirstValue(ClaimTypes.NameIdentifier) ?? user?.Identity?.Name);
+    private (bool IsAuthenticated, string? Id) IdentityOf(ClaimsPrincipal? user) =>
+        (user?.Identity?.IsAuthenticated == true, _options.UserIdOf(user) ?? user?.Identity?.Name);
 
     private void Accept(ValidatedToken token)
     {
