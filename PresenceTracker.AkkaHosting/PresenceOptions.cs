@@ -38,6 +38,12 @@ public sealed class PresenceOptions
     /// </summary>
     public JsonSerializerOptions? JsonSerializerOptions { get; set; }
 
+    /// <summary>
+    /// Where bans and last-seen times are kept across restarts, such as a <c>SqliteTrackerStore</c> or a <c>PostgreSqlTrackerStore</c>.
+    /// Default: null, which keeps them only in memory.
+    /// </summary>
+    public ITrackerStore? Store { get; set; }
+
     /// <summary>Whether the tracker or Akka.Cluster decides which nodes are in the cluster. Must be the same on all nodes.</summary>
     public PresenceMembership? Membership { get; set; }
 

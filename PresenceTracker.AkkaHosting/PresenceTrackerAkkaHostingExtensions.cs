@@ -5,6 +5,7 @@ using PresenceTracker;
 using PresenceTracker.AkkaHosting;
 using PresenceTracker.Configuration;
 using PresenceTracker.Gateway;
+using PresenceTracker.Hosting;
 
 namespace Akka.Hosting;
 
@@ -25,7 +26,7 @@ public static class PresenceTrackerAkkaHostingExtensions
     /// <see cref="Tracker"/> itself, also call <c>services.AddPresenceTracker()</c> or <c>AddSignalR().AddPresence()</c>, before or after
     /// <c>AddAkka</c>. This method cannot register services, because Akka.Hosting calls it after the container is built.</para>
     /// <para>Adds the health check <c>akka.presence</c> with the tags <c>akka</c>, <c>ready</c> and <c>presence</c>. It reports
-    /// <see cref="Tracker.IsReady"/> and any nodes that Akka.Remote has quarantined.</para>
+    /// <see cref="Tracker.IsReady"/>, a failing store, and any nodes that Akka.Remote has quarantined.</para>
     /// <para>If a setting is invalid, starting the host throws
     /// <see cref="PresenceTracker.Configuration.PresenceConfigurationException"/>.</para>
     /// </remarks>
@@ -38,6 +39,8 @@ public static class PresenceTrackerAkkaHostingExtensions
         configure?.Invoke(options);
         if (options.JsonSerializerOptions is { } json)
             builder.AddSetup(new PresenceJsonSetup(json));
+        if (options.Store is { } store)
+            builder.AddSetup(new TrackerStoreSetup(store));
         return builder.WithPresenceTracker(options.ToConfig());
     }
 
@@ -56,7 +59,8 @@ public static class PresenceTrackerAkkaHostingExtensions
             .WithExtension<RegisteredTrackerProvider>()
             .WithHealthCheck(
                 CheckName,
-                (system, _, _) => Task.FromResult(CheckHealth(PresenceTrackerExtension.For(system).Tracker)),
+                (system, _, _) =>
+                    Task.FromResult(PresenceHealthCheck.Check(PresenceTrackerExtension.For(system).Tracker, HealthStatus.Unhealthy)),
                 tags: CheckTags
             );
 
@@ -71,18 +75,5 @@ public static class PresenceTrackerAkkaHostingExtensions
             && builder.Configuration.Value.GetString(PresenceConfig.ReceptionistRole, "").Length == 0
             ? builder.AddHocon(new ConfigBuilder().Set(PresenceConfig.ReceptionistRole, role).Build(), HoconAddMode.Prepend)
             : builder;
-    }
-
-    private static HealthCheckResult CheckHealth(Tracker tracker)
-    {
-        if (tracker.WhyNotReady is { } reason)
-        {
-            return HealthCheckResult.Unhealthy(reason);
-        }
-
-        var quarantined = string.Join(", ", tracker.Nodes.Where(node => node.IsQuarantined).Select(node => node.Node.Address));
-        return quarantined.Length == 0
-            ? HealthCheckResult.Healthy()
-            : HealthCheckResult.Degraded($"Akka.Remote has quarantined {quarantined}. Restart this node or the quarantined node.");
     }
 }

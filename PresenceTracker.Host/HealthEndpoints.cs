@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using PresenceTracker.Host.Tokens;
 
 namespace PresenceTracker.Host;
@@ -9,11 +10,12 @@ internal static class HealthEndpoints
     {
         var health = endpoints.MapGroup("/health").WithMetadata(EndpointAccess.Anyone);
         var keys = endpoints.ServiceProvider.GetService<PublicKeys>();
+        var hasStore = endpoints.ServiceProvider.GetRequiredService<HostSettings>().Store is not null;
         var live = () => TypedResults.Ok(new Liveness("live"));
         var ready = (Tracker tracker) =>
             (keys?.WhyNotLoaded ?? tracker.WhyNotReady) is { } reason
                 ? (IResult)HostProblems.Of(StatusCodes.Status503ServiceUnavailable, PresenceErrorCode.Unavailable, reason)
-                : TypedResults.Ok(new Readiness("ready", Quarantined(tracker)));
+                : TypedResults.Ok(new Readiness("ready", Quarantined(tracker), StoreStatus(tracker)));
         health.MapGet("live", live).WithName("Live").WithSummary("Returns 200 while the process is running.");
         health
             .MapGet("ready", ready)
@@ -25,6 +27,11 @@ internal static class HealthEndpoints
         // Some load balancers probe with HEAD. In the OpenAPI document these would duplicate the operations above.
         health.MapMethods("live", [HttpMethods.Head], live).ExcludeFromDescription();
         health.MapMethods("ready", [HttpMethods.Head], ready).ExcludeFromDescription();
+
+        string? StoreStatus(Tracker tracker) =>
+            !hasStore ? null
+            : tracker.IsStoreFailing ? "failing"
+            : "ok";
     }
 
     // A quarantined peer is reported but does not affect readiness, because this node can still serve requests.
@@ -33,5 +40,9 @@ internal static class HealthEndpoints
 
     private sealed record Liveness(string Status);
 
-    private sealed record Readiness(string Status, IEnumerable<string> Quarantined);
+    private sealed record Readiness(
+        string Status,
+        IEnumerable<string> Quarantined,
+        [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Store = null
+    );
 }

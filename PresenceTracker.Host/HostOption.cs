@@ -73,6 +73,14 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
         "Settings file in HOCON, or in the format of `appsettings.json`. Use `config/large-cluster.conf` for more than 50 nodes"
     );
 
+    public static readonly HostOption Store = new(
+        "store",
+        "FILE/URL",
+        None,
+        "SQLite file or PostgreSQL database that keeps bans and last-seen times across restarts. "
+            + "Set a connection string that has a password in the environment"
+    );
+
     public static readonly HostOption ApiKey = new(
         "api-key",
         "KEY",
@@ -266,8 +274,10 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
     [
         .. ReferenceSetting.All.Select(setting => new HostOption(
             setting.Key,
-            // Its default, auto, does not show that it takes a duration.
-            setting.Key == "flush-window"
+            // Their default, auto, does not show that they take a duration.
+            setting.Key
+                is "flush-window"
+                    or "last-seen-retention"
                 ? "TIME"
                 : PlaceholderFor(setting.Default),
             DisplayDefault(setting.Default),
@@ -283,6 +293,7 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
         NodePort,
         NodePublicPort,
         Config,
+        Store,
         ApiKey,
         PreviousApiKey,
         JwtSecret,

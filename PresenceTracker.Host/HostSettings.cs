@@ -30,6 +30,8 @@ internal sealed class HostSettings
     /// <summary>The file that <see cref="HostOption.Config"/> names. It is read once, because it can be a pipe.</summary>
     public HoconDocument? Config { get; init; }
 
+    public ITrackerStore? Store { get; init; }
+
     public string? ApiKey { get; init; }
 
     public string? PreviousApiKey { get; init; }
@@ -97,6 +99,7 @@ internal sealed class HostSettings
             NodePort = reader.OptionalInteger(HostOption.NodePort.Name, 0, ushort.MaxValue) ?? defaults.NodePort,
             NodePublicPort = reader.OptionalInteger(HostOption.NodePublicPort.Name, 1, ushort.MaxValue),
             Config = LoadHocon(reader.Text(HostOption.Config.Name), errors),
+            Store = StoreOption.Read(reader.Text(HostOption.Store.Name), errors),
             ApiKey = reader.Text(HostOption.ApiKey.Name),
             PreviousApiKey = reader.Text(HostOption.PreviousApiKey.Name),
             AllowedOrigins = reader.List(
@@ -149,6 +152,7 @@ internal sealed class HostSettings
         options.NodePublicHost = NodePublicHost;
         options.NodePublicPort = NodePublicPort;
         options.HoconDocument = Config;
+        options.Store = Store;
         options.SectionValues.Override(
             from value in _values
             where !value.IsBlank && ReferenceSetting.Find(value.Key) is not null

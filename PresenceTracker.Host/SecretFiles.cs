@@ -51,6 +51,8 @@ internal sealed partial class SecretFiles(
             return "it cannot be read";
         if (secret is null && !option.IsPreviousSecret)
             return "it is empty or missing";
+        if (option == HostOption.Store)
+            return "a new connection string needs a restart";
         if (option == HostOption.JwtSecret)
             return ApplyJwtSecrets(TokenSettings.LinesOf(secret!));
         if (secret is not null && settings.Tokens?.Secrets.Contains(secret) == true)

@@ -14,6 +14,7 @@ internal sealed class SimulatedCluster
     private static readonly TimeSpan LocalDelayMax = TimeSpan.FromMicroseconds(100);
     private static readonly TimeSpan ClockBeginningMax = TimeSpan.FromDays(400);
 
+    private readonly SortedDictionary<int, SimulatedStore> _stores = [];
     private readonly ImmutableArray<Checker> _checkers;
     private readonly List<SimulatedNode>[] _running;
     private readonly int[] _startCounts;
@@ -84,6 +85,13 @@ internal sealed class SimulatedCluster
 
     /// <summary>The processes at an address. It is a copy, because a message may end one of them.</summary>
     public List<SimulatedNode> At(int slot) => [.. _running[slot]];
+
+    /// <returns>Null if the nodes have no store.</returns>
+    public SimulatedStore? StoreOf(SimulatedNode node)
+    {
+        var index = Options.Store == StoreKind.Shared ? 0 : node.Slot;
+        return Options.Store == StoreKind.None ? null : _stores[index] = _stores.GetValueOrDefault(index) ?? new SimulatedStore();
+    }
 
     public SimulatedNode StartNode(int slot)
     {

@@ -48,9 +48,11 @@ internal sealed class Simulation
     private static TimeSpan TestBroadcastTime => 5 * BroadcastOptions.GraftTimeoutMax;
 
     /// <param name="trace">Receives the trace. If null, the trace is only hashed.</param>
-    public static RunReport Run(ulong seed, bool isTraced = false, TextWriter? trace = null)
+    public static RunReport Run(ulong seed, bool isTraced = false, TextWriter? trace = null) =>
+        RunWith(SwarmOptions.Draw(seed), isTraced, trace);
+
+    public static RunReport RunWith(SwarmOptions options, bool isTraced = false, TextWriter? trace = null)
     {
-        var options = SwarmOptions.Draw(seed);
         var (deadline, outsiders) = (new RecoveryDeadline(), new OutsiderReports());
         var cluster = new SimulatedCluster(
             options,
@@ -65,6 +67,7 @@ internal sealed class Simulation
                 deadline,
                 new BanChecker(deadline),
                 new LastSeenChecker(deadline),
+                new StoreChecker(),
                 new MemoryChecker(),
                 new MembershipChecker(),
                 new LeaseChecker(),

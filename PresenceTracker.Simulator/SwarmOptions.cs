@@ -80,6 +80,8 @@ internal sealed record SwarmOptions
     /// <summary>Whether the nodes replicate their tables. Measurements of other parts leave them out.</summary>
     public bool HasTables { get; init; }
 
+    public StoreKind Store { get; init; }
+
     /// <summary>Whether clients make some of their presences invisible.</summary>
     public bool HasInvisiblePresences { get; init; }
 

@@ -11,10 +11,12 @@ internal static class Repository
         "PresenceTracker.Blazor",
         "PresenceTracker.Blazor.Client",
         "PresenceTracker.Host",
+        "PresenceTracker.PostgreSql",
         "PresenceTracker.Protocol",
         "PresenceTracker.SignalR",
         "PresenceTracker.SignalR.Client",
         "PresenceTracker.Simulator",
+        "PresenceTracker.Sqlite",
         "PresenceTracker.Tests",
         "samples",
     ];

@@ -47,7 +47,7 @@ public sealed partial class Tracker
     /// <summary>Bans a key on all nodes, ends its presences and closes the connections that own them.</summary>
     /// <remarks>
     /// The ban replaces any earlier ban of the same key and topic. If nodes decide differently during a network partition, the latest ban
-    /// or unban wins when it heals. Bans are held in memory and are lost if every node stops.
+    /// or unban wins when it heals. Without a <see cref="PresenceTrackerOptions.Store"/>, bans are lost if every node stops.
     /// </remarks>
     /// <param name="time">How long the ban lasts. Must be greater than zero.</param>
     /// <param name="reason">Text that is shown to the user, at most 256 bytes of UTF-8.</param>
@@ -58,6 +58,7 @@ public sealed partial class Tracker
     /// the bans in force exceed <c>presence.limits.bans-size</c>, or too many calls are waiting for other nodes.
     /// </exception>
     /// <exception cref="TrackerStoppedException">The tracker has stopped.</exception>
+    /// <exception cref="NotStoredException">The ban is in force, but the store failed or did not answer within 5 seconds.</exception>
     public async Task<HoldersResult> BanAsync(
         string key,
         TimeSpan time,
@@ -79,6 +80,7 @@ public sealed partial class Tracker
         await WriteBanAsync(key, new PresenceBan(now + time, reason, topic), cancellationToken).ConfigureAwait(false);
         List<Presence> all = [.. before.UnionBy(Listed(), presence => (presence.Id, presence.Node))];
         var result = await RemoveAsync(all, reason, disconnect: true, cancellationToken).ConfigureAwait(false);
+        await ConfirmStoredAsync("ban", cancellationToken).ConfigureAwait(false);
         return result with { Count = all.Count(presence => result.Unanswered.All(node => node.Address != presence.Node.Address)) };
 
         IReadOnlyList<Presence> Listed() => topic is null ? GetAllByKey(key) : GetAllByKey(topic, key);
@@ -90,8 +92,23 @@ public sealed partial class Tracker
     /// <param name="topic">The topic that was passed to <see cref="BanAsync"/>.</param>
     /// <exception cref="LimitExceededException"><paramref name="key"/> is longer than 249 bytes.</exception>
     /// <exception cref="TrackerStoppedException">The tracker has stopped.</exception>
-    public Task UnbanAsync(string key, string? topic = null, CancellationToken cancellationToken = default) =>
-        WriteBanAsync(key, new PresenceBan(DateTimeOffset.MinValue, "", topic), cancellationToken);
+    /// <exception cref="NotStoredException">The unban is in force, but the store failed or did not answer within 5 seconds.</exception>
+    public async Task UnbanAsync(string key, string? topic = null, CancellationToken cancellationToken = default)
+    {
+        await WriteBanAsync(key, new PresenceBan(DateTimeOffset.MinValue, "", topic), cancellationToken).ConfigureAwait(false);
+        await ConfirmStoredAsync("unban", cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task ConfirmStoredAsync(string decision, CancellationToken cancellationToken)
+    {
+        if (_runtime.Store is { } store && await store.FlushBansAsync(cancellationToken).ConfigureAwait(false) is { } failure)
+        {
+            throw new NotStoredException(
+                $"The {decision} is in force, but it was not stored. It is lost if every node stops before the store recovers.",
+                failure
+            );
+        }
+    }
 
     private async Task WriteBanAsync(string key, PresenceBan ban, CancellationToken cancellationToken)
     {

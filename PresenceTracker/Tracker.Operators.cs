@@ -17,7 +17,12 @@ public sealed partial class Tracker
         IsReady ? null
         : Stopped.IsCompletedSuccessfully ? $"The node has stopped: {Stopped.Result}."
         : Ready.IsCompletedSuccessfully ? "Some topics are unavailable because their shard crashed repeatedly. Restart the node."
+        : IsStoreFailing && !_runtime.Bans.Loaded.Task.IsCompleted
+            ? "The node cannot load the bans from its store or from another node. The node's log has the cause."
         : "The node is joining its cluster, or catching up with it.";
+
+    /// <summary>Whether this node has a store and cannot use it at the moment. Presences are not affected.</summary>
+    public bool IsStoreFailing => _runtime.StoreHealth.IsFailing;
 
     /// <summary>
     /// Raised with the connection id and the reason when a call on any node, such as <see cref="RemoveAsync"/>, disconnects a connection

@@ -132,35 +132,6 @@ public sealed partial class Tracker
     public IReadOnlyDictionary<string, bool> IsOnline(IEnumerable<string> keys) =>
         keys.Distinct(StringComparer.Ordinal).ToDictionary(key => key, IsOnline, StringComparer.Ordinal);
 
-    /// <summary>
-    /// Returns when a key was last present in any topic. Returns the current time if the key is online, and null if there is no record of
-    /// it.
-    /// </summary>
-    /// <remarks>
-    /// <para>All nodes converge on the same time, which comes from the clock of the user's node. They remember at least the last 100,000
-    /// keys that left, in memory, until every node stops.</para>
-    /// <para>After a timeout, this is the last sign of life: a connection's last message, a lease's last renewal, or the time at which the
-    /// user's node stopped responding. The leave grace is not included.</para>
-    /// </remarks>
-    public DateTimeOffset? LastSeen(string key)
-    {
-        if (IsOnline(key))
-            return Clock.GetUtcNow();
-
-        // The clock of another node may be ahead.
-        var (seen, now) = (_runtime.LastSeen.Find(key), Clock.GetUtcNow());
-        return seen > now ? now : seen;
-    }
-
-    /// <summary>
-    /// Returns how long ago a key was last present in any topic. Returns zero if the key is online, and null if there is no record of it.
-    /// </summary>
-    /// <inheritdoc cref="LastSeen"/>
-    public TimeSpan? GoneFor(string key) =>
-        IsOnline(key) ? TimeSpan.Zero
-        : LastSeen(key) is { } seen ? Clock.GetUtcNow() - seen
-        : null;
-
     /// <summary>Subscribes to a topic: returns its current presences and every later change.</summary>
     /// <exception cref="ShardUnavailableException">
     /// The topic's shard crashed during the call, or is permanently down after repeated crashes.
@@ -248,6 +219,10 @@ public sealed partial class Tracker
         if (Synced.IsCompleted)
             await started.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
+
+    /// <inheritdoc cref="Storage.NodeStore.WaitForFirstAttemptAsync"/>
+    internal Task WaitForStoreAsync(CancellationToken cancellationToken) =>
+        _runtime.Store?.WaitForFirstAttemptAsync(cancellationToken) ?? Task.CompletedTask;
 
     /// <summary>Subscribes to every shard.</summary>
     /// <inheritdoc cref="SubscribeShardAsync"/>

@@ -1,13 +1,17 @@
-# Three nodes behind nginx, at http://localhost:8080. See docs/operations/docker.md.
+# Three nodes and their database behind nginx, at http://localhost:8080. See docs/operations/docker.md.
 name: presence
 services:
   presence:
     build: ..
     restart: unless-stopped
     deploy: { replicas: 3 }
+    depends_on:
+      database: { condition: service_healthy }
+    volumes: ["database-socket:/run/postgresql"]
     environment:
       PRESENCE_NODE_PUBLIC_HOST: auto
       PRESENCE_DISCOVERY_DNS: presence:4053
+      PRESENCE_STORE: Host=/run/postgresql;Username=presence;Database=presence
       PRESENCE_API_KEY: ${PRESENCE_API_KEY:?Set it to the output of openssl rand -base64 32}
       PRESENCE_TOKEN: ${PRESENCE_TOKEN:?Set it to the output of openssl rand -base64 32}
       # Without a value, a variable is passed on only if it is set in your shell.
@@ -17,6 +21,14 @@ services:
     tmpfs: [/tmp]
     cap_drop: [ALL]
     security_opt: ["no-new-privileges:true"]
+  database:
+    image: postgres:17-alpine
+    restart: unless-stopped
+    # It has no network, so only the containers that mount its socket can connect.
+    network_mode: none
+    environment: { POSTGRES_USER: presence, POSTGRES_HOST_AUTH_METHOD: trust }
+    volumes: ["database:/var/lib/postgresql/data", "database-socket:/var/run/postgresql"]
+    healthcheck: { test: [CMD, pg_isready, -h, 127.0.0.1, -U, presence], interval: 2s, retries: 30 }
   proxy:
     image: nginx:1.28-alpine
     restart: unless-stopped
@@ -25,3 +37,6 @@ services:
     # Add TLS before you publish the port to other machines.
     ports: ["127.0.0.1:8080:8080"]
     volumes: ["./nginx.conf:/etc/nginx/nginx.conf:ro"]
+volumes:
+  database:
+  database-socket:

@@ -116,3 +116,17 @@ tests:
             exp_annotations:
               summary: User tokens have been rejected for 10 minutes with the reason audience
               description: Run presence-tracker token --check with one of the tokens to see the cause.
+  - interval: 1m
+    input_series:
+      - { series: 'presence_store_failing{node="a:4053"}', values: "0 1x10" }
+      - { series: 'presence_store_failing{node="b:4053"}', values: "0 1 0x9" }
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: PresenceStoreFailing
+      - eval_time: 5m
+        alertname: PresenceStoreFailing
+        exp_alerts:
+          - exp_labels: { severity: page, node: "a:4053" }
+            exp_annotations:
+              summary: The store of a:4053 is failing or too slow
+              description: New bans and last-seen times may not survive a restart, and older times may be reported as unknown. The log of the node has the cause.

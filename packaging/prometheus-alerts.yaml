@@ -95,3 +95,13 @@ groups:
         annotations:
           summary: Subscribers on {{ $labels.node }} are falling behind
           description: Their queues overflow, so their diffs are being merged. Find the slow subscriber, or increase presence.subscriber-queue.
+      - alert: PresenceStoreFailing
+        expr: >-
+          max by (node) (presence_store_failing) > 0
+          or sum by (node) (rate(presence_store_failures_total[2m])) > 0
+          or sum by (node) (rate(presence_store_dropped_total[2m])) > 0
+        for: 3m
+        labels: { severity: page }
+        annotations:
+          summary: The store of {{ $labels.node }} is failing or too slow
+          description: New bans and last-seen times may not survive a restart, and older times may be reported as unknown. The log of the node has the cause.

@@ -61,7 +61,7 @@ internal sealed class HubProcess : IAsyncDisposable
     /// <param name="core">The only CPU core to run on.</param>
     public static Task<HubProcess> StartHostAsync(int core) => StartHostAsync([], core);
 
-    private static async Task<HubProcess> StartHostAsync(string[] arguments, int? core)
+    public static async Task<HubProcess> StartHostAsync(string[] arguments, int? core)
     {
         var start = DotnetCommand.Of(
             [await PublishedHost.ProgramAsync(), "--urls", "http://127.0.0.1:0", "--node-port", "0", .. arguments],

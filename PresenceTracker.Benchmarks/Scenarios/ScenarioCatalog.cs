@@ -64,5 +64,7 @@ internal static class ScenarioCatalog
             new ReconnectScenario(),
             connections,
             new BulkScenario(),
+            new StoreWriteScenario(),
+            new StoreStartScenario(),
         ];
 }

@@ -33,3 +33,20 @@ public sealed record BanPublished(BanKey Key, BanValue Value);
 /// <summary>The effect that counts a ban for which the table has no room.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BanRejected;
+
+/// <summary>An input from the node's store.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public abstract record BanStoreInput
+{
+    private BanStoreInput() { }
+
+    /// <summary>Registers to merge. The first such input has all that the store holds.</summary>
+    public sealed record Read(ImmutableArray<KeyValuePair<BanKey, BanValue>> Rows) : BanStoreInput;
+
+    /// <summary>The store cannot be read for now.</summary>
+    public sealed record Unavailable : BanStoreInput;
+}
+
+/// <summary>The effect that lets a node with a store become ready, and disconnect banned users.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed record BansLoaded;

@@ -15,5 +15,8 @@ public sealed record BanOptions
     /// </summary>
     public TimeSpan KeptFor { get; init; } = TimeSpan.FromDays(1);
 
+    /// <summary>Whether the node has a store, from which the part receives <see cref="BanStoreInput"/>.</summary>
+    public bool HasStore { get; init; }
+
     public PageLimits Pages { get; init; } = new();
 }

@@ -34,7 +34,7 @@ internal sealed class BanTable(BanOptions options)
     public bool Write(BanKey key, BanValue value, long now, IPartContext context) => Put(key, value, 0, options.BytesMax, now, context);
 
     /// <summary>Merges a decision that was made elsewhere.</summary>
-    /// <param name="source">The process id of the peer that sent it; 0 if it was read from a lease.</param>
+    /// <param name="source">The process id of the peer that sent it; 0 if it was read from a lease or the store.</param>
     public void Merge(BanKey key, BanValue value, ulong source, long now, IPartContext context)
     {
         if (!IsRemovable(value, now) || Rows.TryGet(key, out _))

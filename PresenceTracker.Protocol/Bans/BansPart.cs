@@ -29,6 +29,7 @@ public sealed class BansPart
     private readonly BanTable _table;
     private readonly TableSync<BanKey, BanValue> _sync;
     private readonly BanListing _listing;
+    private readonly BanLoading? _loading;
     private readonly Queue<Decided> _unacknowledged = [];
     private bool _isSynced;
     private bool _isRepairScheduled;
@@ -44,6 +45,8 @@ public sealed class BansPart
         _table = new BanTable(options);
         _sync = new(self, _table.Rows, options.Pages, EncodedSizeOf, page => new TableMessage.BanPage(page));
         _listing = new BanListing(self, _table, _sync, nextRef);
+        _sync.IsComplete = !options.HasStore;
+        _loading = options.HasStore ? new BanLoading(_sync) : null;
     }
 
     /// <summary>The estimated memory of the ban table.</summary>
@@ -52,6 +55,7 @@ public sealed class BansPart
     public void Receive(object message, IPartContext context)
     {
         Handle(message, _utcNow(), context);
+        _loading?.Observe(message, context);
         _sync.SendChanges(context);
         foreach (var writes in _listing.TakeWrites().Chunk(WritesPerRequestMax))
             context.Tell(_shard, new ShardRequest([.. writes]));
@@ -106,6 +110,16 @@ public sealed class BansPart
                     _listing.OnChanged(key, now, context);
                 }
 
+                break;
+            case BanStoreInput.Read(var rows):
+                foreach (var (key, value) in rows)
+                {
+                    _table.Merge(key, value, source: 0, now, context);
+                    _listing.OnChanged(key, now, context);
+                }
+
+                break;
+            case BanStoreInput.Unavailable or BanLoading.TransferOverdue:
                 break;
             case TopicDiff diff:
                 Read(diff, now, context);

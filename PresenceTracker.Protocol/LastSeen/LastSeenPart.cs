@@ -25,6 +25,7 @@ public sealed class LastSeenPart
     private readonly ulong _process;
     private readonly Func<long> _utcNow;
     private readonly LastSeenTable _table;
+    private readonly LastSeenBacklog? _backlog;
     private readonly TableSync<string, LastSeenValue> _sync;
     private readonly UnreportedLeaves _unreported = new();
     private readonly OwnPauses _pauses = new();
@@ -35,17 +36,20 @@ public sealed class LastSeenPart
 
     /// <param name="self">This node. Only its address and process id are used.</param>
     /// <param name="utcNow">Returns the wall clock in UTC ticks.</param>
-    public LastSeenPart(LastSeenOptions options, NodeId self, Func<long> utcNow)
+    /// <param name="backlog">Receives the rows for the store; null without a store.</param>
+    public LastSeenPart(LastSeenOptions options, NodeId self, Func<long> utcNow, LastSeenBacklog? backlog = null)
     {
         (_options, _process, _utcNow) = (options, self.Incarnation.ProcessId, utcNow);
-        _table = new LastSeenTable(options.KeysMin);
+        _backlog = backlog;
+        _table = new LastSeenTable(options.KeysMin, backlog);
         _sync = new(self, _table.Rows, options.Pages, EncodedSizeOf, page => new TableMessage.LastSeenPage(page));
 
         static int EncodedSizeOf(string key, LastSeenValue _) => RowOverheadBytes + Encoding.UTF8.GetByteCount(key);
     }
 
     /// <summary>The keys whose departures this node shares, with their times in UTC ticks.</summary>
-    public IEnumerable<(string Key, long At)> Shared => _table.Rows.After(0).Select(row => (row.Key, row.Value.At));
+    public IEnumerable<(string Key, long At)> Shared =>
+        _table.Rows.After(0).Where(row => !row.Value.IsErased).Select(row => (row.Key, row.Value.At));
 
     /// <summary>The number of keys in the shared table.</summary>
     public int KeyCount => _table.Rows.Count;
@@ -53,9 +57,52 @@ public sealed class LastSeenPart
     /// <summary>Returns when the key was last seen, in UTC ticks; null if that is unknown.</summary>
     public long? Find(string key)
     {
-        var (shared, seen) = (_table[key], _unreported.TimeOf(key));
+        var (shared, seen) = (DepartureOf(key), _unreported.TimeOf(key));
         var at = seen > shared.LeftAt + SameLeaveWithin ? seen : shared.At;
         return at > 0 ? at : null;
+    }
+
+    /// <summary>Whether the key's time was erased. An older time in the store is then invalid.</summary>
+    public bool IsErased(string key) => DepartureOf(key).IsErased;
+
+    /// <summary>Replaces the key's time with a tombstone, which outranks every earlier departure.</summary>
+    /// <returns>Whether the caller must send the part <see cref="LeavesRecorded"/>.</returns>
+    public bool Erase(string key)
+    {
+        var now = _utcNow();
+        _table.Merge(key, new LastSeenValue(Math.Clamp(DepartureOf(key).Rank + 1, now, UtcTicks.Max), At: 0), source: 0, now);
+        return Record([], []);
+    }
+
+    /// <summary>Merges a row of the store.</summary>
+    /// <returns>Whether the caller must send the part <see cref="LeavesRecorded"/>.</returns>
+    public bool Load(string key, LastSeenValue departure)
+    {
+        _table.Merge(key, departure, LastSeenTable.StoreSource, _utcNow());
+        _backlog?.OnLoaded(key, departure);
+        return Record([], []);
+    }
+
+    /// <summary>Leaves earlier departures to the store. A peer's copy of one could hide a later row that was not loaded.</summary>
+    public void ForgetBefore(long time) => _table.ForgetBefore(Math.Min(time, _utcNow()));
+
+    /// <summary>Keeps track of the keys that are online on this node, for the store. Call it after <see cref="Record"/>.</summary>
+    public void RecordOnline(TopicDiff diff)
+    {
+        if (_backlog is null)
+            return;
+
+        foreach (var (kind, presence, previous, _) in diff.Events)
+        {
+            var hasLeft = kind == PresenceEventKind.Left;
+            var (wasOwn, isOwn) = (IsOwn(hasLeft ? presence : previous), !hasLeft && IsOwn(presence));
+            if (isOwn && !wasOwn)
+                _backlog.AddPresence(presence.Key, _table[presence.Key]);
+            else if (wasOwn && !isOwn)
+                _backlog.RemovePresence(presence.Key, hasMoved: !hasLeft, _utcNow());
+        }
+
+        bool IsOwn(Presence? presence) => presence?.Node.Incarnation.ProcessId == _process;
     }
 
     /// <summary>Records the leaves that a shard is about to publish.</summary>
@@ -157,11 +204,16 @@ public sealed class LastSeenPart
         if (_awaitsTransfer && (_sync.HasNeighborsTables || message is TransferOverdue))
         {
             _awaitsTransfer = false;
+            _backlog?.OnTransferEnded();
             context.Execute(new LastSeenLoaded(IsComplete: message is not TransferOverdue));
         }
 
         ScheduleTimers(context);
     }
+
+    // During an outage of the store, the backlog can hold departures that no longer fit into the table.
+    private LastSeenValue DepartureOf(string key) =>
+        _table.Rows.TryGet(key, out var departure) ? departure : _backlog?.DepartureOf(key) ?? default;
 
     private void Tick(IPartContext context)
     {

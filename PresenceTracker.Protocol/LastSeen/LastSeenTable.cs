@@ -3,8 +3,11 @@ using PresenceTracker.Protocol.Tables;
 namespace PresenceTracker.Protocol.LastSeen;
 
 /// <summary>The latest departure of each key. When the table is full, it forgets the half of the keys that left first.</summary>
-internal sealed class LastSeenTable(int keysMin)
+internal sealed class LastSeenTable(int keysMin, LastSeenBacklog? backlog = null)
 {
+    /// <summary>Stands for the store, in place of a peer's process id.</summary>
+    public const ulong StoreSource = ulong.MaxValue;
+
     // Forgotten keys must not come back from peers, or the nodes would pass them around forever.
     private long _forgottenUpTo;
 
@@ -26,8 +29,17 @@ internal sealed class LastSeenTable(int keysMin)
         // later sign of life.
         if (departure.MasksLaterSignOfLife(known) || known.MasksLaterSignOfLife(departure))
             Rows.Merge(key, new LastSeenValue(Math.Max(known.Rank, departure.Rank), Math.Max(known.At, departure.At)), 0);
+        if (backlog is not null && this[key] is var merged && merged != known)
+            backlog.OnChanged(key, merged, isFromStore: source == StoreSource && merged == departure);
         if (Rows.Count > 2 * keysMin)
             ForgetOldest(now);
+    }
+
+    /// <summary>Forgets the keys that left before that time, and does not accept them again.</summary>
+    public void ForgetBefore(long time)
+    {
+        Rows.RemoveAll(row => row.Value.LeftAt < time);
+        _forgottenUpTo = Math.Max(_forgottenUpTo, time - 1);
     }
 
     private void ForgetOldest(long now)

@@ -12,8 +12,12 @@ public readonly record struct LastSeenValue(long Rank, long At)
     /// <summary>When the presence was removed, as far as this value shows.</summary>
     internal long LeftAt => Math.Max(Rank, At);
 
+    /// <summary>Whether this is a tombstone, which has a rank and no time.</summary>
+    internal bool IsErased => At == 0 && Rank > 0;
+
+    // A tombstone wins a tie, because nodes before release 0.5 combine its rank with the erased time and send that back.
     internal static LastSeenValue Max(LastSeenValue one, LastSeenValue other) =>
-        (one.Rank, one.At).CompareTo((other.Rank, other.At)) >= 0 ? one : other;
+        (one.Rank, one.IsErased, one.At).CompareTo((other.Rank, other.IsErased, other.At)) >= 0 ? one : other;
 
     /// <summary>
     /// Whether this departure outranks the other one, although the other was reported by the user's own node and has a later sign of life.
@@ -21,5 +25,5 @@ public readonly record struct LastSeenValue(long Rank, long At)
     /// writer that deliberately overrides a time from a fast clock raises the rank by only a tick.
     /// </summary>
     internal bool MasksLaterSignOfLife(LastSeenValue other) =>
-        other.At > At && other.Rank >= other.At && Rank - other.Rank > TimeSpan.TicksPerMillisecond;
+        !IsErased && other.At > At && other.Rank >= other.At && Rank - other.Rank > TimeSpan.TicksPerMillisecond;
 }

@@ -40,6 +40,12 @@ internal sealed class TableSync<TKey, TValue>(
     /// <summary>Whether each neighbor has sent this node its whole table.</summary>
     public bool HasNeighborsTables => Array.TrueForAll(_neighbors, peer => peer.HasSentLastPage);
 
+    /// <summary>Whether any peer has sent this node its whole table.</summary>
+    public bool HasAnyPeersTable => _peers.Values.Any(peer => peer.HasSentLastPage);
+
+    /// <summary>False while the table has yet to be loaded. No page is then marked as the last, so that no peer relies on it.</summary>
+    public bool IsComplete { get; set; } = true;
+
     /// <summary>Whether <see cref="SendChanges"/> has something to do.</summary>
     public bool HasUnsentChanges => Array.Exists(_neighbors, IsDue);
 
@@ -120,7 +126,7 @@ internal sealed class TableSync<TKey, TValue>(
         }
     }
 
-    private bool IsDue(Peer peer) => peer.Page is null && (!peer.HasWholeTable || peer.Acknowledged < table.Version);
+    private bool IsDue(Peer peer) => peer.Page is null && ((IsComplete && !peer.HasWholeTable) || peer.Acknowledged < table.Version);
 
     private (TablePage<TKey, TValue> Page, ulong Version) NextPage(Peer peer)
     {
@@ -138,7 +144,10 @@ internal sealed class TableSync<TKey, TValue>(
             break;
         }
 
-        return (new TablePage<TKey, TValue>(to, ++_lastNumber, rows.DrainToImmutable(), IsLast: version == table.Version), version);
+        return (
+            new TablePage<TKey, TValue>(to, ++_lastNumber, rows.DrainToImmutable(), IsLast: IsComplete && version == table.Version),
+            version
+        );
     }
 
     private void Retry(Peer peer, IPartContext context)

@@ -107,19 +107,20 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
         && !HasApiKey(context)
         && (!policy.HasAuthorizer || (RequesterOf(context).IsAnonymous && await policy.CanAuthenticateAsync()));
 
-    /// <returns>Those of the key's topics that the caller may list; null if the key appears offline to the caller.</returns>
+    /// <returns>The key's last-seen time and those of its topics that the caller may list. A hidden key has neither.</returns>
     /// <exception cref="PresenceRefusedException">The caller may not see whether the key is online.</exception>
-    public async Task<IReadOnlyList<string>?> ReadKeyAsync(HttpContext context, string key)
+    public async Task<KeyTopicList> ReadKeyAsync(HttpContext context, string key)
     {
         if (HasApiKey(context))
-            return [.. tracker.TopicsOf(key)];
+            return new(key, tracker.TopicsOf(key), await tracker.LastSeenAsync(key, context.RequestAborted));
 
-        var (topics, hidden) = await RequestAsync(context, reads: true, async (requester, token) =>
+        var (found, hidden) = await RequestAsync(context, reads: true, async (requester, token) =>
         {
             (await policy.CheckKeysAsync(requester, [key], token))?.Throw();
-            return await ListableAsync(requester, tracker.TopicsOf(key), token);
+            var topics = await ListableAsync(requester, tracker.TopicsOf(key), token);
+            return new KeyTopicList(key, topics, await tracker.LastSeenAsync(key, token));
         });
-        return hidden.Contains(key) ? null : topics;
+        return hidden.Contains(key) ? new(key, [], LastSeen: null) : found;
     }
 
     /// <summary>Returns those of the presences that the caller may see.</summary>

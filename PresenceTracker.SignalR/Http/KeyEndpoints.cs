@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Routing;
 
 namespace PresenceTracker.SignalR.Http;
 
-/// <summary>Looks up a key's topics and its last-seen time.</summary>
+/// <summary>Looks up a key's topics and its last-seen time, and forgets that time.</summary>
 internal static class KeyEndpoints
 {
     public static void MapKeys(this IEndpointRouteBuilder api) =>
@@ -13,6 +13,19 @@ internal static class KeyEndpoints
             .WithName("FindKey")
             .WithSummary("Lists the topics in which a key is present, and when it was last seen.")
             .ProducesProblem(StatusCodes.Status401Unauthorized);
+
+    public static void MapForgetLastSeen(this IEndpointRouteBuilder api) =>
+        api.MapDelete("last-seen", ForgetAsync)
+            .AddEndpointFilter<ReadyFilter>()
+            .WithName("ForgetPresenceLastSeen")
+            .WithMetadata(OverridableRoutes.Metadata)
+            .WithSummary("Forgets when a key was last seen, on all nodes and in the store.");
+
+    private static async Task<NoContent> ForgetAsync(string? key, Tracker tracker, CancellationToken cancellationToken)
+    {
+        await tracker.ForgetLastSeenAsync(key ?? "", cancellationToken);
+        return TypedResults.NoContent();
+    }
 
     private static async Task<Results<Ok<KeyTopicList>, ProblemHttpResult>> GetAsync(
         PathName key,
@@ -28,10 +41,7 @@ internal static class KeyEndpoints
 
         // Reject an invalid key, because an empty result would hide the mistake.
         tracker.Settings.CheckKey(key.Value);
-        if (await access.ReadKeyAsync(context, key.Value) is not { } topics)
-            return TypedResults.Ok(new KeyTopicList(key.Value, [], LastSeen: null));
-
-        return TypedResults.Ok(new KeyTopicList(key.Value, topics, tracker.LastSeen(key.Value)));
+        return TypedResults.Ok(await access.ReadKeyAsync(context, key.Value));
     }
 }
 

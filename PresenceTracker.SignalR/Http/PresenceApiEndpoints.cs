@@ -42,6 +42,7 @@ public static class PresenceApiEndpoints
         withKey.MapBulk();
         withKey.MapOperators();
         withKey.MapBans();
+        withKey.MapForgetLastSeen();
         return group;
     }
 

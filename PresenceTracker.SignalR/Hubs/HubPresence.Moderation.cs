@@ -22,7 +22,7 @@ public sealed partial class HubPresence
     /// reconnect reconnects if the ban covers one topic, but not if it covers all topics.
     /// </summary>
     /// <remarks>
-    /// Bans are held in memory and are lost if every node stops. Store long bans in your database and reapply them at startup. A ban
+    /// Without a <see cref="PresenceTrackerOptions.Store"/>, bans are held in memory and are lost if every node stops. A ban
     /// applies to a key, so it is only effective if your <see cref="IPresenceAuthorizer"/> ties keys to authenticated users, as the default
     /// does.
     /// </remarks>
@@ -32,6 +32,7 @@ public sealed partial class HubPresence
     /// <exception cref="LimitExceededException">
     /// The duration is invalid, the reason or the key (at most 249 bytes) is too long, or too many calls are waiting for other nodes.
     /// </exception>
+    /// <exception cref="NotStoredException">The ban is in force, but the store has not confirmed it.</exception>
     public Task<HoldersResult> BanAsync(
         string key,
         TimeSpan time,
@@ -42,6 +43,7 @@ public sealed partial class HubPresence
 
     /// <summary>Lifts a ban early.</summary>
     /// <param name="topic">The topic that was passed to <see cref="BanAsync"/>.</param>
+    /// <exception cref="NotStoredException">The ban is lifted, but the store has not confirmed that.</exception>
     public Task UnbanAsync(string key, string? topic = null, CancellationToken cancellationToken = default) =>
         _tracker.UnbanAsync(key, topic, cancellationToken);
 

@@ -124,7 +124,7 @@ public sealed partial class HubPresence
     /// Returns the seconds since each key was last online: 0 if it is online, null if unknown. See <see cref="Tracker.LastSeen"/>.
     /// </summary>
     public Task<IReadOnlyDictionary<string, long?>> SecondsSinceSeenAsync(HubCallerContext connection, IReadOnlyCollection<string> keys) =>
-        CallAsync(connection, () => Of(connection).Keys.LookUpAsync(keys, SecondsSinceSeen));
+        CallAsync(connection, () => Of(connection).Keys.LookUpAsync<long?>(keys, _tracker.SecondsSinceSeenAsync));
 
     /// <summary>
     /// Sends a message to the topic's listeners on every node, subject to the authorizer and the message rate limits. The sender is the
@@ -174,8 +174,6 @@ public sealed partial class HubPresence
     private ConnectionPresences Of(HubCallerContext connection) => _connections.Of(connection).Presences;
 
     private ConnectionPresences OfAnyProtocol(HubCallerContext connection) => _connections.OfAnyProtocol(connection).Presences;
-
-    private long? SecondsSinceSeen(string key) => (long?)_tracker.GoneFor(key)?.TotalSeconds;
 
     private Task CallAsync(HubCallerContext connection, Func<Task> call) => CallAsync(connection, async () =>
         {

@@ -4,7 +4,12 @@ namespace PresenceTracker.Simulator.Nodes;
 internal sealed class SimulatedBans(SimulatedNode node) : SimulatedTable(node, Part.Bans)
 {
     private readonly BansPart _part = new(
-        new BanOptions { KeptFor = BanModerator.Forever, Pages = PagesOf(node) },
+        new BanOptions
+        {
+            KeptFor = BanModerator.Forever,
+            Pages = PagesOf(node),
+            HasStore = node.Options.Store != StoreKind.None,
+        },
         node.StartedAs,
         node.Options.Shards,
         () => UtcNowOf(node),
@@ -13,6 +18,10 @@ internal sealed class SimulatedBans(SimulatedNode node) : SimulatedTable(node, P
 
     private readonly SortedDictionary<BanKey, BanValue> _published = [];
     private readonly SortedSet<string> _everHeld = new(StringComparer.Ordinal);
+
+    public IEnumerable<KeyValuePair<BanKey, BanValue>> Published => _published;
+
+    public bool IsLoaded { get; private set; }
 
     public BanValue this[BanKey key] => _published.GetValueOrDefault(key, BanValue.None);
 
@@ -37,6 +46,10 @@ internal sealed class SimulatedBans(SimulatedNode node) : SimulatedTable(node, P
             Node.Cluster.Trace.Write(Node, $"{key} is {value}");
             _published[key] = value;
             _everHeld.Add(value.Reason);
+        }
+        else if (effect is BansLoaded)
+        {
+            IsLoaded = true;
         }
         else
         {

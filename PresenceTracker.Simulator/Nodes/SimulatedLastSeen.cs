@@ -1,7 +1,7 @@
 namespace PresenceTracker.Simulator.Nodes;
 
 /// <summary>Runs the part that knows when each key was last present.</summary>
-internal sealed class SimulatedLastSeen(SimulatedNode node) : SimulatedTable(node, Part.LastSeen)
+internal sealed class SimulatedLastSeen(SimulatedNode node, LastSeenBacklog? backlog) : SimulatedTable(node, Part.LastSeen)
 {
     private readonly LastSeenPart _part = new(
         new LastSeenOptions
@@ -13,11 +13,15 @@ internal sealed class SimulatedLastSeen(SimulatedNode node) : SimulatedTable(nod
             Pages = PagesOf(node),
         },
         node.StartedAs,
-        () => UtcNowOf(node)
+        () => UtcNowOf(node),
+        backlog
     );
 
     // The node's own directory may be a step ahead of the part.
     private readonly NodeDirectory _directory = new(node.StartedAs);
+
+    /// <summary>Null without a store.</summary>
+    public LastSeenBacklog? Backlog { get; } = backlog;
 
     /// <summary>The nodes that are not down, according to the membership changes that this part has received.</summary>
     public IEnumerable<NodeId> Peers => _directory.Nodes.Where(peer => peer.State != MemberState.Down).Select(peer => peer.Record.Node);
@@ -34,6 +38,8 @@ internal sealed class SimulatedLastSeen(SimulatedNode node) : SimulatedTable(nod
         var leaves = batch.Diffs.SelectMany(diff => diff.Events).Where(change => change.Kind == PresenceEventKind.Left).ToList();
         if (Node.Options.HasTables && leaves.Count > 0 && _part.Record(leaves, batch.TimedOut))
             Tell(Name, new LeavesRecorded());
+        foreach (var diff in batch.Diffs)
+            _part.RecordOnline(diff);
     }
 
     public override void Execute(object effect)

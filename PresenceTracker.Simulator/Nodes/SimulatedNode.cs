@@ -36,7 +36,13 @@ internal sealed class SimulatedNode
         Delivery = new SimulatedDelivery(this);
         Reporter = Options.Reporting is { } reporting ? new SimulatedReporter(this, reporting) : null;
         Bans = new SimulatedBans(this);
-        LastSeen = new SimulatedLastSeen(this);
+
+        // The backlog is small, so that it overflows.
+        var backlog =
+            Options.Store == StoreKind.None
+                ? null
+                : new LastSeenBacklog(keysMax: 8, Options.Store == StoreKind.Shared) { RenewalInterval = TimeSpan.FromSeconds(10) };
+        LastSeen = new SimulatedLastSeen(this, backlog);
         Logins = new SimulatedLogins(this);
         Add([Coordinator, Monitor, Delivery, Bans, LastSeen, Logins, new SimulatedLeases(this)]);
     }
@@ -107,7 +113,11 @@ internal sealed class SimulatedNode
     /// <summary>How many of the messages in flight are lease requests or their answers.</summary>
     public int LeaseMessagesInFlight { get; private set; }
 
-    public void Start() => Monitor.Start();
+    public void Start()
+    {
+        Monitor.Start();
+        Cluster.StoreOf(this)?.Attach(this);
+    }
 
     public void StartParts(CoordinatorEffect.StartParts start)
     {

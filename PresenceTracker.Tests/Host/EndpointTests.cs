@@ -157,6 +157,7 @@ public sealed class EndpointTests(SharedHost host)
             "/api/bans",
             "/api/events",
             "/api/keys/{key}",
+            "/api/last-seen",
             "/api/nodes",
             "/api/presences",
             "/api/topics",

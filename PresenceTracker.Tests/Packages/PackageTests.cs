@@ -20,6 +20,8 @@ public sealed class PackageTests(PackageFolder packages)
         "PresenceTracker.Blazor",
         "PresenceTracker.Blazor.Client",
         "PresenceTracker.AkkaHosting",
+        "PresenceTracker.Sqlite",
+        "PresenceTracker.PostgreSql",
     ];
 
     private static readonly Guid EmbeddedSource = new("0E8A571B-6926-466E-B4AD-8AB04611F5FE");

@@ -9,12 +9,14 @@ internal sealed class BansActor(NodeRuntime runtime) : TableActor(runtime, Part.
     public const string Name = "bans";
 
     private readonly BansPart _part = new(
-        new BanOptions { BytesMax = runtime.Settings.BansBytesMax },
+        new BanOptions { BytesMax = runtime.Settings.BansBytesMax, HasStore = runtime.Store is not null },
         runtime.StartedAs,
         runtime.Settings.ShardCount,
         () => runtime.Clock.GetUtcNow().UtcTicks,
         runtime.Refs.Next
     );
+
+    private bool _isReadingStore;
 
     public override void Execute(object effect)
     {
@@ -22,6 +24,10 @@ internal sealed class BansActor(NodeRuntime runtime) : TableActor(runtime, Part.
         {
             case BanPublished(var key, var value):
                 Runtime.Bans.Publish(key, value);
+                Runtime.Store?.Bans.OnPublished(key, value, _isReadingStore);
+                break;
+            case BansLoaded:
+                Runtime.Bans.Loaded.TrySetResult();
                 break;
             case BanRejected:
                 Runtime.Metrics.BanRejected();
@@ -34,6 +40,7 @@ internal sealed class BansActor(NodeRuntime runtime) : TableActor(runtime, Part.
 
     protected override void Handle(object message)
     {
+        _isReadingStore = message is BanStoreInput;
         _part.Receive(message, this);
         Runtime.Bans.Bytes = _part.Bytes;
     }

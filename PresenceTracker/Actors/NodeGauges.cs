@@ -28,6 +28,7 @@ internal sealed class NodeGauges
         ObserveSubscriptions();
         ObservePeers();
         ObserveTraffic();
+        ObserveStore();
         _meter.CreateObservableGauge("presence.bans.size", () => Of(runtime.Bans.Bytes), "By", "Estimated memory of the ban table.");
         _meter.CreateObservableGauge(
             "presence.lastseen.keys",
@@ -104,6 +105,28 @@ internal sealed class NodeGauges
             MailboxSizes,
             "{message}",
             "Messages waiting for a shard, the actor that processes a subset of the topics."
+        );
+    }
+
+    private void ObserveStore()
+    {
+        _meter.CreateObservableGauge(
+            "presence.store.failing",
+            () => Of(_runtime.StoreHealth.IsFailing ? 1 : 0),
+            "{store}",
+            "1 while this node cannot use its store for bans and last-seen times; otherwise 0."
+        );
+        _meter.CreateObservableGauge(
+            "presence.store.queued",
+            () => Of(_runtime.Store?.PendingCount ?? 0),
+            "{row}",
+            "Bans and last-seen times that wait to be written to the store."
+        );
+        _meter.CreateObservableCounter(
+            "presence.store.dropped",
+            () => Of(_runtime.LastSeen.Backlog.DroppedCount),
+            "{row}",
+            "Last-seen times that were not stored because the write queue was full."
         );
     }
 

@@ -4,6 +4,7 @@ using PresenceTracker.Logins;
 using PresenceTracker.Messages;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Reading;
+using PresenceTracker.Storage;
 using PresenceTracker.Subscriptions;
 using PresenceTracker.Transport;
 using PresenceTracker.Wire;
@@ -30,11 +31,11 @@ internal sealed class NodeRuntime : INodeContext
     private readonly IActorRef[] _parts = [.. Enumerable.Repeat(ActorRefs.Nobody, (int)Part.Shard0)];
     private ImmutableHashSet<int> _shardsDown = [];
 
-    public NodeRuntime(PresenceSettings settings, NodeId startedAs, TimeProvider? clock = null)
+    public NodeRuntime(PresenceSettings settings, NodeId startedAs, TimeProvider? clock = null, ITrackerStore? store = null)
     {
         (Settings, StartedAs, Clock) = (settings, startedAs, clock ?? TimeProvider.System);
         _reportStop = callback => ((Action<Exception>)callback!)(_createException!());
-        LastSeen = new LastSeenTimes(this);
+        LastSeen = new LastSeenTimes(this, settings.LastSeenRetention, store);
         Refs = new RefSource(startedAs.Incarnation.ProcessId);
         Views = [.. Enumerable.Range(0, settings.ShardCount).Select(_ => new ShardView(LastSeen))];
         ViewPairs = [.. Views.Select(view => new ShardViewPair(view))];
@@ -43,6 +44,8 @@ internal sealed class NodeRuntime : INodeContext
         Metrics = new PresenceMetrics(Directory);
         Background = new BackgroundTasks(Metrics, () => Events.Log, Stopped);
         Messages = new MessageExchange(this, Metrics);
+        StoreHealth = new StoreHealth(Metrics.Meter, startedAs.Address);
+        Store = store is null ? null : new NodeStore(store, this, Bans, LastSeen, StoreHealth);
         Gauges = new NodeGauges(this);
     }
 
@@ -100,6 +103,11 @@ internal sealed class NodeRuntime : INodeContext
 
     public BanView Bans { get; } = new();
 
+    /// <summary>Null if the node has no store.</summary>
+    public NodeStore? Store { get; }
+
+    public StoreHealth StoreHealth { get; }
+
     public MessageExchange Messages { get; }
 
     public PresenceMetrics Metrics { get; }
@@ -109,6 +117,9 @@ internal sealed class NodeRuntime : INodeContext
     public NodeGauges Gauges { get; }
 
     public NodeEvents Events { get; } = new();
+
+    /// <summary>Completes when the actors that start before the shards can receive messages.</summary>
+    public TaskCompletionSource ActorsStarted { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Completes with the shards once this node's identity is final.</summary>
     public Task<IReadOnlyList<IActorRef>> Shards => _started.Task;

@@ -24,6 +24,7 @@ internal abstract class PartActor(NodeRuntime runtime, Part part) : UntypedActor
     private static readonly Type[] PublicMessageTypes =
     [
         typeof(BanRequest),
+        typeof(BanStoreInput),
         typeof(CoordinatorMessage),
         typeof(DeliveryInput),
         typeof(ForwardedStep),

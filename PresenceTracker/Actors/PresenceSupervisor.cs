@@ -47,6 +47,7 @@ internal sealed class PresenceSupervisor : PartActor
         Runtime[Part.Logins] = Start(Props.Create(() => new LoginsActor(Runtime)), "logins");
         Runtime[Part.Monitor] = Start(Props.Create(() => new ReplicaMonitorActor(Runtime, _options)), ReplicaMonitorActor.Name);
         Start(Props.Create(() => new LegacyPathActor()), LegacyPathActor.Name);
+        Runtime.ActorsStarted.TrySetResult();
     }
 
     protected override void OnReceive(object message)

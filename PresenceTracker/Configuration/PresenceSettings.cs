@@ -49,6 +49,7 @@ public sealed partial class PresenceSettings
         FixedFlushWindow = reader.DurationOrAuto("flush-window", TimeSpan.Zero, TimeSpan.FromSeconds(1));
         RemovedAfter = reader.Duration("removed-after", TimeSpan.FromSeconds(1), TimeSpan.FromDays(30));
         LeaveGrace = reader.Duration("leave-grace", TimeSpan.Zero, WireLimits.LeaveGraceMax);
+        LastSeenRetention = reader.DurationOrAuto("last-seen-retention", TimeSpan.FromDays(1), TimeSpan.FromDays(36_500));
         SubscriberQueue = reader.Integer("subscriber-queue", 1, 1_000_000);
         OperationLogBytesMax = reader.Bytes("operation-log-size", 4 * 1024, 1024 * 1024 * 1024);
 
@@ -177,6 +178,11 @@ public sealed partial class PresenceSettings
     /// Default: 3 seconds.
     /// </summary>
     public TimeSpan LeaveGrace { get; }
+
+    /// <summary>
+    /// How long a last-seen time is kept. 1 to 36,500 days. Default: null, which means 365 days with a store and no time limit without one.
+    /// </summary>
+    public TimeSpan? LastSeenRetention { get; }
 
     /// <summary>
     /// The maximum number of diffs (batches of presence changes) queued for one subscriber. A subscriber that falls further behind skips to

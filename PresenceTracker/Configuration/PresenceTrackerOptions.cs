@@ -109,6 +109,12 @@ public sealed class PresenceTrackerOptions
     /// </summary>
     public JsonSerializerOptions? JsonSerializerOptions { get; set; }
 
+    /// <summary>
+    /// Where bans and last-seen times are kept across restarts, such as a <c>SqliteTrackerStore</c> or a <c>PostgreSqlTrackerStore</c>.
+    /// Default: null, which keeps them only in memory.
+    /// </summary>
+    public ITrackerStore? Store { get; set; }
+
     /// <summary>The logger factory for the node. Default: the host's logging, or the console if there is no host.</summary>
     public ILoggerFactory? LoggerFactory { get; set; }
 

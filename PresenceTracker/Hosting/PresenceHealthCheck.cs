@@ -4,22 +4,24 @@ namespace PresenceTracker.Hosting;
 
 /// <summary>
 /// Healthy once the node has joined its cluster and synchronized. Degraded while Akka.Remote has quarantined a peer, because this node
-/// still serves requests but its lists may be incomplete.
+/// still serves requests but its lists may be incomplete. Also degraded while the store is failing.
 /// </summary>
 internal sealed class PresenceHealthCheck(Tracker tracker) : IHealthCheck
 {
-    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
+    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default) =>
+        Task.FromResult(Check(tracker, context.Registration.FailureStatus));
+
+    public static HealthCheckResult Check(Tracker tracker, HealthStatus failureStatus)
     {
         if (tracker.WhyNotReady is { } reason)
-        {
-            return Task.FromResult(new HealthCheckResult(context.Registration.FailureStatus, reason));
-        }
+            return new HealthCheckResult(failureStatus, reason);
 
+        List<string> problems = [];
         var quarantined = string.Join(", ", tracker.Nodes.Where(node => node.IsQuarantined).Select(node => node.Node.Address));
-        return Task.FromResult(
-            quarantined.Length == 0
-                ? HealthCheckResult.Healthy()
-                : HealthCheckResult.Degraded($"Akka.Remote has quarantined {quarantined}. Restart this node or the quarantined node.")
-        );
+        if (quarantined.Length > 0)
+            problems.Add($"Akka.Remote has quarantined {quarantined}. Restart this node or the quarantined node.");
+        if (tracker.IsStoreFailing)
+            problems.Add("The store for bans and last-seen times is failing. The node's log has the cause.");
+        return problems.Count == 0 ? HealthCheckResult.Healthy() : HealthCheckResult.Degraded(string.Join(' ', problems));
     }
 }

@@ -44,18 +44,20 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
 
     /// <summary>
     /// Starts a node and waits until it has joined the cluster and synchronized its state. If it finds no other node, it is ready after at
-    /// most 10 seconds.
+    /// most 10 seconds. With a store, it also waits until it has the bans from the store or from another node.
     /// </summary>
     /// <param name="cancellationToken">Cancels the wait and stops the node.</param>
     /// <inheritdoc cref="Start(PresenceTrackerOptions)"/>
     /// <exception cref="TrackerStoppedException">
     /// The cluster rejected this node. The exception's type and message give the reason.
     /// </exception>
+    /// <exception cref="InvalidStoreException">The store is damaged, has a newer schema, or belongs to another cluster.</exception>
     public static async Task<PresenceNode> StartAsync(PresenceTrackerOptions options, CancellationToken cancellationToken = default)
     {
         var node = Start(options);
         try
         {
+            await node.Tracker.WaitForStoreAsync(cancellationToken).ConfigureAwait(false);
             await node.Tracker.Ready.WaitAsync(cancellationToken).ConfigureAwait(false);
             return node;
         }
@@ -134,6 +136,8 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
             var nodeSetup = ActorSystemSetup.Create(new SystemSetup(configuration.Settings, options.ForwardingTimeout));
             if (options.JsonSerializerOptions is { } json)
                 nodeSetup = nodeSetup.WithSetup(new PresenceJsonSetup(json));
+            if (options.Store is { } store)
+                nodeSetup = nodeSetup.WithSetup(new TrackerStoreSetup(store));
             var system = options.TimeProvider is { } clock
                 ? TimeProviderScheduler.CreateSystem(clock, schedulerConfig =>
                     Create(schedulerConfig.WithFallback(config), configuration, nodeSetup, loggers)

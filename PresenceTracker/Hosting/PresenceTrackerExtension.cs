@@ -67,7 +67,8 @@ public sealed class PresenceTrackerExtension : IExtension
         LocalSerializer.Register(system);
         var serializer = PresenceSerializer.Of(system);
         var address = AddressOf(system);
-        var runtime = new NodeRuntime(settings, new NodeId(address, NewIncarnation(system, settings)), new SchedulerClock(system.Scheduler))
+        var self = new NodeId(address, NewIncarnation(system, settings));
+        var runtime = new NodeRuntime(settings, self, new SchedulerClock(system.Scheduler), TrackerStoreSetup.StoreOf(system))
         {
             Ports = new PeerPorts(HandshakeTrial.For(system)) { Resolver = PeerResolver.For(system.Settings.Config) },
             Json = PresenceJsonSetup.Of(system),
@@ -79,6 +80,8 @@ public sealed class PresenceTrackerExtension : IExtension
         // Load the last-seen times before reporting ready, because a rolling upgrade may then stop the last node that has them.
         var legacyLastSeen = new LegacyLastSeenExchange(runtime.LastSeen);
         runtime.DelayReady(Task.WhenAll(runtime.LastSeen.Loaded.Task, legacyLastSeen.Loaded));
+        if (runtime.Store is not null)
+            runtime.DelayReady(Task.WhenAll(runtime.Bans.Loaded.Task, runtime.Store.WaitForTimesAsync()));
         var discoveries = Discoveries.From(settings, address, system, system.Settings.Config.GetString(PresenceConfig.BindHost, ""));
         var options = NodeOptions.From(settings, discoveries, RandomUInt64(), PresenceConfig.Dispatcher);
         var supervisor = system.SystemActorOf(
@@ -104,6 +107,13 @@ public sealed class PresenceTrackerExtension : IExtension
             "ban-enforcement",
             new BanEnforcer(tracker, runtime, Logging.GetLogger(system, typeof(BanEnforcer)).AsLogger()).RunAsync
         );
+        if (runtime.Store is { } store)
+        {
+            runtime.StoreHealth.Log = Logging.GetLogger(system, store.GetType()).AsLogger();
+            tracker.Leaving += store.StopAsync;
+            runtime.Background.Observe("store", Task.Run(() => store.RunAsync(new StoreOwner(tracker, runtime))));
+        }
+
         if (settings.ClusterGateway)
         {
             system.ActorOf(Props.Create(() => new ClientGatewayActor(tracker)).WithDeploy(Deploy.Local), ClientGatewayActor.Name);

@@ -26,16 +26,18 @@ internal sealed class PresenceTrackerService(
     private Task _leaving = Task.CompletedTask;
     private Task _monitoring = Task.CompletedTask;
 
-    public Task StartAsync(CancellationToken cancellationToken)
+    public async Task StartAsync(CancellationToken cancellationToken)
     {
         var node = _node ??= NodeOf(services);
         services.GetRequiredService<ApplicationNode>().CheckSingleTracker(services);
+
+        // The server must not accept a banned user just after a restart.
+        await node.Tracker.WaitForStoreAsync(cancellationToken);
         _monitoring = MonitorAsync(node);
         node.Tracker.HostShutdown = new HostShutdown(lifetime.ApplicationStopping, CloseServerAsync);
         lifetime.ApplicationStopping.Register(() =>
             _leaving = node.Tracker.LeaveWithHostAsync(services.GetService<TimeProvider>() ?? TimeProvider.System)
         );
-        return Task.CompletedTask;
     }
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;

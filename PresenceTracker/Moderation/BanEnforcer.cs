@@ -11,6 +11,10 @@ internal sealed class BanEnforcer(Tracker tracker, NodeRuntime runtime, ILogger 
     public async Task RunAsync()
     {
         using var stopRegistration = runtime.WhenStopped(_ => runtime.Bans.Stop());
+
+        // An old store can hold a ban that the peers know to be lifted.
+        if (runtime.Store is not null)
+            await Task.WhenAny(runtime.Bans.Loaded.Task, runtime.Stopped);
         await foreach (var banKey in runtime.Bans.Changes())
         {
             if (runtime.Stopped.IsCompleted)

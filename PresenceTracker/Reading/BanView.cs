@@ -22,6 +22,11 @@ internal sealed class BanView
         set => Volatile.Write(ref _bytes, value);
     }
 
+    /// <summary>Completes when a node with a store has the bans, from the store or from a peer.</summary>
+    public TaskCompletionSource Loaded { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    public IEnumerable<KeyValuePair<BanKey, BanValue>> Registers => _values;
+
     public BanValue this[BanKey key] => _values.GetValueOrDefault(key, BanValue.None);
 
     /// <returns>Null if the value records an unban, or the ban has expired.</returns>

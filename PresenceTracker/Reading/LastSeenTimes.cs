@@ -1,5 +1,6 @@
 using PresenceTracker.Protocol.LastSeen;
 using PresenceTracker.Protocol.Node;
+using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Reading;
 
@@ -8,10 +9,28 @@ namespace PresenceTracker.Reading;
 /// record a leave before they publish it, so a reader never finds a key offline without its time. Thread-safe; the lock is never held
 /// across a wait.
 /// </summary>
-internal sealed class LastSeenTimes(INodeContext runtime)
+internal sealed class LastSeenTimes
 {
+    // Enough for 5,000 leaves per second during an outage of 100 s.
+    private const int BacklogKeysMax = 500_000;
+
+    private static readonly TimeSpan StoreRetention = TimeSpan.FromDays(365);
+
     private readonly Lock _gate = new();
-    private readonly LastSeenPart _part = new(new LastSeenOptions(), runtime.StartedAs, () => runtime.Clock.GetUtcNow().UtcTicks);
+    private readonly LastSeenOptions _options = new();
+    private readonly INodeContext _runtime;
+    private readonly TimeSpan? _retention;
+    private readonly LastSeenBacklog? _backlog;
+    private readonly LastSeenPart _part;
+
+    /// <param name="retention">Null for the default, which depends on whether there is a store.</param>
+    public LastSeenTimes(INodeContext runtime, TimeSpan? retention, ITrackerStore? store)
+    {
+        _runtime = runtime;
+        _retention = retention ?? (store is null ? null : StoreRetention);
+        _backlog = store is null ? null : new LastSeenBacklog(BacklogKeysMax, store.IsShared);
+        _part = new LastSeenPart(_options, runtime.StartedAs, () => Now, _backlog);
+    }
 
     /// <summary>Completes when this node has the times that other nodes knew at its start, or has stopped waiting for them.</summary>
     public TaskCompletionSource Loaded { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -25,20 +44,98 @@ internal sealed class LastSeenTimes(INodeContext runtime)
         }
     }
 
-    /// <returns>Null if the key is unknown.</returns>
-    public DateTimeOffset? Find(string key)
+    /// <summary>The numbers of rows that wait for the store, and that were dropped.</summary>
+    public (int Count, long DroppedCount) Backlog
     {
-        lock (_gate)
-            return _part.Find(key) is { } at ? new DateTimeOffset(at, TimeSpan.Zero) : null;
+        get
+        {
+            lock (_gate)
+                return (_backlog?.Count ?? 0, _backlog?.DroppedCount ?? 0);
+        }
     }
 
-    public void Record(List<PresenceEvent> leaves, ImmutableArray<(PresenceId Id, TimeSpan Silence)> timedOut)
+    /// <summary>The start of the retention period, in UTC ticks.</summary>
+    public long RetainedSince => Math.Max(1, Now - _retention?.Ticks ?? 0);
+
+    private long Now => _runtime.Clock.GetUtcNow().UtcTicks;
+
+    /// <param name="stored">The store's time in UTC ticks, which is used if memory has no record; 0 for none.</param>
+    /// <returns>Null if the key is unknown.</returns>
+    public DateTimeOffset? Find(string key, long stored = 0)
     {
+        long at;
+        lock (_gate)
+            at = _part.Find(key) ?? (_part.IsErased(key) ? 0 : stored);
+        return at >= RetainedSince ? new DateTimeOffset(at, TimeSpan.Zero) : null;
+    }
+
+    /// <param name="leaves">The leaves in the batch; null if it has none.</param>
+    public void Record(ChangeBatch batch, List<PresenceEvent>? leaves)
+    {
+        if (leaves is null && _backlog is null)
+            return;
+
         bool needsFlush;
         lock (_gate)
-            needsFlush = _part.Record(leaves, timedOut);
+        {
+            needsFlush = leaves is not null && _part.Record(leaves, batch.TimedOut);
+            foreach (var diff in batch.Diffs)
+            {
+                if (diff.Topic is not (ReservedTopics.Bans or ReservedTopics.Handlers))
+                    _part.RecordOnline(diff);
+            }
+        }
+
         if (needsFlush)
             RequestFlush();
+    }
+
+    /// <returns>False if the store's backlog has no room for the change.</returns>
+    public bool Erase(string key)
+    {
+        lock (_gate)
+        {
+            var dropped = _backlog?.DroppedCount;
+            if (_part.Erase(key))
+                RequestFlush();
+            return dropped == _backlog?.DroppedCount;
+        }
+    }
+
+    /// <summary>Merges the most recent rows of the store. It locks for each row, so that shards and readers are not delayed.</summary>
+    public void Load(List<StoredLastSeen> rows)
+    {
+        var offline = rows.Where(row => !row.IsOnline).Select(row => row.Rank).ToList();
+        if (offline.Count >= _options.KeysMin)
+        {
+            lock (_gate)
+                _part.ForgetBefore(offline.Min());
+        }
+
+        foreach (var row in rows)
+        {
+            lock (_gate)
+            {
+                if (_part.Load(row.Key, new LastSeenValue(row.Rank, row.At)))
+                    RequestFlush();
+            }
+        }
+    }
+
+    /// <inheritdoc cref="LastSeenBacklog.Take"/>
+    public List<StoredLastSeen> TakeUnstored(int count)
+    {
+        List<LastSeenWrite> writes;
+        lock (_gate)
+            writes = _backlog!.Take(count, Now);
+        return writes.ConvertAll(write => new StoredLastSeen(write.Key, write.Value.Rank, write.Value.At, write.IsOnline));
+    }
+
+    /// <inheritdoc cref="LastSeenBacklog.Complete"/>
+    public void CompleteWrite(bool isStored)
+    {
+        lock (_gate)
+            _backlog!.Complete(isStored);
     }
 
     /// <inheritdoc cref="LastSeenPart.Import"/>
@@ -67,7 +164,7 @@ internal sealed class LastSeenTimes(INodeContext runtime)
     // Asks the actor to send the new times to the other nodes.
     private void RequestFlush()
     {
-        if (!runtime.Stopped.IsCompleted)
-            runtime[Part.LastSeen].Tell(new LeavesRecorded(), ActorRefs.NoSender);
+        if (!_runtime.Stopped.IsCompleted)
+            _runtime[Part.LastSeen].Tell(new LeavesRecorded(), ActorRefs.NoSender);
     }
 }

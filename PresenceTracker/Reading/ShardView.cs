@@ -150,8 +150,7 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
         }
 
         // Record the times before removing the keys, so that no reader finds a key offline without a last-seen time.
-        if (leaves is not null)
-            lastSeen?.Record(leaves, batch.TimedOut);
+        lastSeen?.Record(batch, leaves);
         foreach (var presence in gone)
         {
             if (_keys.Remove(presence))

@@ -109,6 +109,7 @@ public sealed class PresenceSettingsTests
             { nameof(PresenceSettings.OwnerBytesMax), "256", "limits.owner = 16 b", "16" },
             { nameof(PresenceSettings.MetaBytesMax), "4096", "limits.meta = 2 b", "2" },
             { nameof(PresenceSettings.PresencesMax), "0", "limits.presences = 9", "9" },
+            { nameof(PresenceSettings.LastSeenRetention), "", "last-seen-retention = 30 d", "30.00:00:00" },
             { nameof(PresenceSettings.BansBytesMax), "33554432", "limits.bans-size = 16 KiB", "16384" },
             { nameof(PresenceSettings.MessagePort), "0", "message-port = 4054", "4054" },
             { nameof(PresenceSettings.MessageBytesMax), "1048576", "messages.size = 2 KB", "2000" },

@@ -46,6 +46,7 @@ internal static class AccessTable
         "GET /api/bans",
         "PUT /api/bans",
         "DELETE /api/bans",
+        "DELETE /api/last-seen",
         "GET /presence/data/bans",
         "PUT /presence/data/bans",
         "DELETE /presence/data/bans",

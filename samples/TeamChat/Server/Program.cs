@@ -1,3 +1,4 @@
+using PresenceTracker;
 using PresenceTracker.SignalR.Access;
 using TeamChat;
 
@@ -6,6 +7,7 @@ var builder = WebApplication.CreateBuilder(new WebApplicationOptions { Args = ar
 builder.Services.AddSignalR().AddPresence(options => (options.SortBy, options.RenewTokensInPlace) = ("name", true));
 builder.Services.AddSingleton<IPresenceAuthorizer, ChatAuthorizer>();
 builder.Services.AddSingleton(await ChatDatabase.OpenAsync(builder.Configuration.GetRequiredSection("Database").Value!));
+builder.Services.AddPresenceTracker(options => options.Store = new SqliteTrackerStore($"{builder.Configuration["Database"]}.presence"));
 builder.Services.AddHostedService<SimulatedMembers>();
 builder.Services.AddHealthChecks().AddPresenceTracker();
 builder.AddDemoSignIn();

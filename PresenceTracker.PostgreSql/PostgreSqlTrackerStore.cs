@@ -1,0 +1,177 @@
+using System.Text;
+using Npgsql;
+using PresenceTracker.PostgreSql;
+
+namespace PresenceTracker;
+
+/// <summary>
+/// Keeps bans and last-seen times in a PostgreSQL database that all nodes share. Assign it to <see cref="PresenceTrackerOptions.Store"/>.
+/// </summary>
+public sealed class PostgreSqlTrackerStore : ITrackerStore
+{
+    private const int DeletesMax = 10_000;
+    private const string BanColumns = "key, topic, stamp, until, reason, keep_until, unstamped_until";
+
+    // The node of an offline row is 0, which has no heartbeat.
+    private const string LastSeenColumns = "key, rank, greatest(at, heartbeat), node <> 0";
+
+    private readonly NpgsqlDataSource _source;
+    private readonly bool _ownsSource;
+
+    /// <param name="connectionString">
+    /// A URL such as <c>postgres://user:password@host/database</c>, or the keywords of Npgsql or libpq. The database must exist.
+    /// </param>
+    /// <exception cref="ArgumentException">The connection string is invalid.</exception>
+    public PostgreSqlTrackerStore(string connectionString)
+    {
+        ArgumentNullException.ThrowIfNull(connectionString);
+        (_source, _ownsSource) = (NpgsqlDataSource.Create(PostgreSqlConnectionString.Parse(connectionString)), true);
+    }
+
+    /// <param name="dataSource">Your application's data source, for example with a password provider. The store never closes it.</param>
+    public PostgreSqlTrackerStore(NpgsqlDataSource dataSource)
+    {
+        ArgumentNullException.ThrowIfNull(dataSource);
+        _source = dataSource;
+    }
+
+    bool ITrackerStore.IsShared => true;
+
+    Task ITrackerStore.OpenAsync(string clusterName, CancellationToken cancellationToken) =>
+        PostgreSqlTransaction.RunAsync(_source, transaction => PostgreSqlSchema.OpenAsync(transaction, clusterName), cancellationToken);
+
+    Task<IReadOnlyList<StoredBan>> ITrackerStore.ReadBansAsync(long since, CancellationToken cancellationToken)
+    {
+        const string Sql = $"SELECT {BanColumns} FROM presence_bans WHERE greatest(stamp, keep_until) >= $1";
+        return PostgreSqlTransaction.QueryAsync(_source, Sql, ReadBan, since, cancellationToken);
+    }
+
+    Task<IReadOnlyList<StoredBan>> ITrackerStore.MergeBansAsync(IReadOnlyList<StoredBan> bans, CancellationToken cancellationToken)
+    {
+        // All nodes lock rows in the same order, so that they cannot deadlock.
+        const string Sql = $"""
+            INSERT INTO presence_bans AS kept ({BanColumns}, topic_hash)
+            SELECT *, coalesce(sha256(topic), '') FROM unnest($1, $2, $3, $4, $5, $6, $7) AS given ({BanColumns}) ORDER BY key, topic
+            ON CONFLICT (key, topic_hash) DO UPDATE SET
+                keep_until = greatest(kept.keep_until, excluded.keep_until),
+                (stamp, until, unstamped_until, reason) = (
+                    VALUES (kept.stamp, kept.until, kept.unstamped_until, kept.reason),
+                        (excluded.stamp, excluded.until, excluded.unstamped_until, excluded.reason)
+                    ORDER BY 1 DESC, 2 DESC, 3 DESC, 4 DESC LIMIT 1)
+            RETURNING {BanColumns}
+            """;
+        object[] columns =
+        [
+            bans.Select(ban => BytesOf(ban.Key)).ToArray(),
+            bans.Select(ban => ban.Topic is null ? null : BytesOf(ban.Topic)).ToArray(),
+            bans.Select(ban => ban.Stamp).ToArray(),
+            bans.Select(ban => ban.Until).ToArray(),
+            bans.Select(ban => BytesOf(ban.Reason)).ToArray(),
+            bans.Select(ban => ban.KeepUntil).ToArray(),
+            bans.Select(ban => ban.UnstampedUntil).ToArray(),
+        ];
+        return PostgreSqlTransaction.RunAsync(_source, transaction => transaction.QueryAsync(Sql, ReadBan, columns), cancellationToken);
+    }
+
+    Task<IReadOnlyList<StoredLastSeen>> ITrackerStore.ReadLastSeenAsync(IReadOnlyList<string> keys, CancellationToken cancellationToken)
+    {
+        const string Sql = $"SELECT {LastSeenColumns} FROM presence_last_seen LEFT JOIN presence_nodes USING (node) WHERE key = ANY($1)";
+        return PostgreSqlTransaction.QueryAsync(_source, Sql, ReadLastSeen, keys.Select(BytesOf).ToArray(), cancellationToken);
+    }
+
+    Task<IReadOnlyList<StoredLastSeen>> ITrackerStore.ReadRecentLastSeenAsync(int count, CancellationToken cancellationToken)
+    {
+        // Almost all rows have the node 0, which misleads the planner. Ordered, limited subqueries keep it from scanning the table.
+        const string Sql = $"""
+            (SELECT key, rank, at, false FROM presence_last_seen WHERE node = 0 ORDER BY rank DESC LIMIT $1)
+            UNION ALL
+            (SELECT {LastSeenColumns} FROM (SELECT * FROM presence_nodes ORDER BY heartbeat DESC) n,
+                LATERAL (SELECT key, rank, at FROM presence_last_seen WHERE node = n.node ORDER BY rank DESC LIMIT $1) online
+                ORDER BY heartbeat DESC LIMIT $1)
+            """;
+        return PostgreSqlTransaction.QueryAsync(_source, Sql, ReadLastSeen, count, cancellationToken);
+    }
+
+    Task ITrackerStore.MergeLastSeenAsync(
+        long node,
+        long heartbeat,
+        IReadOnlyList<StoredLastSeen> rows,
+        CancellationToken cancellationToken
+    )
+    {
+        const string Sql = """
+            WITH heartbeat AS (
+                INSERT INTO presence_nodes AS kept VALUES ($1, $2)
+                ON CONFLICT (node) DO UPDATE SET heartbeat = greatest(kept.heartbeat, $2))
+            INSERT INTO presence_last_seen AS kept (key, rank, at, node) SELECT * FROM unnest($3, $4, $5, $6) ORDER BY 1
+            ON CONFLICT (key) DO UPDATE SET rank = excluded.rank, at = excluded.at, node = excluded.node
+            WHERE kept.node = $1 OR (excluded.rank, excluded.at = 0, excluded.at) > (kept.rank, kept.at = 0, kept.at)
+            """;
+        object[] values =
+        [
+            node,
+            heartbeat,
+            rows.Select(row => BytesOf(row.Key)).ToArray(),
+            rows.Select(row => row.Rank).ToArray(),
+            rows.Select(row => row.At).ToArray(),
+            rows.Select(row => row.IsOnline ? node : 0).ToArray(),
+        ];
+        return PostgreSqlTransaction.RunAsync(_source, transaction => transaction.ExecuteAsync(Sql, values), cancellationToken);
+    }
+
+    Task<bool> ITrackerStore.DeleteExpiredAsync(long before, CancellationToken cancellationToken)
+    {
+        // SKIP LOCKED keeps the cleanup from waiting for writers, and for the cleanup of other nodes.
+        const string Times = """
+            DELETE FROM presence_last_seen WHERE key = ANY(ARRAY(
+                SELECT key FROM (SELECT 0 AS node UNION ALL SELECT node FROM presence_nodes WHERE heartbeat < $1) n, LATERAL (
+                    SELECT key FROM presence_last_seen WHERE node = n.node AND rank < $1 AND at < $1
+                    ORDER BY rank LIMIT $2 FOR UPDATE SKIP LOCKED) expired
+                LIMIT $2))
+            """;
+        const string Nodes = """
+            DELETE FROM presence_nodes WHERE node IN (
+                SELECT node FROM presence_nodes n
+                WHERE heartbeat < $1 AND (SELECT min(rank) FROM presence_last_seen WHERE node = n.node) IS NULL
+                LIMIT $2 FOR UPDATE SKIP LOCKED)
+            """;
+        const string Bans = """
+            DELETE FROM presence_bans WHERE (key, topic_hash) IN (
+                SELECT key, topic_hash FROM presence_bans WHERE greatest(stamp, keep_until) < $1 LIMIT $2 FOR UPDATE SKIP LOCKED)
+            """;
+        return PostgreSqlTransaction.RunAsync(_source, DeleteAsync, cancellationToken);
+
+        async Task<bool> DeleteAsync(PostgreSqlTransaction transaction)
+        {
+            var deleted = 0;
+            foreach (var sql in (string[])[Times, Nodes, Bans])
+                deleted += await transaction.ExecuteAsync(sql, before, DeletesMax);
+            return deleted >= DeletesMax;
+        }
+    }
+
+    Task ITrackerStore.CloseAsync()
+    {
+        if (_ownsSource)
+            _source.Clear();
+        return Task.CompletedTask;
+    }
+
+    private static StoredBan ReadBan(NpgsqlDataReader row) =>
+        new(
+            TextOf(row, 0),
+            row.IsDBNull(1) ? null : TextOf(row, 1),
+            row.GetInt64(2),
+            row.GetInt64(3),
+            TextOf(row, 4),
+            row.GetInt64(5),
+            row.GetInt64(6)
+        );
+
+    private static StoredLastSeen ReadLastSeen(NpgsqlDataReader row) =>
+        new(TextOf(row, 0), row.GetInt64(1), row.GetInt64(2), row.GetBoolean(3));
+
+    private static byte[] BytesOf(string text) => Encoding.UTF8.GetBytes(text);
+
+    private static string TextOf(NpgsqlDataReader row, int column) => Encoding.UTF8.GetString(row.GetFieldValue<byte[]>(column));
+}

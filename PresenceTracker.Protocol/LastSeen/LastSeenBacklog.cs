@@ -1,0 +1,172 @@
+using PresenceTracker.Protocol.Tables;
+
+namespace PresenceTracker.Protocol.LastSeen;
+
+/// <summary>
+/// Decides which last-seen rows a node writes to its store, with at most one pending row per key. A key that is online on this node is
+/// written once, marked with the node. The node's heartbeat then dates it, until its leave replaces the mark.
+/// </summary>
+/// <param name="keysMax">
+/// The most pending rows of offline keys. A row that removes a mark is never dropped, so online keys can add to this number.
+/// </param>
+/// <param name="isShared">Whether all nodes use one store. Each then writes only its own users.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class LastSeenBacklog(int keysMax, bool isShared)
+{
+    // The keys that are online on this node, pending, or being written.
+    private readonly LookupTable<string, Entry> _entries = new();
+    private readonly LinkedList<Entry> _pending = new();
+
+    // The online keys whose marks are stored, oldest first.
+    private readonly LinkedList<Entry> _marked = new();
+    private readonly List<Entry> _taken = [];
+    private bool _writesAllKeys = true;
+
+    /// <summary>
+    /// How often a mark is written again. Another node may have replaced it with a leave, and crashed before it reported that leave.
+    /// </summary>
+    public TimeSpan RenewalInterval { get; init; } = TimeSpan.FromHours(1);
+
+    /// <summary>The number of rows that wait for <see cref="Take"/>.</summary>
+    public int Count => _pending.Count;
+
+    /// <summary>The number of rows that were dropped because the backlog was full.</summary>
+    public long DroppedCount { get; private set; }
+
+    /// <summary>Returns the oldest pending rows. Call <see cref="Complete"/> before the next call.</summary>
+    public List<LastSeenWrite> Take(int count, long now)
+    {
+        while (Count < count && _marked.First is { Value: var oldest } && Math.Abs(now - oldest.ListedAt) >= RenewalInterval.Ticks)
+            Enqueue(oldest);
+
+        List<LastSeenWrite> writes = new(Math.Min(count, Count));
+        while (writes.Count < count && _pending.First is { Value: var entry })
+        {
+            Dequeue(entry);
+            _taken.Add(entry);
+            entry.MayBeStored = true;
+            var isOnline = entry.Presences > 0;
+            if (isOnline)
+                entry.ListedAt = now;
+            writes.Add(new LastSeenWrite(entry.Key, isOnline ? new LastSeenValue(entry.MarkRank, now) : entry.Departure, isOnline));
+        }
+
+        return writes;
+    }
+
+    /// <param name="isStored">Whether the store has the rows of the last <see cref="Take"/>. If not, they are first in line again.</param>
+    public void Complete(bool isStored)
+    {
+        foreach (var entry in _taken.Where(entry => entry.Place is null))
+        {
+            if (!isStored)
+                entry.Place = _pending.AddFirst(entry);
+            else if (entry.Presences == 0)
+                _entries.Remove(entry.Key);
+            else
+                entry.Place = _marked.AddLast(entry);
+        }
+
+        _taken.Clear();
+    }
+
+    /// <returns>The default value if the key is unknown.</returns>
+    internal LastSeenValue DepartureOf(string key) => _entries.TryGet(key, out var entry) ? entry.Departure : default;
+
+    internal void AddPresence(string key, LastSeenValue known)
+    {
+        var entry = _entries.GetOrAddRef(key) ??= new Entry(key) { Departure = known };
+        if (entry.Presences++ == 0)
+            Enqueue(entry);
+    }
+
+    /// <param name="hasMoved">Whether the presence continues on another node, so that no departure was recorded.</param>
+    internal void RemovePresence(string key, bool hasMoved, long now)
+    {
+        if (!_entries.TryGet(key, out var entry) || entry.Presences == 0 || --entry.Presences > 0)
+            return;
+
+        // This row must remove this node's mark, but lose against the mark of the other node.
+        if (hasMoved)
+            entry.Departure = entry.Departure with { At = now };
+        Enqueue(entry);
+    }
+
+    /// <summary>Handles a change of the table. If the key is still online here, its mark is written again, with a higher rank.</summary>
+    internal void OnChanged(string key, LastSeenValue departure, bool isFromStore)
+    {
+        if (!_entries.TryGet(key, out var entry))
+        {
+            // Every node writes an erasure, in case the node that made it cannot.
+            if (isFromStore || !(_writesAllKeys || departure.IsErased))
+                return;
+
+            _entries[key] = entry = new Entry(key);
+        }
+
+        entry.Departure = LastSeenValue.Max(entry.Departure, departure);
+        Enqueue(entry);
+    }
+
+    /// <summary>Cancels a pending row that the store turns out to have.</summary>
+    internal void OnLoaded(string key, LastSeenValue departure)
+    {
+        if (_entries.TryGet(key, out var entry) && entry.CanBeDropped && entry.Departure == departure)
+            Drop(entry);
+    }
+
+    /// <summary>A new node also writes the table that it receives from its peers, because they may have had no store.</summary>
+    internal void OnTransferEnded() => _writesAllKeys = !isShared;
+
+    private void Enqueue(Entry entry)
+    {
+        if (entry.Place?.List == _marked)
+            Dequeue(entry);
+        entry.Place ??= _pending.AddLast(entry);
+        if (Count > keysMax && entry.CanBeDropped)
+        {
+            Drop(entry);
+            DroppedCount++;
+        }
+    }
+
+    private static void Dequeue(Entry entry)
+    {
+        entry.Place!.List!.Remove(entry.Place);
+        entry.Place = null;
+    }
+
+    private void Drop(Entry entry)
+    {
+        Dequeue(entry);
+        _entries.Remove(entry.Key);
+    }
+
+    private sealed class Entry(string key)
+    {
+        public string Key { get; } = key;
+
+        /// <summary>The number of the key's visible presences on this node.</summary>
+        public int Presences { get; set; }
+
+        /// <summary>When the key was last marked.</summary>
+        public long ListedAt { get; set; }
+
+        public LastSeenValue Departure { get; set; }
+
+        public bool MayBeStored { get; set; }
+
+        /// <summary>Its place among the pending or the marked entries; null while it is being written.</summary>
+        public LinkedListNode<Entry>? Place { get; set; }
+
+        /// <summary>Above every earlier departure, whatever the clocks of other nodes say.</summary>
+        public long MarkRank => Math.Clamp(Departure.Rank + 1, ListedAt, UtcTicks.Max);
+
+        public bool CanBeDropped => Presences == 0 && !MayBeStored;
+    }
+}
+
+/// <summary>A row for the store.</summary>
+/// <param name="IsOnline">Whether to mark the row with this node.</param>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public readonly record struct LastSeenWrite(string Key, LastSeenValue Value, bool IsOnline);

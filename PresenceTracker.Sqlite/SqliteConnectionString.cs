@@ -1,0 +1,49 @@
+using System.Text.RegularExpressions;
+using Microsoft.Data.Sqlite;
+
+namespace PresenceTracker.Sqlite;
+
+/// <summary>Reads a path, a URL or a keyword connection string. No error repeats the text, which could contain a password.</summary>
+internal static partial class SqliteConnectionString
+{
+    public static SqliteConnectionStringBuilder Parse(string text)
+    {
+        text = text.Trim();
+        SqliteConnectionStringBuilder settings;
+        try
+        {
+            settings = Keyword().IsMatch(text) ? new(text) : new() { DataSource = text };
+        }
+        catch (Exception error) when (error is ArgumentException or FormatException or OverflowException)
+        {
+            throw Invalid("it has an unknown keyword or an invalid value");
+        }
+
+        var path = settings.DataSource;
+        if (Url().Match(path) is { Success: true } url)
+        {
+            path = path.Contains('?', StringComparison.Ordinal)
+                ? throw Invalid("a URL cannot have parameters")
+                : Uri.UnescapeDataString(url.Groups["path"].Value);
+        }
+
+        if (path.Contains("://", StringComparison.Ordinal) || path.Any(char.IsControl))
+            throw Invalid("it is not the path of a file");
+        if (path is "" or ":memory:" || settings.Mode is SqliteOpenMode.Memory or SqliteOpenMode.ReadOnly)
+            throw Invalid("the store needs a file that it can write to");
+        if (settings.Password.Length > 0)
+            throw Invalid("encrypted files are not supported");
+
+        settings.DataSource = Path.GetFullPath(path);
+        return settings;
+    }
+
+    private static ArgumentException Invalid(string cause) =>
+        new($"Invalid SQLite connection string: {cause}. Expected presence.db, sqlite:presence.db or Data Source=presence.db.");
+
+    [GeneratedRegex(@"^[\w ]+=")]
+    private static partial Regex Keyword();
+
+    [GeneratedRegex("^(sqlite|file):(//(/(?=[a-z]:))?)?(?<path>.*)$", RegexOptions.IgnoreCase)]
+    private static partial Regex Url();
+}

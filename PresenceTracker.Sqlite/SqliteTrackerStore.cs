@@ -1,0 +1,218 @@
+using System.Text;
+using Microsoft.Data.Sqlite;
+using PresenceTracker.Sqlite;
+using static SQLitePCL.raw;
+
+namespace PresenceTracker;
+
+/// <summary>
+/// Keeps bans and last-seen times in a SQLite file on a local disk. Assign it to <see cref="PresenceTrackerOptions.Store"/>.
+/// </summary>
+public sealed class SqliteTrackerStore : ITrackerStore
+{
+    private const int DeletesMax = 10_000;
+    private const string BanColumns = "key, all_topics, topic, stamp, until, reason, keep_until, unstamped_until";
+
+    // The node of an offline row is 0, which has no heartbeat.
+    private const string LastSeenColumns = "key, rank, max(at, coalesce(heartbeat, 0)), node <> 0";
+
+    private readonly string _path;
+    private readonly string _connectionString;
+
+    /// <param name="connectionString">
+    /// A path, a <c>sqlite:</c> or <c>file:</c> URL, or <c>Data Source=presence.db</c>. A relative path starts at the working directory.
+    /// The node creates the file, but not its folder.
+    /// </param>
+    /// <exception cref="ArgumentException">The text does not name a writable file.</exception>
+    public SqliteTrackerStore(string connectionString)
+    {
+        ArgumentNullException.ThrowIfNull(connectionString);
+        var settings = SqliteConnectionString.Parse(connectionString);
+        (_path, _connectionString) = (settings.DataSource, settings.ConnectionString);
+    }
+
+    bool ITrackerStore.IsShared => false;
+
+    Task ITrackerStore.OpenAsync(string clusterName, CancellationToken cancellationToken) =>
+        RunAsync(
+            () =>
+            {
+                // The file may have been replaced since these connections were opened.
+                CloseConnections();
+                SqliteSchema.Open(_connectionString, clusterName);
+                return true;
+            },
+            cancellationToken
+        );
+
+    Task<IReadOnlyList<StoredBan>> ITrackerStore.ReadBansAsync(long since, CancellationToken cancellationToken) =>
+        ReadAsync(
+            connection => connection.Query($"SELECT {BanColumns} FROM presence_bans WHERE max(stamp, keep_until) >= $1", ReadBan, since),
+            cancellationToken
+        );
+
+    Task<IReadOnlyList<StoredBan>> ITrackerStore.MergeBansAsync(IReadOnlyList<StoredBan> bans, CancellationToken cancellationToken) =>
+        WriteAsync<IReadOnlyList<StoredBan>>(connection => [.. bans.Select(ban => Merge(connection, ban))], cancellationToken);
+
+    Task<IReadOnlyList<StoredLastSeen>> ITrackerStore.ReadLastSeenAsync(IReadOnlyList<string> keys, CancellationToken cancellationToken)
+    {
+        var list = string.Join(',', keys.Select((_, index) => $"${index + 1}"));
+        var sql = $"SELECT {LastSeenColumns} FROM presence_last_seen LEFT JOIN presence_nodes USING (node) WHERE key IN ({list})";
+        return ReadAsync(connection => connection.Query(sql, ReadLastSeen, [.. keys]), cancellationToken);
+    }
+
+    Task<IReadOnlyList<StoredLastSeen>> ITrackerStore.ReadRecentLastSeenAsync(int count, CancellationToken cancellationToken)
+    {
+        // CROSS JOIN makes SQLite start from the nodes instead of scanning all keys.
+        const string Sql = $"""
+            SELECT * FROM (SELECT key, rank, at, 0 FROM presence_last_seen WHERE node = 0 ORDER BY rank DESC LIMIT $1)
+            UNION ALL
+            SELECT * FROM (
+                SELECT {LastSeenColumns} FROM presence_nodes CROSS JOIN presence_last_seen USING (node) ORDER BY heartbeat DESC LIMIT $1)
+            """;
+        return ReadAsync(connection => connection.Query(Sql, ReadLastSeen, count), cancellationToken);
+    }
+
+    Task ITrackerStore.MergeLastSeenAsync(
+        long node,
+        long heartbeat,
+        IReadOnlyList<StoredLastSeen> rows,
+        CancellationToken cancellationToken
+    ) =>
+        WriteAsync(
+            connection =>
+            {
+                Merge(connection, node, rows);
+                return connection.Execute(
+                    "INSERT INTO presence_nodes VALUES ($1, $2) ON CONFLICT DO UPDATE SET heartbeat = max(heartbeat, $2)",
+                    node,
+                    heartbeat
+                );
+            },
+            cancellationToken
+        );
+
+    Task<bool> ITrackerStore.DeleteExpiredAsync(long before, CancellationToken cancellationToken)
+    {
+        const string Sql = """
+            DELETE FROM presence_last_seen WHERE key IN (
+                SELECT key FROM presence_last_seen
+                WHERE node IN (SELECT 0 UNION ALL SELECT node FROM presence_nodes WHERE heartbeat < $1) AND rank < $1 AND at < $1 LIMIT $2);
+            DELETE FROM presence_nodes AS n WHERE heartbeat < $1 AND NOT EXISTS (SELECT 1 FROM presence_last_seen WHERE node = n.node);
+            DELETE FROM presence_bans WHERE rowid IN (SELECT rowid FROM presence_bans WHERE max(stamp, keep_until) < $1 LIMIT $2);
+            """;
+        return WriteAsync(connection => connection.Execute(Sql, before, DeletesMax) >= DeletesMax, cancellationToken);
+    }
+
+    Task ITrackerStore.CloseAsync() => Task.Run(CloseConnections);
+
+    private static StoredBan Merge(SqliteConnection connection, StoredBan ban)
+    {
+        const string Sql = $"""
+            INSERT INTO presence_bans ({BanColumns}) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)
+            ON CONFLICT DO UPDATE SET stamp = $4, until = $5, reason = $6, unstamped_until = $8
+            WHERE ($4, $5, $8, $6) > (stamp, until, unstamped_until, reason);
+            UPDATE presence_bans SET keep_until = max(keep_until, $7) WHERE (key, all_topics, topic) = ($1, $2, $3) RETURNING {BanColumns};
+            """;
+        var (key, topic, stamp, until, reason, keepUntil, unstampedUntil) = ban;
+        return connection.Query(Sql, ReadBan, key, topic is null, topic ?? "", stamp, until, reason, keepUntil, unstampedUntil).Single();
+    }
+
+    // This runs for every join and leave, so it binds values directly. SqliteCommand looks up and boxes each parameter for each row.
+    private static void Merge(SqliteConnection connection, long node, IReadOnlyList<StoredLastSeen> rows)
+    {
+        const string Sql = """
+            INSERT INTO presence_last_seen (key, rank, at, node) VALUES ($1, $2, $3, $4)
+            ON CONFLICT DO UPDATE SET rank = $2, at = $3, node = $4 WHERE node = $5 OR ($2, $3 = 0, $3) > (rank, at = 0, at)
+            """;
+        Check(sqlite3_prepare_v2(connection.Handle, Sql, out var statement));
+        using (statement)
+        {
+            Check(sqlite3_bind_int64(statement, 5, node));
+            foreach (var row in rows)
+            {
+                Check(sqlite3_bind_blob(statement, 1, Encoding.UTF8.GetBytes(row.Key)));
+                Check(sqlite3_bind_int64(statement, 2, row.Rank));
+                Check(sqlite3_bind_int64(statement, 3, row.At));
+                Check(sqlite3_bind_int64(statement, 4, row.IsOnline ? node : 0));
+                Check(sqlite3_step(statement));
+                Check(sqlite3_reset(statement));
+            }
+        }
+
+        void Check(int result) => SqliteException.ThrowExceptionForRC(result, connection.Handle);
+    }
+
+    private static StoredBan ReadBan(SqliteDataReader row) =>
+        new(
+            row.GetText(0),
+            row.GetBoolean(1) ? null : row.GetText(2),
+            row.GetInt64(3),
+            row.GetInt64(4),
+            row.GetText(5),
+            row.GetInt64(6),
+            row.GetInt64(7)
+        );
+
+    private static StoredLastSeen ReadLastSeen(SqliteDataReader row) =>
+        new(row.GetText(0), row.GetInt64(1), row.GetInt64(2), row.GetBoolean(3));
+
+    private Task<IReadOnlyList<T>> ReadAsync<T>(Func<SqliteConnection, List<T>> read, CancellationToken cancellationToken) =>
+        RunAsync<IReadOnlyList<T>>(
+            () =>
+            {
+                using var connection = new SqliteConnection(_connectionString);
+                connection.Open();
+                return read(connection);
+            },
+            cancellationToken
+        );
+
+    private Task<T> WriteAsync<T>(Func<SqliteConnection, T> write, CancellationToken cancellationToken) =>
+        RunAsync(
+            () =>
+            {
+                // A pooled connection would keep writing to a deleted file.
+                if (!File.Exists(_path))
+                    throw new FileNotFoundException($"The store {_path} has been deleted.");
+
+                using var connection = new SqliteConnection(_connectionString);
+                connection.Open();
+
+                // An acknowledged ban must survive a power failure. Up to 128 MiB, a large batch writes each page only once.
+                connection.Execute("PRAGMA synchronous = FULL; PRAGMA cache_size = -131072");
+                using var transaction = connection.BeginTransaction();
+                var result = write(connection);
+                transaction.Commit();
+                connection.Execute("PRAGMA cache_size = -2048");
+                return result;
+            },
+            cancellationToken
+        );
+
+    // SQLite has no asynchronous I/O.
+    private async Task<T> RunAsync<T>(Func<T> work, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await Task.Run(work, cancellationToken).ConfigureAwait(false);
+        }
+        catch (SqliteException error) when (error.SqliteErrorCode is SQLITE_CORRUPT or SQLITE_NOTADB)
+        {
+            throw SqliteSchema.Damaged(_path, error);
+        }
+        catch (SqliteException error) when (error.SqliteErrorCode is SQLITE_CANTOPEN or SQLITE_READONLY)
+        {
+            throw new InvalidStoreException(
+                $"Failed to open the store {_path}. Check that it is a file, that its folder exists, and that both are writable.",
+                error
+            );
+        }
+    }
+
+    private void CloseConnections()
+    {
+        using var connection = new SqliteConnection(_connectionString);
+        SqliteConnection.ClearPool(connection);
+    }
+}

@@ -1,0 +1,83 @@
+using System.Collections.Concurrent;
+using PresenceTracker.Protocol.Bans;
+using PresenceTracker.Protocol.Node;
+using PresenceTracker.Reading;
+
+namespace PresenceTracker.Storage;
+
+/// <summary>
+/// Merges the ban table with the store, in both directions. Every node writes every decision that it learns of, so that a decision is
+/// stored even if the node that made it cannot do so.
+/// </summary>
+internal sealed class BanStorage(ITrackerStore store, INodeContext node, BanView bans)
+{
+    private const int BatchSize = 1_000;
+
+    // Never larger than the ban table, because a register that leaves the table is removed here too.
+    private readonly ConcurrentDictionary<BanKey, BanValue> _pending = new();
+
+    public int PendingCount => _pending.Count;
+
+    public void OnPublished(BanKey key, BanValue value, bool isFromStore)
+    {
+        if (value == BanValue.None)
+            _pending.TryRemove(key, out _);
+        else if (!isFromStore)
+            _pending[key] = value;
+    }
+
+    /// <summary>Reads the stored bans, and queues those that the store lacks, for example after it was restored from a backup.</summary>
+    public async Task LoadAsync()
+    {
+        var since = (node.Clock.GetUtcNow() - new BanOptions().KeptFor).UtcTicks;
+        var rows = RegistersOf(await StoreCall.RunAsync(token => store.ReadBansAsync(since, token)));
+        var stored = rows.ToDictionary();
+        foreach (var register in bans.Registers)
+        {
+            if (stored.GetValueOrDefault(register.Key) == register.Value)
+                _pending.TryRemove(register);
+            else
+                _pending.TryAdd(register.Key, register.Value);
+        }
+
+        Tell(new BanStoreInput.Read(rows));
+    }
+
+    public async Task WriteAsync()
+    {
+        foreach (var batch in _pending.ToArray().Chunk(BatchSize))
+        {
+            var rows = Array.ConvertAll(batch, register => RowOf(register.Key, register.Value));
+            var merged = await StoreCall.RunAsync(token => store.MergeBansAsync(rows, token));
+
+            // The store remembers an unban for longer than the table does.
+            if (RegistersOf(merged.Except(rows)) is { IsEmpty: false } newer)
+                Tell(new BanStoreInput.Read(newer));
+            foreach (var register in batch)
+                _pending.TryRemove(register);
+        }
+    }
+
+    /// <summary>Lets the node become ready with the bans of a peer.</summary>
+    public void ReportUnavailable() => Tell(new BanStoreInput.Unavailable());
+
+    private void Tell(BanStoreInput input)
+    {
+        if (!node.Stopped.IsCompleted)
+            node[Part.Bans].Tell(input, ActorRefs.NoSender);
+    }
+
+    private static StoredBan RowOf(BanKey key, BanValue value) =>
+        new(key.Key, key.Topic, value.Stamp, value.Until, value.Reason, value.KeepUntil, value.UnstampedUntil);
+
+    private static ImmutableArray<KeyValuePair<BanKey, BanValue>> RegistersOf(IEnumerable<StoredBan> rows) =>
+        [
+            .. rows.Select(StoredRows.Validated)
+                .Select(row =>
+                    KeyValuePair.Create(
+                        new BanKey(row.Key, row.Topic),
+                        new BanValue(row.Stamp, row.Until, row.Reason, row.KeepUntil, row.UnstampedUntil)
+                    )
+                ),
+        ];
+}

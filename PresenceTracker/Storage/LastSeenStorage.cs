@@ -1,0 +1,99 @@
+using PresenceTracker.Protocol.LastSeen;
+using PresenceTracker.Reading;
+
+namespace PresenceTracker.Storage;
+
+/// <summary>Reads and writes last-seen rows and this node's heartbeat. <see cref="LastSeenBacklog"/> decides what to write.</summary>
+internal sealed class LastSeenStorage(ITrackerStore store, INodeContext node, LastSeenTimes times, StoreHealth health)
+{
+    private const int LargeBatchRows = 2_000;
+    private const int KeysPerLookup = 1_000;
+
+    private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan BusyInterval = TimeSpan.FromSeconds(4.5);
+    private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(2);
+
+    // In a shared database, a long transaction would block the other nodes.
+    private readonly int _batchSize = store.IsShared ? 10_000 : 60_000;
+    private readonly long _nodeId = (long)node.StartedAs.Incarnation.ProcessId | 1;
+
+    // Clients cause lookups, and must not use up the database's connections.
+    private readonly SemaphoreSlim _lookups = new(4);
+    private DateTimeOffset _heartbeat = node.Clock.GetUtcNow();
+    private int _largeBatchesInARow;
+
+    public Task<List<StoredLastSeen>> ReadRecentAsync() =>
+        StoreCall.RunAsync(async token =>
+            (await store.ReadRecentLastSeenAsync(new LastSeenOptions().KeysMin, token)).Select(StoredRows.Validated).ToList()
+        );
+
+    /// <summary>Writes one batch.</summary>
+    /// <param name="isUrgent">Whether to write even if nothing is due.</param>
+    /// <returns>False if another batch is due.</returns>
+    public async Task<bool> WriteAsync(bool isUrgent)
+    {
+        var now = node.Clock.GetUtcNow();
+        if (!isUrgent && !IsDue((now - _heartbeat).Duration()))
+            return true;
+
+        var rows = times.TakeUnstored(_batchSize);
+        _largeBatchesInARow = rows.Count >= LargeBatchRows ? _largeBatchesInARow + 1 : 0;
+
+        // While a leave is pending, a new heartbeat would date its user too late.
+        var isLast = rows.Count < _batchSize;
+        var heartbeat = isLast ? now : _heartbeat;
+        var isStored = false;
+        try
+        {
+            await StoreCall.RunAsync(token => store.MergeLastSeenAsync(_nodeId, heartbeat.UtcTicks, rows, token));
+            (isStored, _heartbeat) = (true, heartbeat);
+            return isLast;
+        }
+        finally
+        {
+            times.CompleteWrite(isStored);
+        }
+    }
+
+    /// <summary>Returns the stored times in UTC ticks. It omits those that it cannot read, as an error would expose hidden users.</summary>
+    public async Task<Dictionary<string, long>> LookUpAsync(IEnumerable<string> keys, CancellationToken cancellationToken)
+    {
+        Dictionary<string, long> found = new(StringComparer.Ordinal);
+        try
+        {
+            foreach (var batch in keys.Chunk(KeysPerLookup))
+            {
+                var reading = StoreCall.RunAsync(token => ReadAsync(batch, token), LookupTimeout);
+                foreach (var row in await reading.WaitAsync(cancellationToken).ConfigureAwait(false))
+                    found[row.Key] = StoredRows.Validated(row).At;
+            }
+        }
+        catch (Exception error) when (!cancellationToken.IsCancellationRequested)
+        {
+            health.LookupFailed(error);
+        }
+
+        return found;
+    }
+
+    // A local file costs this node CPU time for each page that a batch touches. Under sustained load, larger batches share more pages.
+    private bool IsDue(TimeSpan sinceHeartbeat)
+    {
+        var pending = times.Backlog.Count;
+        var isBusy = !store.IsShared && _largeBatchesInARow >= 3 && pending >= LargeBatchRows;
+        return pending == 0 ? sinceHeartbeat >= HeartbeatInterval : !isBusy || sinceHeartbeat >= BusyInterval;
+    }
+
+    private async Task<IReadOnlyList<StoredLastSeen>> ReadAsync(string[] keys, CancellationToken cancellationToken)
+    {
+        await _lookups.WaitAsync(cancellationToken);
+        try
+        {
+            return await store.ReadLastSeenAsync(keys, cancellationToken).WaitAsync(cancellationToken);
+        }
+        finally
+        {
+            _lookups.Release();
+        }
+    }
+}
