@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Components.Authorization;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Errors;
 using PresenceTracker.SignalR.Sessions;
+using PresenceTracker.SignalR.Sessions.Core;
 
 namespace PresenceTracker.Blazor;
 
@@ -25,7 +26,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
 
     public CircuitClient(SessionRegistry sessions, CircuitPolicy policy, AuthenticationStateProvider? users = null)
     {
-        (_sessions, _policy, _users) = (sessions, policy, users);
+        (_sessions, _policy, _users, AuthenticatedAt) = (sessions, policy, users, sessions.SignOuts?.Timestamp);
         users?.AuthenticationStateChanged += OnUserChanged;
     }
 
@@ -34,6 +35,8 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
     public ClientKind Kind => ClientKind.Blazor;
 
     public PresenceCaller Caller => _caller;
+
+    public long? AuthenticatedAt { get; private set; }
 
     public TimeSpan Silence { get; private set; }
 
@@ -94,6 +97,8 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
             var before = _caller.UserId;
             if (read > _appliedRead)
                 (_appliedRead, _caller) = (read, _caller with { UserId = userId, User = user });
+            if (changed is not null && before != _caller.UserId)
+                AuthenticatedAt = _sessions.SignOuts?.Timestamp;
             if (before is not null && before != _caller.UserId)
                 Revoke(spec => spec.Key == before, SignedOut);
             if (changed is not null || before != _caller.UserId)

@@ -6,6 +6,7 @@ using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Client.Connections;
 using PresenceTracker.SignalR.Errors;
 using PresenceTracker.SignalR.Sessions;
+using PresenceTracker.SignalR.Sessions.Core;
 
 namespace PresenceTracker.Blazor;
 

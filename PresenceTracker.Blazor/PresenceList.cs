@@ -8,6 +8,7 @@ using PresenceTracker.Protocol.Presences;
 using PresenceTracker.SignalR.Errors;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Sessions;
+using PresenceTracker.SignalR.Sessions.Core;
 
 namespace PresenceTracker.Blazor;
 

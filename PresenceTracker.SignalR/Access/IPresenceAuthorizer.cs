@@ -74,7 +74,9 @@ public interface IPresenceAuthorizer
     /// Decides whether the caller's presence in the topic is invisible: the user joins, reads and sends, but appears offline to all
     /// clients. Called for every join, for a new token and after <see cref="Tracker.ReauthorizeAsync"/>.
     /// </summary>
-    /// <remarks>False by default, unless the caller's <see cref="ClaimsPresenceAuthorizer">presence claim</see> has <c>invisible</c>.</remarks>
+    /// <remarks>
+    /// False by default, unless the caller's <see cref="ClaimsPresenceAuthorizer">presence claim</see> has <c>invisible</c>.
+    /// </remarks>
     ValueTask<bool> IsInvisibleAsync(PresenceCaller caller, string topic, string key, CancellationToken cancellationToken) =>
         new(ClaimsPresenceAuthorizer.FindClaim(caller)?.IsInvisible == true);
 

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Security.Claims;
 using System.Security.Cryptography;
 using System.Text;
@@ -24,14 +23,14 @@ internal sealed class SignOuts
     // Without the claim, the user's other devices and their next sign-in are rejected too.
     private static readonly TimeSpan RejectedWithoutClaimFor = TimeSpan.FromSeconds(5);
 
+    // A Blazor circuit keeps its principal until the page is reloaded, and can subscribe long after the sign-out.
+    private static readonly TimeSpan RememberedFor = TimeSpan.FromDays(1);
+
     private static readonly Refusal SignedOut = new(PresenceErrorCode.Unauthenticated, "The user has signed out.");
 
     private readonly TimeProvider _time;
     private readonly Dictionary<(string UserId, string SignInId), long> _endedAt = [];
     private readonly Queue<((string UserId, string SignInId) SignIn, long At)> _oldestFirst = [];
-
-    // A Blazor circuit keeps its principal until the page is reloaded.
-    private readonly ConditionalWeakTable<ClaimsPrincipal, Refusal> _rejectedPrincipals = [];
 
     public SignOuts(Tracker tracker, TimeProvider? time = null)
     {
@@ -39,8 +38,10 @@ internal sealed class SignOuts
         tracker.Events.SignedOut += Add;
     }
 
-    /// <summary>Raised with the user ID, once <see cref="RefusalOf(string, ClaimsPrincipal)"/> rejects the sign-in.</summary>
+    /// <summary>Raised with the user ID, once <see cref="RefusalOf(string, ClaimsPrincipal, long?)"/> rejects the sign-in.</summary>
     public event Action<string>? Added;
+
+    public long Timestamp => _time.GetTimestamp();
 
     public static void AddTo(IServiceCollection services) => services.AddHostedService<Starter>().TryAddSingleton<SignOuts>();
 
@@ -57,24 +58,24 @@ internal sealed class SignOuts
         return context.RequestServices.GetService<SignOuts>()?.RefusalOf(userId, context.User);
     }
 
+    /// <param name="authenticatedAt">The <see cref="Timestamp"/> at which the principal was authenticated; null for now.</param>
     /// <returns>Null unless the user has signed out.</returns>
-    public Refusal? RefusalOf(string? userId, ClaimsPrincipal? user)
+    public Refusal? RefusalOf(string? userId, ClaimsPrincipal? user, long? authenticatedAt = null)
     {
         if (userId is null || user is null)
             return null;
-        if (_rejectedPrincipals.TryGetValue(user, out var refusal))
-            return refusal;
 
         var signInId = SignInIdOf(user);
         var rejectedFor = signInId == "" ? RejectedWithoutClaimFor : RejectedFor;
         lock (_endedAt)
         {
-            if (!_endedAt.TryGetValue((userId, signInId), out var at) || _time.GetElapsedTime(at) >= rejectedFor)
+            if (
+                !_endedAt.TryGetValue((userId, signInId), out var at)
+                || _time.GetElapsedTime(at, authenticatedAt ?? Timestamp) >= rejectedFor
+            )
                 return null;
         }
 
-        if (signInId != "")
-            _rejectedPrincipals.TryAdd(user, SignedOut);
         return SignedOut;
     }
 
@@ -83,7 +84,7 @@ internal sealed class SignOuts
         lock (_endedAt)
         {
             while (
-                _oldestFirst.TryPeek(out var oldest) && (_oldestFirst.Count >= CountMax || _time.GetElapsedTime(oldest.At) >= RejectedFor)
+                _oldestFirst.TryPeek(out var oldest) && (_oldestFirst.Count >= CountMax || _time.GetElapsedTime(oldest.At) >= RememberedFor)
             )
             {
                 _oldestFirst.Dequeue();

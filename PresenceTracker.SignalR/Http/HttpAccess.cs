@@ -43,7 +43,9 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
     }
 
     /// <summary>The keys that appear offline to the caller. Nothing is hidden from a backend, or on the admin page.</summary>
-    /// <exception cref="PresenceRefusedException">The authorizer rejected the caller, failed, timed out or returned too many keys.</exception>
+    /// <exception cref="PresenceRefusedException">
+    /// The authorizer rejected the caller, failed, timed out or returned too many keys.
+    /// </exception>
     public async Task<HiddenKeys> HiddenKeysAsync(HttpContext context) =>
         HasApiKey(context) || IsAdminPage(context)
             ? HiddenKeys.None

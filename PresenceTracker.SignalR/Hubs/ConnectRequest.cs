@@ -30,5 +30,8 @@ internal sealed class ConnectRequest(HttpContext connect)
 
     private static IEnumerable<KeyValuePair<string, StringValues>> WithoutCredentials(
         IEnumerable<KeyValuePair<string, StringValues>> all
-    ) => all.Where(entry => !CredentialNames.Contains(entry.Key));
+    ) => all.Where(entry => !CredentialNames.Contains(entry.Key) && !entry.Value.Any(HasJwt));
+
+    // A scheme can read its token from any header or parameter. Every JWT starts with the Base64 form of {".
+    private static bool HasJwt(string? value) => value?.Contains("eyJ", StringComparison.Ordinal) == true && value.AsSpan().Count('.') >= 2;
 }

@@ -14,8 +14,9 @@ internal sealed class HubIdentity
     private readonly IConnectionUserFeature? _user;
     private readonly Credentials _initialCredentials;
     private readonly PresenceCaller _initialCaller;
+    private readonly bool _isRenewable;
 
-    // Null if the connection's endpoint does not support renewal.
+    // Null unless tokens are renewed in place.
     private readonly HubTokenValidator? _tokens;
     private ClaimsPrincipal? _lastCheckedUser;
     private volatile Renewal? _renewal;
@@ -25,7 +26,9 @@ internal sealed class HubIdentity
         var connection = client.Connection;
         (_client, _initialCredentials, _options) = (client, credentials, options);
         _user = connection.Features.Get<IConnectionUserFeature>();
-        _tokens = HubTokenValidator.For(connection.GetHttpContext());
+        var request = connection.GetHttpContext();
+        _isRenewable = request?.GetEndpoint()?.Metadata.Contains(HubTokenValidator.RenewableEndpoint) == true;
+        _tokens = _isRenewable && options.RenewTokensInPlace ? new HubTokenValidator(request!) : null;
         _initialCaller = new PresenceCaller(connection.ConnectionId, connection.UserIdentifier, _user?.User ?? connection.User);
         _lastCheckedUser = _initialCaller.User;
     }
@@ -43,7 +46,7 @@ internal sealed class HubIdentity
             }
         : _initialCredentials;
 
-    public bool WasRenewed => _renewal is not null;
+    public bool WasRenewed => _renewal is not null || LaterRequestUser is not null;
 
     private ClientSession Session => _client.Session;
 
@@ -76,15 +79,17 @@ internal sealed class HubIdentity
     /// <returns>The seconds until the connection's authentication expires; null if it does not.</returns>
     public async Task<double?> RenewTokenAsync(string? token)
     {
-        var tokens = _tokens ?? throw HubTokenValidator.NotRenewable.ToException();
+        if (!_isRenewable)
+            throw HubTokenValidator.NotRenewable.ToException();
+
         if (token is not null)
         {
             // Only a new connection passes through the application's middleware and proxies.
-            if (!Session.Registry.Options.RenewTokensInPlace)
+            if (_tokens is null)
                 throw HubTokenValidator.NotEnabled.ToException();
 
             Session.Limits.TakeCall();
-            Accept(await tokens.ValidateAsync(token, _client.Aborted));
+            Accept(await _tokens.ValidateAsync(token, _client.Aborted));
             await _client.Presences.IdentityChangedAsync();
         }
 

@@ -25,9 +25,9 @@ internal sealed partial class HubTokenValidator
     private readonly ConnectRequest _connect;
     private readonly ILogger _logger;
 
-    private HubTokenValidator(HttpContext connect, Endpoint endpoint)
+    public HubTokenValidator(HttpContext connect)
     {
-        (_authenticator, _endpoint, _connect) = (new(connect), endpoint, new(connect));
+        (_authenticator, _endpoint, _connect) = (new(connect), connect.GetEndpoint()!, new(connect));
         _logger = connect.RequestServices.GetRequiredService<ILogger<HubTokenValidator>>();
     }
 
@@ -38,10 +38,6 @@ internal sealed partial class HubTokenValidator
 
     public static Refusal NotEnabled { get; } =
         Refusal.Invalid($"Reconnect with the new token, or set {nameof(PresenceHubOptions.RenewTokensInPlace)} on the server.");
-
-    /// <returns>Null if the connection's endpoint does not support renewal.</returns>
-    public static HubTokenValidator? For(HttpContext? connect) =>
-        connect?.GetEndpoint() is { } endpoint && endpoint.Metadata.Contains(RenewableEndpoint) ? new(connect, endpoint) : null;
 
     /// <exception cref="PresenceException">The token is rejected, or could not be checked.</exception>
     public async Task<ValidatedToken> ValidateAsync(string token, CancellationToken aborted)

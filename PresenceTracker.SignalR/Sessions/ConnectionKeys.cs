@@ -11,7 +11,9 @@ internal sealed class ConnectionKeys(ClientSession session, IFeedClient client)
 
     private volatile Upload? _upload;
 
-    /// <summary>Looks up a value for each key, if the client may watch them. A key that must appear offline gets the default value.</summary>
+    /// <summary>
+    /// Looks up a value for each key, if the client may watch them. A key that must appear offline gets the default value.
+    /// </summary>
     /// <param name="read">Receives the distinct keys that are not hidden.</param>
     public async Task<IReadOnlyDictionary<string, T>> LookUpAsync<T>(
         IReadOnlyCollection<string> keys,

@@ -13,7 +13,9 @@ internal sealed class FeedSource(Func<Attempt, CancellationToken, Task<ITopicFol
 
     public Func<Attempt, CancellationToken, Task<ITopicFollower>> Open => open;
 
-    /// <summary>Replaces the check for the right to list. Returns <see cref="AuthorizerAnswer.Omitted"/>, or throws to reject the feed.</summary>
+    /// <summary>
+    /// Replaces the check for the right to list. Returns <see cref="AuthorizerAnswer.Omitted"/>, or throws to reject the feed.
+    /// </summary>
     public Func<Attempt, CancellationToken, Task<ImmutableDictionary<string, Refusal>>>? Authorize { get; init; }
 
     /// <summary>For a view, its query.</summary>

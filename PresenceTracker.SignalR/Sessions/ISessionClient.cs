@@ -11,6 +11,9 @@ internal interface ISessionClient
     /// <summary>The current credentials. Call <see cref="ClientSession.Identify"/> after they change.</summary>
     Credentials Credentials => default;
 
+    /// <summary>The <see cref="SignOuts.Timestamp"/> of its authentication, if that can be long before the session starts.</summary>
+    long? AuthenticatedAt => null;
+
     /// <summary>Canceled when the connection has broken.</summary>
     CancellationToken Aborted => default;
 

@@ -15,7 +15,9 @@ internal sealed class MessageSend(
     MessageListener? except = null
 )
 {
-    /// <summary>Publishing starts in the order of the calls. The topic's next call does not wait for backpressure from other nodes.</summary>
+    /// <summary>
+    /// Publishing starts in the order of the calls. The topic's next call does not wait for backpressure from other nodes.
+    /// </summary>
     public async Task RunAsync()
     {
         // Counted before authorization, so that rejected messages count too.

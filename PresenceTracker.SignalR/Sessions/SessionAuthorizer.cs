@@ -5,7 +5,7 @@ internal readonly struct SessionAuthorizer(ClientSession session)
 {
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(5);
 
-    // Shorter than the 30 s after which our clients give up a connection that does not reply.
+    // Shorter than the time after which our clients give up a connection that does not reply.
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(20);
 
     /// <exception cref="PresenceException">The attempt is rejected.</exception>

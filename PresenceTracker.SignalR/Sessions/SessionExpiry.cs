@@ -1,6 +1,8 @@
 namespace PresenceTracker.SignalR.Sessions;
 
-/// <summary>Closes a session when its token expires, or when a socket that must authenticate has not done so in time. Thread-safe.</summary>
+/// <summary>
+/// Closes a session when its token expires, or when a socket that must authenticate has not done so in time. Thread-safe.
+/// </summary>
 internal sealed class SessionExpiry(ClientSession session) : IDisposable
 {
     // A Supabase client connects first and authenticates later.

@@ -22,7 +22,6 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
     private readonly ConcurrentDictionary<string, ClientSession> _sessions = new(StringComparer.Ordinal);
     private readonly Dictionary<string, HashSet<ClientSession>> _byUser = new(StringComparer.Ordinal);
     private readonly ILogger _logger;
-    private readonly SignOuts? _signOuts;
 
     public SessionRegistry(
         Tracker tracker,
@@ -50,7 +49,7 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
             OfOwner(id)?.Driver.Post(new SessionInput.Called(SlotId.OfTopic(topic), new NoteUntrackedCall()));
         tracker.Events.ConnectionPresenceRemoved += OnPresenceRemoved;
         tracker.ConnectionRemoved += OnConnectionRemoved;
-        _signOuts = signOuts;
+        SignOuts = signOuts;
         signOuts?.Added += userId => Array.ForEach(Of(userId), CloseIfSignedOut);
         tracker.UserRemoved += (userId, reason) => Array.ForEach(Of(userId), session => session.Close(Kicked(reason)));
         tracker.BanChanged += (key, _) => Array.ForEach(Of(key), session => session.Reauthorize());
@@ -62,6 +61,8 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
     public TimeProvider Time { get; }
 
     public Tracker Tracker { get; }
+
+    public SignOuts? SignOuts { get; }
 
     public BackgroundTasks Background => Tracker.Background;
 
@@ -132,7 +133,7 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
     public void CloseIfSignedOut(ClientSession session)
     {
         var caller = session.Client.Caller;
-        if (_signOuts?.RefusalOf(caller.UserId, caller.User) is { } signedOut)
+        if (SignOuts?.RefusalOf(caller.UserId, caller.User, session.Client.AuthenticatedAt) is { } signedOut)
             session.Close(signedOut);
     }
 

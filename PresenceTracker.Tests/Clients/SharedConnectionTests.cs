@@ -27,7 +27,7 @@ public sealed class SharedConnectionTests : WebServerTest
         await _client.StartAsync().InTime();
     }
 
-    // The client's clock stands still, so no timeout can complete the join.
+    // The client's clock is frozen, so no timeout can complete the join.
     [Fact]
     public async Task A_join_inside_an_event_handler_completes_with_its_list()
     {

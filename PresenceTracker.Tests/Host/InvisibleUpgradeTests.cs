@@ -9,7 +9,7 @@ public sealed class InvisibleUpgradeTests
 {
     private const string Room = "room:1";
 
-    [LongFact]
+    [Fact]
     public async Task An_older_Host_that_joins_later_never_learns_of_invisible_presences()
     {
         using var release = HostFolder.OfRelease("0.3.0");

@@ -29,12 +29,7 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
 
         // The request travels as a disconnect of a placeholder presence. The receiver recognizes it by its owner.
         var nodes = nodesByIsDown[false].Append(runtime.Directory.Self);
-        var requests = nodes.Select(request.To);
-
-        // Nodes before release 0.5 ignore a sign-out, so they kick the user instead.
-        if (endedSignInId is not null)
-            requests = requests.Concat(nodes.Select(node => UserConnections.ToDisconnect(node, userId)));
-
+        var requests = nodes.SelectMany(request.To);
         var result = await forwarding
             .SendToHoldersAsync(HolderAction.Disconnect, requests, text: "", CancellationToken.None)
             .ConfigureAwait(false);
@@ -102,7 +97,7 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
     {
         try
         {
-            var requests = batch.Select(request => request.To(node));
+            var requests = batch.SelectMany(request => request.To(node));
             return await forwarding.SendToHoldersAsync(HolderAction.Disconnect, requests, text: "", CancellationToken.None)
                 is { Unanswered: [] };
         }
@@ -115,7 +110,10 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
 
     private readonly record struct Request(string UserId, string? EndedSignInId)
     {
-        public Presence To(NodeId node) =>
-            EndedSignInId is null ? UserConnections.ToReauthorize(node, UserId) : UserConnections.ToSignOut(node, UserId, EndedSignInId);
+        // Nodes before release 0.5 ignore a sign-out, so they kick the user instead.
+        public Presence[] To(NodeId node) =>
+            EndedSignInId is null
+                ? [UserConnections.ToReauthorize(node, UserId)]
+                : [UserConnections.ToSignOut(node, UserId, EndedSignInId), UserConnections.ToDisconnect(node, UserId)];
     }
 }

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using PresenceTracker.SignalR.Feeds;
 
-namespace PresenceTracker.SignalR.Sessions;
+namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>One try to apply a change to a slot. It is valid for one epoch.</summary>
 /// <param name="call">Null for a recheck of the slot's subscription.</param>

@@ -1,4 +1,4 @@
-namespace PresenceTracker.SignalR.Sessions;
+namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>The users who must appear offline to a client. They are loaded before its first read, and again in each epoch.</summary>
 internal sealed class HiddenKeysState(SessionCore core)

@@ -1,6 +1,6 @@
 using PresenceTracker.SignalR.Hubs;
 
-namespace PresenceTracker.SignalR.Sessions;
+namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>The facts that a <see cref="SessionCore"/> reads from the node's memory. No member waits or calls application code.</summary>
 internal interface ISessionRules

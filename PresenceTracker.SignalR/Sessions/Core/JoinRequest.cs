@@ -1,6 +1,6 @@
 using PresenceTracker.SignalR.Feeds;
 
-namespace PresenceTracker.SignalR.Sessions;
+namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>The presence that a connection wants in a topic, and what it wants to receive. Every join and watch is one.</summary>
 /// <param name="Key">The key to be present under; null for no presence.</param>

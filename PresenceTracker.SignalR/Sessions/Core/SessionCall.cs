@@ -1,4 +1,4 @@
-namespace PresenceTracker.SignalR.Sessions;
+namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>A request to change a slot, or to act in order with its changes.</summary>
 internal abstract record SessionCall

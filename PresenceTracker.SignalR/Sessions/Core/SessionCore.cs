@@ -1,6 +1,6 @@
 using PresenceTracker.Owners;
 
-namespace PresenceTracker.SignalR.Sessions;
+namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>
 /// Makes every decision of one client's session. It holds the identity, the epoch, the hidden keys and the subscriptions, and has no lock,
@@ -18,7 +18,9 @@ internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? ow
     // A Supabase client can switch users on one connection, and each of them is remembered.
     private const int UsersMax = 16;
 
-    /// <summary>A client that keeps raising its epoch must not put off a revocation. After this time without an answer, access ends.</summary>
+    /// <summary>
+    /// A client that keeps raising its epoch must not put off a revocation. After this time without an answer, access ends.
+    /// </summary>
     public static readonly TimeSpan OutdatedMax = TimeSpan.FromSeconds(10);
 
     private static readonly Refusal TooManyCalls = new(

@@ -1,9 +1,11 @@
 using PresenceTracker.Owners;
 using PresenceTracker.SignalR.Feeds;
 
-namespace PresenceTracker.SignalR.Sessions;
+namespace PresenceTracker.SignalR.Sessions.Core;
 
-/// <summary>What a <see cref="SessionCore"/> asks its driver to do. The driver starts effects in order, except for <see cref="Work"/>.</summary>
+/// <summary>
+/// What a <see cref="SessionCore"/> asks its driver to do. The driver starts effects in order, except for <see cref="Work"/>.
+/// </summary>
 internal abstract record SessionEffect
 {
     /// <summary>An effect that runs application code, which can block. It can start late, and always ends with one input.</summary>
@@ -28,7 +30,9 @@ internal abstract record SessionEffect
 
     public sealed record StartFeed(ITopicFollower Feed) : SessionEffect;
 
-    /// <summary>An effect that ends with <see cref="SessionInput.CleanedUp"/>. The slot's next feed, reply or notice waits for it.</summary>
+    /// <summary>
+    /// An effect that ends with <see cref="SessionInput.CleanedUp"/>. The slot's next feed, reply or notice waits for it.
+    /// </summary>
     public abstract record Cleanup(Slot Slot) : SessionEffect;
 
     /// <summary>Mutes the feed at once. It is done when no write for the feed is in progress.</summary>

@@ -1,4 +1,4 @@
-namespace PresenceTracker.SignalR.Sessions;
+namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>Everything that can happen to a <see cref="SessionCore"/>.</summary>
 internal abstract record SessionInput

@@ -1,8 +1,8 @@
-namespace PresenceTracker.SignalR.Sessions;
+namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>
 /// The life cycle of one subscription: a join, a list, a listener, a view or a friends list. A slot runs its calls in order, one
-/// <see cref="Sessions.Attempt"/> at a time, and does not wait for other slots. A rejected call changes nothing.
+/// <see cref="Attempt"/> at a time, and does not wait for other slots. A rejected call changes nothing.
 /// </summary>
 internal sealed class Slot(SlotId id, SessionCore core)
 {

@@ -1,6 +1,6 @@
 using PresenceTracker.SignalR.Feeds;
 
-namespace PresenceTracker.SignalR.Sessions;
+namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>
 /// The subscription that is in effect in a slot. It orders what the client observes of a change: the previous feeds and presence end, then

@@ -1,4 +1,4 @@
-namespace PresenceTracker.SignalR.Sessions;
+namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>Identifies a <see cref="Slot"/> within its session.</summary>
 internal readonly record struct SlotId(SlotKind Kind, string Name = "")

@@ -1,7 +1,7 @@
 using PresenceTracker.Owners;
 using PresenceTracker.SignalR.Feeds;
 
-namespace PresenceTracker.SignalR.Sessions;
+namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>What a client has, or asks for, in one <see cref="Slot"/>: a presence, feeds, or both.</summary>
 /// <param name="Topic">Null if the subscription is not about a single topic.</param>
@@ -37,7 +37,9 @@ internal sealed record SubscriptionSpec(string? Topic)
     /// <summary>Whether a join does not replace the right to list. A Supabase channel reads the topic before it tracks.</summary>
     public bool NeedsListAccess { get; init; }
 
-    /// <summary>For a protocol that cannot join without a list: if this key may only publish, the join succeeds with silent feeds.</summary>
+    /// <summary>
+    /// For a protocol that cannot join without a list: if this key may only publish, the join succeeds with silent feeds.
+    /// </summary>
     public string? PublishOnlyKey { get; init; }
 
     /// <summary>Whether other code has untracked the presence. A resumed connection must not restore it.</summary>

@@ -1,7 +1,7 @@
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs;
 
-namespace PresenceTracker.SignalR.Sessions;
+namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>A call of a hub or socket connection about one topic.</summary>
 internal abstract record TopicCall : SessionCall

@@ -1,4 +1,4 @@
-namespace PresenceTracker.SignalR.Sessions;
+namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>Limits the meta updates of one presence. Of several within one interval, only the last is published.</summary>
 internal sealed class UpdateThrottle(TimeSpan interval)

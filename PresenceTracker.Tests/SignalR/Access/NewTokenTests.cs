@@ -73,6 +73,7 @@ public sealed class NewTokenTests : WebServerTest
         await client.CallAsync("List", Staff);
 
         await client.CallAsync("Refresh", "guest");
+        Assert.False((await client.CallAsync("IsStaff")).GetBoolean());
         await client.AssertRejectedAsync("Staff only.", "Join", Staff, null, null);
 
         await client.CallAsync("Refresh", "staff");
@@ -299,6 +300,8 @@ public sealed class NewTokenTests : WebServerTest
 
     private sealed class RefreshingHub(HubPresence presence) : PresenceHub(presence)
     {
+        public bool IsStaff() => Context.User!.IsInRole("staff");
+
         public void Refresh(string role) =>
             Context.Features.Get<IConnectionUserFeature>()!.User = new ClaimsPrincipal(
                 new ClaimsIdentity([new Claim(ClaimTypes.NameIdentifier, "ann"), new Claim(ClaimTypes.Role, role)], "token")

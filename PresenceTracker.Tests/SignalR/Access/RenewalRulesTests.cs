@@ -76,6 +76,16 @@ public sealed class RenewalRulesTests : WebServerTest
         Assert.DoesNotContain(_token, JsonSerializer.Serialize(_filteredArguments), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_token_in_a_custom_parameter_of_the_first_request_does_not_stand_in_for_the_next()
+    {
+        await ConnectAsync(inPlace: true, $"&jwt={_token}");
+
+        await RenewAsync("guest");
+
+        Assert.Equal("Denied.", (await Assert.ThrowsAsync<HubException>(() => JoinAsync(Room))).Message);
+    }
+
     private static string Token(string role) =>
         TestJwts.Hs256(
             JsonSerializer.Serialize(
@@ -109,6 +119,7 @@ public sealed class RenewalRulesTests : WebServerTest
         };
         jwt.Events = new()
         {
+            OnMessageReceived = received => Task.FromResult(received.Token = received.Request.Query["jwt"]),
             OnTokenValidated = validated =>
             {
                 AddTenant(validated.Principal!, $"{validated.Request.Query["tenant"]}");
@@ -126,7 +137,7 @@ public sealed class RenewalRulesTests : WebServerTest
         return _client.RenewTokenAsync().InTime();
     }
 
-    private async Task ConnectAsync(bool inPlace)
+    private async Task ConnectAsync(bool inPlace, string query = "")
     {
         var filter = DelegateHubFilter.Denying(call =>
         {
@@ -141,7 +152,7 @@ public sealed class RenewalRulesTests : WebServerTest
                 authorizer: new TenantAuthorizer()
             )
         );
-        var connection = new HubConnectionBuilder().WithUrl(new Uri(app.Hub, "?tenant=query"), http =>
+        var connection = new HubConnectionBuilder().WithUrl(new Uri(app.Hub, "?tenant=query" + query), http =>
         {
             http.AccessTokenProvider = () => Task.FromResult<string?>(_token);
             http.Headers["X-Tenant"] = "header";

@@ -3,6 +3,7 @@ using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Sending;
 using PresenceTracker.SignalR.Sessions;
+using PresenceTracker.SignalR.Sessions.Core;
 using PresenceTracker.Tests.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.SignalR.HiddenUsers;

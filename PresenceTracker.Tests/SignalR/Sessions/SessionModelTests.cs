@@ -64,7 +64,9 @@ public sealed class SessionModelTests
         }
     }
 
-    /// <summary>Compiles a copy of the core and the simulation. It has this assembly's name, which gives it access to internal types.</summary>
+    /// <summary>
+    /// Compiles a copy of the core and the simulation. It has this assembly's name, which gives it access to internal types.
+    /// </summary>
     private static Func<int, string?> CompileWith(string text, string replacement)
     {
         string[] folders = ["PresenceTracker.SignalR/Sessions/Core", "PresenceTracker.Tests/SignalR/Sessions/Model"];

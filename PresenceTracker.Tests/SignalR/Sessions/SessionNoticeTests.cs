@@ -1,3 +1,7 @@
+using Microsoft.AspNetCore.Components.Authorization;
+using Microsoft.AspNetCore.Http;
+using PresenceTracker.SignalR.Access;
+
 namespace PresenceTracker.Tests.SignalR.Sessions;
 
 /// <summary>A client learns of what the server has removed or rejected.</summary>
@@ -14,6 +18,23 @@ public sealed class SessionNoticeTests : SessionTest
 
         Assert.Matches("(presence_ended|phx_close).*Disconnected", await bob.UntilAsync("off topic"));
         await AssertReceivesOnlyAsync(bob, open: B, closed: A);
+    }
+
+    [Fact]
+    public async Task A_Blazor_page_from_before_a_sign_out_cannot_join_later_but_a_new_page_can()
+    {
+        await StartAsync();
+        var (idle, recorded) = (await OpenPageAsync("bob"), new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        App.Services.GetRequiredService<SignOuts>().Added += _ => recorded.TrySetResult();
+        var state = await idle.Services.GetRequiredService<AuthenticationStateProvider>().GetAuthenticationStateAsync();
+        await new DefaultHttpContext { RequestServices = App.Services, User = state.User }.SignOutOfPresenceAsync();
+        await recorded.Task.InTime();
+        Time.Advance(TimeSpan.FromMinutes(2));
+
+        await idle.Presence.JoinAsync(A);
+        await (await OpenPageAsync("bob")).Presence.JoinAsync(B);
+
+        Assert.Equal([B], Tracker.TopicsOf("bob"));
     }
 
     [Fact]

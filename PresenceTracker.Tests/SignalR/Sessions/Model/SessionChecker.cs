@@ -1,4 +1,4 @@
-using PresenceTracker.SignalR.Sessions;
+using PresenceTracker.SignalR.Sessions.Core;
 
 namespace PresenceTracker.Tests.SignalR.Sessions.Model;
 

@@ -1,6 +1,6 @@
 using PresenceTracker.SignalR.Errors;
 using PresenceTracker.SignalR.Feeds;
-using PresenceTracker.SignalR.Sessions;
+using PresenceTracker.SignalR.Sessions.Core;
 
 namespace PresenceTracker.Tests.SignalR.Sessions.Model;
 

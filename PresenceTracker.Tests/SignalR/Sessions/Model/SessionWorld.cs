@@ -1,7 +1,7 @@
 using PresenceTracker.SignalR.Errors;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs;
-using PresenceTracker.SignalR.Sessions;
+using PresenceTracker.SignalR.Sessions.Core;
 
 namespace PresenceTracker.Tests.SignalR.Sessions.Model;
 

@@ -1,9 +1,11 @@
 using PresenceTracker.SignalR.Errors;
-using PresenceTracker.SignalR.Sessions;
+using PresenceTracker.SignalR.Sessions.Core;
 
 namespace PresenceTracker.Tests.SignalR.Sessions.Model;
 
-/// <summary>Runs the production core. An effect reads the world when it starts, and its result arrives at any later time, or fails.</summary>
+/// <summary>
+/// Runs the production core. An effect reads the world when it starts, and its result arrives at any later time, or fails.
+/// </summary>
 internal sealed class SimulatedDriver
 {
     private readonly Queue<SessionEffect> _effects = new();
