@@ -17,14 +17,14 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget, PresenceH
     public bool RevealsSender(string name) => name == Typing || options.WithholdHiddenMessages;
 
     /// <summary>Subscribes the node to the topic. The listener receives nothing until it is started, and must be ended.</summary>
-    public MessageListener Add(string topic, ClientSession session, IMessageSink sink)
+    public MessageListener Add(string topic, Outbox outbox, HiddenKeysSource hiddenKeys, IMessageSink sink)
     {
         lock (_feeds)
         {
             if (!_feeds.TryGetValue(topic, out var feed))
                 _feeds[topic] = feed = new Feed(tracker, topic, Deliver);
             feed.References++;
-            return new MessageListener(this, feed, session.Outbox, session.HiddenKeys, sink);
+            return new MessageListener(this, feed, outbox, hiddenKeys, sink);
         }
     }
 

@@ -46,7 +46,7 @@ internal sealed class EventStream(
 
                 if (withMessages)
                 {
-                    sink.Listener = session.Registry.Messages.Add(topic, session, sink);
+                    sink.Listener = session.Registry.Messages.Add(topic, session.Outbox, session.HiddenKeys, sink);
                     await sink.Listener.Ready.WaitAsync(end.Token);
                 }
 

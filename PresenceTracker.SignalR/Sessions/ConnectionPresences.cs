@@ -120,7 +120,9 @@ internal sealed class ConnectionPresences(
     public async Task ListenAsync(string topic, IMessageSink sink)
     {
         Validate(topic, key: null, Meta.Empty);
-        var source = new FeedSource((_, _) => Task.FromResult<ITopicFollower>(Session.Registry.Messages.Add(topic, Session, sink)));
+        var source = new FeedSource(
+            (_, _) => Task.FromResult<ITopicFollower>(Session.Registry.Messages.Add(topic, Session.Outbox, Session.HiddenKeys, sink))
+        );
         var grant = (Grant)(await CallAsync(topic, new ListenCall(source)))!;
         await ((MessageListener)grant.Messages!).Ready.WaitAsync(Client.Aborted);
     }

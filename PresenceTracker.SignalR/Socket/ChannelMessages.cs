@@ -29,7 +29,7 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
     public async Task SubscribeAsync(ClientSession session)
     {
         _wrapsPayloads = session.Registry.Options.WrapSocketPayloads;
-        Listener = session.Registry.Messages.Add(channel.Room, session, this);
+        Listener = session.Registry.Messages.Add(channel.Room, session.Outbox, session.HiddenKeys, this);
         try
         {
             await Listener.Ready.WaitAsync(ReadyTimeout);

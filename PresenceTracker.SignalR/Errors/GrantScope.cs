@@ -1,4 +1,4 @@
-namespace PresenceTracker.SignalR.Access;
+namespace PresenceTracker.SignalR.Errors;
 
 /// <summary>What an authorizer grants when it denies full access to a topic.</summary>
 internal enum GrantScope
