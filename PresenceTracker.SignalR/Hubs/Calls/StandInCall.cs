@@ -8,8 +8,12 @@ namespace PresenceTracker.SignalR.Hubs.Calls;
 
 /// <summary>
 /// Runs one call of a newer method through the application's filters: first as each older call that it stands for, and then under its own
-/// name. The method runs once, after every pass has let it through, and every pass receives its outcome.
+/// name. The method runs once, after every pass has let it through.
 /// </summary>
+/// <remarks>
+/// The passes are nested, so that each receives the method's outcome. That fails with a filter that holds a lock, so a method without a
+/// fallback finishes each pass first. Such a method, a view, has no result and can stand for many calls.
+/// </remarks>
 internal sealed partial class StandInCall(
     HubInvocationContext call,
     PresenceMethod method,
@@ -53,7 +57,10 @@ internal sealed partial class StandInCall(
             var arrived = new TaskCompletionSource<HubInvocationContext>();
             var pass = RunOlderPassAsync(older, arrived);
             var filtered = await WaitForFiltersAsync(pass, arrived) ?? throw Unsupported($"A hub filter did not pass on {older.Method}");
-            _olderPasses.Add(pass);
+            if (method.HasFallback)
+                _olderPasses.Add(pass);
+            else
+                await pass;
             allowed.Add(new(filtered.HubMethodName, filtered.HubMethodArguments.ToArray()));
         }
 
@@ -67,7 +74,7 @@ internal sealed partial class StandInCall(
         await filters.RunAsync(new(call.Context, scope.ServiceProvider, call.Hub, hubMethods[older.Method], older.Arguments), filtered =>
         {
             arrived.TrySetResult(filtered);
-            return new(_outcome.Task);
+            return method.HasFallback ? new(_outcome.Task) : default;
         });
     }
 

@@ -151,6 +151,7 @@ public sealed class HubFilterTests : WebServerTest
         await client.AssertRejectedAsync("Call Join instead", "TrackPresence", Room, "ann", null);
 
         await client.JoinAsync("lobby", "ann");
+        await client.CallAsync("WatchPresenceView", "counts", new { topics = (string[])[Room, "lobby"] });
         Assert.Empty(_app.Tracker.List(Room));
     }
 
