@@ -38,6 +38,12 @@ if (args is [BaselineSocketProgram.Name])
     return 0;
 }
 
+if (args is [FirstPageProgram.Name, var version])
+{
+    await FirstPageProgram.RunAsync(version);
+    return 0;
+}
+
 var root = new RootCommand("Measures the tracker's performance, and compares it with alternatives and a baseline in the same run.")
 {
     ScenariosCommand.Create(),

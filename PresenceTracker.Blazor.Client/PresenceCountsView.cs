@@ -15,10 +15,14 @@ public sealed class PresenceCountsView : PresenceViewBase<IReadOnlyDictionary<st
     [EditorRequired]
     public IEnumerable<string>? Topics { get; set; }
 
+    /// <summary>The maximum number of <see cref="RoomCount.Users"/> of each topic, from 0 to 10. Default: 0.</summary>
+    [Parameter]
+    public int Preview { get; set; }
+
     private protected override HubView ApplyParameters(PresenceHubClient client, HubView? current)
     {
-        if (current is not HubCountsView view)
-            return client.WatchCounts(Topics ?? []);
+        if (current is not HubCountsView view || view.Preview != Preview)
+            return client.WatchCounts(Topics ?? [], Preview);
 
         view.SetTopics(Topics ?? []);
         return view;

@@ -20,12 +20,32 @@ public sealed class PresencePageView : PresenceViewBase<ListedPage>
     [Parameter]
     public int Limit { get; set; } = 50;
 
+    /// <inheritdoc cref="PresencePageQuery.Prefix"/>
+    [Parameter]
+    public string? Prefix { get; set; }
+
+    /// <inheritdoc cref="PresencePageQuery.Group"/>
+    [Parameter]
+    public string? Group { get; set; }
+
+    /// <inheritdoc cref="PresencePageQuery.KeepPlace"/>
+    [Parameter]
+    public bool KeepPlace { get; set; }
+
     private protected override HubView ApplyParameters(PresenceHubClient client, HubView? current)
     {
+        var query = new PresencePageQuery
+        {
+            Offset = Offset,
+            Limit = Limit,
+            Prefix = Prefix,
+            Group = Group,
+            KeepPlace = KeepPlace,
+        };
         if (current is not HubPageView view || view.Topic != Topic)
-            return client.WatchPage(Topic, Offset, Limit);
+            return client.WatchPage(Topic, query);
 
-        view.SetRange(Offset, Limit);
+        view.SetQuery(query);
         return view;
     }
 

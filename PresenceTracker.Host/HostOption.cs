@@ -221,6 +221,8 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
         new("hub.views-max", "NUMBER", "100", "Maximum number of open views per connection"),
         new("hub.view-keys-max", "NUMBER", "10000", "Maximum number of keys, page rows and counted topics in all views of a connection"),
         new("hub.sort-by", "FIELD", None, "Meta field by which pages are sorted, such as name. Without it, they are sorted by key"),
+        new("hub.sort-culture", "NAME", None, "Culture by which text is sorted, such as sv. Without it, Unicode's default order applies"),
+        new("hub.group-by", "FIELD", None, "Meta field by which pages count and select groups, such as role"),
         new("hub.hidden-keys-max", "NUMBER", "10000", "Maximum number of keys that can be hidden from one client"),
         new(
             "hub.diff-window-per-connection",

@@ -1,3 +1,4 @@
 using PresenceTracker.Host;
 
+OptionalIcu.EnableIfInstalled();
 return await HostProgram.RunAsync(args);

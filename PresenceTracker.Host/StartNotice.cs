@@ -1,7 +1,11 @@
+using System.Globalization;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Options;
 using PresenceTracker.Errors;
+using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.Views;
 
 namespace PresenceTracker.Host;
 
@@ -11,6 +15,7 @@ internal sealed partial class StartNotice(
     IServer server,
     IHostApplicationLifetime lifetime,
     HostSettings settings,
+    IOptions<PresenceHubOptions> hub,
     ILogger<StartNotice> logger
 ) : BackgroundService
 {
@@ -29,6 +34,8 @@ internal sealed partial class StartNotice(
             LogIgnoredTelemetryVariable(ignored.Name, ignored.Expected);
         if (settings.IsOpenThroughProxy)
             LogOpenThroughProxy(settings.AllowedHosts, HostOption.ApiKey.Argument, HostOption.Insecure.Argument);
+        if (hub.Value.SortBy is { } field)
+            ReportSortOrder(field);
 
         try
         {
@@ -46,6 +53,14 @@ internal sealed partial class StartNotice(
         {
             // The tracker logs why it stopped.
         }
+    }
+
+    private void ReportSortOrder(string field)
+    {
+        if (Collation.UsesIcu)
+            LogUnicodeOrder(field, hub.Value.SortCulture ?? "default", CultureInfo.InvariantCulture.CompareInfo.Version.FullVersion);
+        else
+            LogOrderWithoutIcu(field);
     }
 
     private string Addresses() => string.Join(", ", server.Features.GetRequiredFeature<IServerAddressesFeature>().Addresses);
@@ -79,6 +94,17 @@ internal sealed partial class StartNotice(
 
     [LoggerMessage(4205, LogLevel.Warning, "--jwt-allow-http is set. Anyone who can alter the traffic to the issuer can forge user tokens")]
     private partial void LogHttpKeysAllowed();
+
+    [LoggerMessage(4390, LogLevel.Information, "Pages are sorted by {Field} with Unicode collation (culture {Culture}, version {Version})")]
+    private partial void LogUnicodeOrder(string field, string culture, int version);
+
+    [LoggerMessage(
+        4391,
+        LogLevel.Warning,
+        "Pages are sorted by {Field} in code point order, ignoring case and accents, because ICU is missing or turned off. "
+            + "Install ICU (libicu) on all nodes for Unicode collation"
+    )]
+    private partial void LogOrderWithoutIcu(string field);
 
     [LoggerMessage(4320, LogLevel.Warning, "Ignoring the environment variable {Variable}. Expected {Expected}")]
     private partial void LogIgnoredTelemetryVariable(string variable, string expected);

@@ -3,15 +3,21 @@ using PresenceTracker.SignalR.Client.Subscriptions;
 
 namespace PresenceTracker.SignalR.Client;
 
-/// <summary>The number of users in each of several topics. Create it with <see cref="PresenceHubClient.WatchCounts"/>.</summary>
+/// <summary>The sizes of several topics. Create it with <see cref="PresenceHubClient.WatchCounts(IEnumerable{string})"/>.</summary>
 public sealed class HubCountsView : HubView
 {
+    private const int PreviewMax = 10;
+
     private readonly ViewSelection<RoomCount> _selection;
 
-    internal HubCountsView(Reconciler reconciler, IEnumerable<string> topics)
+    internal HubCountsView(Reconciler reconciler, IEnumerable<string> topics, int preview)
         : base(reconciler)
     {
-        _selection = new(reconciler.Views, topic: null, data => data.Counts);
+        if (preview is < 0 or > PreviewMax)
+            throw new ArgumentOutOfRangeException(nameof(preview), $"Invalid preview {preview}. Expected 0 to {PreviewMax}.");
+
+        Preview = preview;
+        _selection = new(reconciler.Views, topic: null, data => data.Counts, preview);
         SetTopics(topics);
     }
 
@@ -20,6 +26,9 @@ public sealed class HubCountsView : HubView
     /// By default, the server updates counts at most once per second.
     /// </summary>
     public ImmutableSortedDictionary<string, RoomCount> Counts => Loop.Read(() => _selection.Values);
+
+    /// <summary>The maximum number of <see cref="RoomCount.Users"/> of each topic.</summary>
+    public int Preview { get; }
 
     private protected override IEnumerable<(HubViewSubscription Subscription, bool HasResult)> Sources => _selection.Sources;
 
@@ -42,4 +51,8 @@ public sealed class HubCountsView : HubView
 /// <summary>The size of a topic.</summary>
 /// <param name="Keys">The number of users.</param>
 /// <param name="Metas">The number of their connections, such as tabs and devices.</param>
-public sealed record RoomCount(int Keys, int Metas);
+public sealed record RoomCount(int Keys, int Metas)
+{
+    /// <summary>The first users of the topic, in the server's sort order. Empty unless the view has a preview.</summary>
+    public ImmutableArray<ListedKey> Users { get; init; } = [];
+}

@@ -3,26 +3,28 @@ using PresenceTracker.SignalR.Client.Subscriptions;
 
 namespace PresenceTracker.SignalR.Client;
 
-/// <summary>A range of a topic's users, for a member list. Create it with <see cref="PresenceHubClient.WatchPage"/>.</summary>
+/// <summary>A range of users. Create it with <see cref="PresenceHubClient.WatchPage(string, PresencePageQuery)"/>.</summary>
 public sealed class HubPageView : HubView
 {
     private const int LimitMax = 500;
+    private const int PrefixLengthMax = 256;
+    private const int GroupLengthMax = 128;
 
     // Null after the view has been disposed.
     private HubViewSubscription? _subscription;
     private ListedPage _page = new([], Offset: 0, Total: 0);
 
-    internal HubPageView(Reconciler reconciler, string topic, int offset, int limit)
+    internal HubPageView(Reconciler reconciler, string topic, PresencePageQuery query)
         : base(reconciler)
     {
         Topic = NameLimits.CheckTopic(topic);
-        SetRange(offset, limit);
+        SetQuery(query);
     }
 
     /// <summary>The name of the topic.</summary>
     public string Topic { get; }
 
-    /// <summary>An immutable snapshot of <see cref="Users"/>, <see cref="Offset"/> and <see cref="Total"/> from the same moment.</summary>
+    /// <summary>An immutable snapshot of the users, the offset, the total and the groups from the same moment.</summary>
     public ListedPage Snapshot => Loop.Read(() => _page);
 
     /// <summary>The users in the range, ordered by key, or first by the meta field in the server's <c>SortBy</c> option.</summary>
@@ -31,15 +33,18 @@ public sealed class HubPageView : HubView
     /// <summary>The position of the first of <see cref="Users"/>. It changes when the users of a new range have arrived.</summary>
     public int Offset => Snapshot.Offset;
 
-    /// <summary>The number of users in the whole topic. By default, the server updates it at most once per second.</summary>
+    /// <summary>The number of users that match the query. By default, the server updates it at most once per second.</summary>
     public int Total => Snapshot.Total;
+
+    /// <inheritdoc cref="ListedPage.Groups"/>
+    public ImmutableSortedDictionary<string, int> Groups => Snapshot.Groups;
 
     private protected override IEnumerable<(HubViewSubscription Subscription, bool HasResult)> Sources =>
         _subscription is null ? [] : [(_subscription, _subscription.Data?.Query == _subscription.Desired)];
 
     /// <summary>
     /// Selects another range, without waiting for the server. The previous users stay until the new ones arrive. You can call it for every
-    /// scroll event: the client sends only the latest range, at most ten times per second.
+    /// scroll event: the client sends only the latest range, at most ten times per second. The rest of the query stays.
     /// </summary>
     /// <param name="offset">The number of users to skip; zero or more.</param>
     /// <param name="limit">The maximum number of users, from 1 to 500.</param>
@@ -47,19 +52,35 @@ public sealed class HubPageView : HubView
     /// <exception cref="ObjectDisposedException">The view or the client has been disposed.</exception>
     public void SetRange(int offset, int limit)
     {
-        if (offset < 0)
-            throw new ArgumentOutOfRangeException(nameof(offset), $"Invalid offset {offset}. Expected zero or more.");
-        if (limit is < 1 or > LimitMax)
-            throw new ArgumentOutOfRangeException(nameof(limit), $"Invalid limit {limit}. Expected 1 to {LimitMax}.");
+        CheckRange(offset, limit);
+        ChangeQuery(() => Request(_subscription!.Desired!.Page! with { Offset = offset, Limit = limit }));
+    }
 
-        ChangeQuery(() => (_subscription ??= Reconciler.Views.Subscribe(Refresh)).SetQuery(new(Topic, Names: null, offset, limit)));
+    /// <summary>Replaces the whole query, in the same way as <see cref="SetRange"/>. You can call it for every keystroke.</summary>
+    /// <exception cref="ArgumentException">A member of the query is outside its range. The view is unchanged.</exception>
+    /// <exception cref="ObjectDisposedException">The view or the client has been disposed.</exception>
+    public void SetQuery(PresencePageQuery query)
+    {
+        if (query is null)
+            throw new ArgumentNullException(nameof(query));
+
+        CheckRange(query.Offset, query.Limit);
+        CheckLength("prefix", query.Prefix, PrefixLengthMax);
+        CheckLength("group", query.Group, GroupLengthMax);
+        ChangeQuery(() => Request(query));
     }
 
     private protected override bool ReadData()
     {
         var data = _subscription?.Data;
-        var latest = new ListedPage(data?.UsersInPageOrder() ?? [], data?.Query.Offset ?? 0, data?.Total ?? 0);
-        if (latest.Offset == _page.Offset && latest.Total == _page.Total && latest.Users.SequenceEqual(_page.Users))
+        var latest = new ListedPage(data?.UsersInPageOrder() ?? [], data?.Offset ?? 0, data?.Total ?? 0)
+        {
+            Groups = data?.Groups ?? ListedPage.NoGroups,
+        };
+        if (
+            (latest.Offset, latest.Total, latest.Groups) == (_page.Offset, _page.Total, _page.Groups)
+            && latest.Users.SequenceEqual(_page.Users)
+        )
             return false;
 
         _page = latest;
@@ -71,10 +92,36 @@ public sealed class HubPageView : HubView
         _subscription?.SetQuery(null);
         _subscription = null;
     }
+
+    private static void CheckRange(int offset, int limit)
+    {
+        if (offset < 0)
+            throw new ArgumentOutOfRangeException(nameof(offset), $"Invalid offset {offset}. Expected zero or more.");
+        if (limit is < 1 or > LimitMax)
+            throw new ArgumentOutOfRangeException(nameof(limit), $"Invalid limit {limit}. Expected 1 to {LimitMax}.");
+    }
+
+    // Checked here, because SignalR closes the connection if pasted text exceeds its message size.
+    private static void CheckLength(string name, string? text, int lengthMax)
+    {
+        if (text?.Length > lengthMax)
+            throw new ArgumentException($"Invalid {name} of {text.Length} characters. Expected at most {lengthMax}.");
+    }
+
+    private void Request(PresencePageQuery query) =>
+        (_subscription ??= Reconciler.Views.Subscribe(Refresh)).SetQuery(new(Topic, Names: null, query));
 }
 
 /// <summary>A range of a topic's users.</summary>
 /// <param name="Users">The users, in the server's sort order.</param>
 /// <param name="Offset">The position of the first of them in the topic, starting at zero.</param>
-/// <param name="Total">The number of users in the whole topic.</param>
-public sealed record ListedPage(ImmutableArray<ListedKey> Users, int Offset, int Total);
+/// <param name="Total">The number of users in the topic that match the query.</param>
+public sealed record ListedPage(ImmutableArray<ListedKey> Users, int Offset, int Total)
+{
+    internal static readonly ImmutableSortedDictionary<string, int> NoGroups = ImmutableSortedDictionary.Create<string, int>(
+        StringComparer.Ordinal
+    );
+
+    /// <summary>The number of users in each group who match the prefix. Empty unless the server has the <c>GroupBy</c> option.</summary>
+    public ImmutableSortedDictionary<string, int> Groups { get; init; } = NoGroups;
+}

@@ -137,14 +137,25 @@ public sealed class PresenceHubClient : IAsyncDisposable
     /// <param name="limit">The maximum number of users, from 1 to 500.</param>
     /// <exception cref="ArgumentException">The topic is null, empty or too long, or a number is outside its range.</exception>
     /// <exception cref="ObjectDisposedException">The client has been disposed.</exception>
-    public HubPageView WatchPage(string topic, int offset, int limit) => new(Reconciler, topic, offset, limit);
+    public HubPageView WatchPage(string topic, int offset, int limit) => WatchPage(topic, new() { Offset = offset, Limit = limit });
+
+    /// <summary>Opens a view of the users in a topic who match a search or a group, without waiting for the server.</summary>
+    /// <exception cref="ArgumentException">The topic is null, empty or too long, or a member of the query is outside its range.</exception>
+    /// <exception cref="ObjectDisposedException">The client has been disposed.</exception>
+    public HubPageView WatchPage(string topic, PresencePageQuery query) => new(Reconciler, topic, query);
 
     /// <summary>
     /// Opens a view of the number of users in each topic, without waiting for the server. All counts views share their subscriptions.
     /// </summary>
     /// <exception cref="ArgumentException">A topic is null, empty or too long.</exception>
     /// <exception cref="ObjectDisposedException">The client has been disposed.</exception>
-    public HubCountsView WatchCounts(IEnumerable<string> topics) => new(Reconciler, topics);
+    public HubCountsView WatchCounts(IEnumerable<string> topics) => WatchCounts(topics, preview: 0);
+
+    /// <summary>Opens a view of the number of users in each topic and of its first users, without waiting for the server.</summary>
+    /// <param name="preview">The maximum number of users of each topic, from 0 to 10.</param>
+    /// <exception cref="ArgumentException">A topic is null, empty or too long, or the number is outside its range.</exception>
+    /// <exception cref="ObjectDisposedException">The client has been disposed.</exception>
+    public HubCountsView WatchCounts(IEnumerable<string> topics, int preview) => new(Reconciler, topics, preview);
 
     /// <summary>
     /// Gets a token from the token provider now, and retries everything that the server has rejected. Call it when the user's rights have

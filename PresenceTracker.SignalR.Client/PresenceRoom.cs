@@ -84,7 +84,7 @@ public sealed partial class PresenceRoom
     /// <summary>
     /// Joins the topic without receiving its list, so <see cref="Keys"/> and <see cref="Count"/> stay empty. Updates, messages and
     /// <see cref="LeaveAsync"/> work as after <see cref="JoinAsync"/>. Use it with a view, such as
-    /// <see cref="PresenceHubClient.WatchPage"/>. A server before 0.4 still sends the list, which the client ignores.
+    /// <see cref="HubPageView"/>. A server before 0.4 still sends the list, which the client ignores.
     /// </summary>
     /// <inheritdoc cref="JoinAsync"/>
     public Task TrackAsync(string? key = null, object? meta = null, CancellationToken cancellationToken = default) =>

@@ -12,14 +12,15 @@ public sealed partial class Tracker
 
     /// <summary>Reads some keys of a topic, one page of a topic, or the sizes of several topics, from this node's memory.</summary>
     /// <remarks>
-    /// Completes synchronously, except for a page that is sorted by a meta field. The first such read sorts the whole topic. Reads that
+    /// Completes synchronously, unless the query sorts or groups by a meta field. The first such read sorts the whole topic. Reads that
     /// follow within 30 seconds only apply the changes since then.
     /// </remarks>
-    /// <exception cref="LimitExceededException">A topic or key is empty or longer than the configured limit.</exception>
+    /// <exception cref="LimitExceededException">A topic or key is empty or too long, or a prefix or group has no field.</exception>
     public async Task<ViewSnapshot> ReadViewAsync(ViewQuery query, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(query);
         query.CheckNames(Settings);
+        query = query.Resolve(defaults: default);
         return await Views.ReadAsync(query, HiddenKeys.None, cancellationToken).ConfigureAwait(false);
     }
 
@@ -27,13 +28,14 @@ public sealed partial class Tracker
     /// Subscribes to a view: returns its current content and its later changes. Counts and a page's total are updated once per second.
     /// Waits for <see cref="Ready"/>.
     /// </summary>
-    /// <exception cref="LimitExceededException">A topic or key is empty or longer than the configured limit.</exception>
+    /// <exception cref="LimitExceededException">A topic or key is empty or too long, or a prefix or group has no field.</exception>
     /// <exception cref="ShardUnavailableException">The topic's shard crashed during the call, or is permanently down.</exception>
     /// <exception cref="TrackerStoppedException">The tracker has stopped.</exception>
     public async Task<ViewSubscription> SubscribeViewAsync(ViewQuery query, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(query);
         query.CheckNames(Settings);
+        query = query.Resolve(defaults: default);
         await Ready.WaitAsync(cancellationToken).ConfigureAwait(false);
         _runtime.ThrowIfStopped();
         var subscription = new ViewSubscription(Views, query);

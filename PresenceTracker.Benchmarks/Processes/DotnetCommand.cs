@@ -6,6 +6,9 @@ internal static class DotnetCommand
     /// <summary>The environment variable for how long an idle thread pool thread spins. The Host sets the limit to 0.</summary>
     public const string SpinLimit = "DOTNET_ThreadPool_UnfairSemaphoreSpinLimit";
 
+    /// <summary>The environment variable that, set to 0, makes a child sort names with ICU, as applications do.</summary>
+    public const string InvariantGlobalization = "DOTNET_SYSTEM_GLOBALIZATION_INVARIANT";
+
     /// <param name="core">The only CPU core to run on; null for all. It is applied on Linux with at least two cores.</param>
     public static ProcessStartInfo Of(string[] arguments, int? core)
     {

@@ -8,7 +8,7 @@ internal static class PublishedHost
     /// <summary>Returns the path of the Host's DLL. The first call publishes it.</summary>
     public static Task<string> ProgramAsync() => Published.Value;
 
-    private static async Task<string> PublishAsync()
+    public static string RepositoryRoot()
     {
         var root = AppContext.BaseDirectory;
         while (!File.Exists(Path.Combine(root, "PresenceTracker.sln")))
@@ -16,12 +16,17 @@ internal static class PublishedHost
             root = Path.GetDirectoryName(root) ?? throw new DirectoryNotFoundException("Run the benchmark from a clone of the repository.");
         }
 
+        return root;
+    }
+
+    private static async Task<string> PublishAsync()
+    {
         var folder = Path.Combine(AppContext.BaseDirectory, "host");
         using var publish = Process.Start(
             "dotnet",
             [
                 "publish",
-                Path.Combine(root, "PresenceTracker.Host"),
+                Path.Combine(RepositoryRoot(), "PresenceTracker.Host"),
                 "-c",
                 "Release",
                 "-p:PublishReadyToRun=true",

@@ -57,6 +57,7 @@ internal static class ScenarioCatalog
             new SubscriptionsScenario(),
             new HubScenario(),
             new ViewsScenario(),
+            new MemberListsScenario(),
             new FanOutScenario(),
             new StartScenario(),
             new MassJoinScenario(),

@@ -9,7 +9,8 @@ namespace PresenceTracker.SignalR.Client.Subscriptions;
 /// name resends only one part's query.
 /// </summary>
 /// <param name="topic">Null for counts.</param>
-internal sealed class SharedView(ViewRegistry registry, string? topic)
+/// <param name="preview">The size of the previews; zero for none. Each size has its own shared view.</param>
+internal sealed class SharedView(ViewRegistry registry, string? topic, int preview)
 {
     // The server's limit for the topics of one view.
     private const int PartNamesMax = 1_000;
@@ -36,7 +37,7 @@ internal sealed class SharedView(ViewRegistry registry, string? topic)
             _uses[name] = _uses.TryGetValue(name, out var use) ? (use.Part, use.ViewCount + 1) : (AddToPart(name), 1);
 
         foreach (var part in _parts)
-            part.Subscription.SetQuery(part.Names.IsEmpty ? null : new HubViewQuery(topic, part.Names));
+            part.Subscription.SetQuery(part.Names.IsEmpty ? null : new HubViewQuery(topic, part.Names, Preview: preview));
         _parts.RemoveAll(part => part.Names.IsEmpty);
     }
 

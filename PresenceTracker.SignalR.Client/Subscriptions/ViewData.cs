@@ -7,6 +7,7 @@ namespace PresenceTracker.SignalR.Client.Subscriptions;
 internal sealed class ViewData(HubViewQuery query)
 {
     private string[] _order = [];
+    private int? _offset;
 
     public HubViewQuery Query { get; set; } = query;
 
@@ -14,8 +15,12 @@ internal sealed class ViewData(HubViewQuery query)
 
     public Dictionary<string, RoomCount> Counts { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The number of keys in a page's topic.</summary>
+    /// <summary>The number of keys that match a page's query.</summary>
     public int Total { get; private set; }
+
+    public int Offset => _offset ?? Query.Page!.Offset;
+
+    public ImmutableSortedDictionary<string, int> Groups { get; private set; } = ListedPage.NoGroups;
 
     public static bool IsReset(JsonElement frame) => Member(frame, "reset") is { ValueKind: JsonValueKind.True };
 
@@ -34,7 +39,7 @@ internal sealed class ViewData(HubViewQuery query)
             foreach (var entry in entries.EnumerateObject())
             {
                 if (Query.Topic is null)
-                    Counts[entry.Name] = new(entry.Value.GetProperty("keys").GetInt32(), entry.Value.GetProperty("metas").GetInt32());
+                    Counts[entry.Name] = ReadCount(entry.Value, options);
                 else
                     Users[entry.Name] = RoomState.ReadSorted(entry, options);
             }
@@ -42,6 +47,16 @@ internal sealed class ViewData(HubViewQuery query)
 
         _order = Strings(frame, "order") ?? _order;
         Total = Member(frame, "total")?.GetInt32() ?? Total;
+        _offset = Member(frame, "offset")?.GetInt32() ?? _offset;
+        if (Member(frame, "groups")?.EnumerateObject() is { } groups)
+            Groups = groups.ToImmutableSortedDictionary(group => group.Name, group => group.Value.GetInt32(), StringComparer.Ordinal);
+    }
+
+    private static RoomCount ReadCount(JsonElement json, JsonSerializerOptions options)
+    {
+        var count = new RoomCount(json.GetProperty("keys").GetInt32(), json.GetProperty("metas").GetInt32());
+        var users = Member(json, "users")?.EnumerateObject().OrderBy(user => user.Value.GetProperty("phx_index").GetInt32());
+        return users is null ? count : count with { Users = [.. users.Select(user => RoomState.ReadSorted(user, options))] };
     }
 
     private static JsonElement? Member(JsonElement frame, string name) =>

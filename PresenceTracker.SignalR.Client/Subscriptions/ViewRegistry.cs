@@ -6,11 +6,8 @@ namespace PresenceTracker.SignalR.Client.Subscriptions;
 /// <param name="add">Adds a subscription to the reconciler.</param>
 internal sealed class ViewRegistry(Reconciler reconciler, Action<Subscription> add)
 {
-    // No topic has an empty name.
-    private const string CountsKey = "";
-
     private readonly Dictionary<string, HubViewSubscription> _subscriptionsById = new(StringComparer.Ordinal);
-    private readonly Dictionary<string, SharedView> _sharedByTopic = new(StringComparer.Ordinal);
+    private readonly Dictionary<(string? Topic, int Preview), SharedView> _sharedByTopic = [];
 
     // Ids are never reused, so a late frame of a closed view cannot reach another one.
     private long _lastId;
@@ -30,11 +27,16 @@ internal sealed class ViewRegistry(Reconciler reconciler, Action<Subscription> a
 
     /// <summary>Sets the keys that a view shows of a topic or, if the topic is null, the topics that it counts.</summary>
     /// <returns>The subscription that supplies each name.</returns>
-    public (string Name, HubViewSubscription Subscription)[] SetNames(HubView view, string? topic, ImmutableSortedSet<string> names)
+    public (string Name, HubViewSubscription Subscription)[] SetNames(
+        HubView view,
+        string? topic,
+        int preview,
+        ImmutableSortedSet<string> names
+    )
     {
-        var key = topic ?? CountsKey;
+        var key = (topic, preview);
         if (!_sharedByTopic.TryGetValue(key, out var shared))
-            _sharedByTopic[key] = shared = new SharedView(this, topic);
+            _sharedByTopic[key] = shared = new SharedView(this, topic, preview);
 
         shared.SetNames(view, names);
         if (shared.IsUnused)

@@ -4,7 +4,12 @@ namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>The names (keys or topics) that one view selects from a <see cref="SharedView"/>, and their current values.</summary>
 /// <param name="topic">Null for counts.</param>
-internal sealed class ViewSelection<TValue>(ViewRegistry registry, string? topic, Func<ViewData, Dictionary<string, TValue>> valuesOf)
+internal sealed class ViewSelection<TValue>(
+    ViewRegistry registry,
+    string? topic,
+    Func<ViewData, Dictionary<string, TValue>> valuesOf,
+    int preview = 0
+)
     where TValue : class
 {
     private (string Name, HubViewSubscription Subscription)[] _sources = [];
@@ -19,7 +24,7 @@ internal sealed class ViewSelection<TValue>(ViewRegistry registry, string? topic
 
     public void SetNames(HubView view, ImmutableSortedSet<string> names)
     {
-        _sources = registry.SetNames(view, topic, names);
+        _sources = registry.SetNames(view, topic, preview, names);
         var kept = Values.RemoveRange(Values.Keys.Where(name => !names.Contains(name)));
         _hasRemovedValues |= kept.Count < Values.Count;
         Values = kept;

@@ -94,6 +94,18 @@ public sealed class PresenceHubOptions
     public string? SortBy { get; set; }
 
     /// <summary>
+    /// The culture by whose rules the <see cref="SortBy"/> field is sorted and searched, such as <c>sv</c>. It requires ICU. Default: null,
+    /// for Unicode's default order.
+    /// </summary>
+    public string? SortCulture { get; set; }
+
+    /// <summary>
+    /// The meta field that divides a topic into groups, such as <c>role</c>. Pages then report the size of up to 100 groups, and can select
+    /// one. See <see cref="ViewQuery.WithGroupBy"/>. Default: null, for no groups.
+    /// </summary>
+    public string? GroupBy { get; set; }
+
+    /// <summary>
     /// The most keys that <see cref="Access.IPresenceAuthorizer.GetHiddenKeysAsync"/> can return for one client. A client with more cannot
     /// read any presence. At least 1. Default: 10,000.
     /// </summary>

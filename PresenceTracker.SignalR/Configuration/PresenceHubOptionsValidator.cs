@@ -42,6 +42,10 @@ internal sealed class PresenceHubOptionsValidator : IValidateOptions<PresenceHub
 
         if (options.SortBy is { } field && !SortValue.IsValidField(field))
             Fail(nameof(options.SortBy), SortValue.ValidFields, $"'{field}'");
+        if (options.GroupBy is { } groupField && !SortValue.IsValidField(groupField))
+            Fail(nameof(options.GroupBy), SortValue.ValidFields, $"'{groupField}'");
+        if (Collation.Find(options.SortCulture) is null)
+            Fail(nameof(options.SortCulture), Collation.ValidCultures, $"'{options.SortCulture}'");
         if (!Enum.IsDefined(options.ConnectionsPerKeyPolicy))
             Fail(nameof(options.ConnectionsPerKeyPolicy), "RejectNewest or CloseOldest", options.ConnectionsPerKeyPolicy);
         if (options is { ConnectionsPerKeyPolicy: ConnectionsPerKeyPolicy.CloseOldest, ConnectionsPerKeyMax: null })

@@ -14,7 +14,9 @@ internal sealed partial class TopicFeeds : IDisposable
 {
     private readonly ILogger _logger;
     private readonly Lock _gate = new();
+    private readonly IndexDefinition _index;
     private ViewEngine? _views;
+    private bool _hasLoggedTooManyGroups;
 
     // Changed under the lock, and read by a gauge without it.
     private readonly ConcurrentDictionary<string, Entry> _entries = new(StringComparer.Ordinal);
@@ -22,6 +24,7 @@ internal sealed partial class TopicFeeds : IDisposable
     public TopicFeeds(Tracker tracker, EnricherCalls enricher, PresenceHubOptions options, BytePool pool, ILogger<TopicFeeds> logger)
     {
         (Tracker, Enricher, Options, Pool, _logger) = (tracker, enricher, options, pool, logger);
+        _index = new(options.SortBy, options.GroupBy, Collation.Find(options.SortCulture)!.Value);
         Metrics = new FeedMetrics(
             tracker.Self.Address,
             longestQueue: () => _entries.Select(entry => entry.Value.Feed.LongestQueue).DefaultIfEmpty().Max(),
@@ -48,7 +51,7 @@ internal sealed partial class TopicFeeds : IDisposable
 
     /// <summary>Applies the server's options to a client's query.</summary>
     /// <exception cref="PresenceException">The options do not allow the query.</exception>
-    public ViewQuery Resolve(ViewQuery query) => query.WithDefaultSort(Options.SortBy);
+    public ViewQuery Resolve(ViewQuery query) => query.Resolve(_index);
 
     /// <summary>Returns a reference to the topic's feed. Pass it to a <see cref="FeedSubscriber"/>, which releases it.</summary>
     /// <inheritdoc cref="TopicFeed.StartAsync" path="/exception"/>
@@ -112,6 +115,7 @@ internal sealed partial class TopicFeeds : IDisposable
                 CountInterval = Options.CountInterval,
                 PauseAfter = new BatchWindow(Options).ForSize,
                 EnrichAsync = Enricher.FetchAsync,
+                OnTooManyGroups = OnTooManyGroups,
             }
         );
 
@@ -120,6 +124,12 @@ internal sealed partial class TopicFeeds : IDisposable
         var subscriber = new ViewFeedSubscriber(await AcquireAsync(topic), views);
         subscriber.Start();
         return subscriber;
+    }
+
+    private void OnTooManyGroups(string topic)
+    {
+        if (!Interlocked.Exchange(ref _hasLoggedTooManyGroups, true))
+            LogTooManyGroups(LogText.Escape(topic), PageCounter.GroupsMax);
     }
 
     private void Forget(TopicFeed feed)
@@ -133,6 +143,13 @@ internal sealed partial class TopicFeeds : IDisposable
 
     [LoggerMessage(3041, LogLevel.Error, "Failed to deliver the presence changes of topic '{Topic}'. Its clients were disconnected")]
     private partial void LogFeedFailed(Exception exception, string topic);
+
+    [LoggerMessage(
+        3260,
+        LogLevel.Warning,
+        "Pages of topic '{Topic}' count only its first {GroupsMax} groups. Set GroupBy to a field with fewer values"
+    )]
+    private partial void LogTooManyGroups(string topic, int groupsMax);
 
     private sealed class Entry(TopicFeed feed)
     {

@@ -21,14 +21,15 @@ internal sealed class ViewFrame(ViewChange change)
 
     /// <summary>An estimate of the payload's size.</summary>
     public long Bytes { get; } =
-        change.Rows.Sum(row => row.Key.Length + ItemOverheadBytes + PhoenixJson.EstimateBytes(row.After) + (row.Fields?.Utf8.Length ?? 0))
-        + change.Counts.Sum(count => count.Topic.Length + ItemOverheadBytes)
+        change.Rows.Sum(row => BytesOf(row.Key, row.After, row.Fields))
+        + change.Counts.Sum(count => count.Topic.Length + ItemOverheadBytes + BytesOf(count.PreviewAfter))
+        + (change.Groups?.Items.Sum(group => group.Name.Length + ItemOverheadBytes) ?? 0)
         + (change.Order?.Sum(key => key.Length) ?? 0);
 
     public bool IsLarge => Bytes > SharedPayload.LargeBytes;
 
     /// <summary>The change of a single topic's count, as a <c>presence_count</c> event.</summary>
-    public FeedMessage AsCount => field ??= FeedMessage.Count(change.Counts[0].Topic, change.Counts[0].After!.Value);
+    public FeedMessage AsCount => field ??= FeedMessage.Count(change.Counts[0].Topic, change.Counts[0].After);
 
     public FeedMessage MessageFor(string id, string? topic, FeedMetrics metrics)
     {
@@ -44,6 +45,32 @@ internal sealed class ViewFrame(ViewChange change)
                 ? _messages.GetOrAdd(slot, (first, id), static args => args.first.WithViewId(args.id))
                 : first.WithViewId(id);
         }
+    }
+
+    private static long BytesOf(string key, KeyPresences presences, Meta? fields) =>
+        key.Length + ItemOverheadBytes + PhoenixJson.EstimateBytes(presences) + (fields?.Utf8.Length ?? 0);
+
+    private static long BytesOf(TopicPreview? preview) =>
+        preview?.Entries.Sum(entry => BytesOf(entry.Key, entry.Presences, preview.Fields?.GetValueOrDefault(entry.Key))) ?? 0;
+
+    private static void WriteGroups(Utf8JsonWriter json, GroupCounts groups)
+    {
+        json.WriteStartObject("groups");
+        foreach (var (name, keys) in groups.Items)
+            json.WriteNumber(name, keys);
+        json.WriteEndObject();
+    }
+
+    private static void WritePreview(Utf8JsonWriter json, TopicCount count, TopicPreview preview, MetaExtras extras)
+    {
+        json.WriteStartObject();
+        json.WriteNumber("keys", count.Keys);
+        json.WriteNumber("metas", count.Metas);
+        json.WriteStartObject("users");
+        foreach (var (index, (key, presences)) in preview.Entries.Index())
+            PhoenixJson.WriteEntry(json, key, presences, extras, preview.Fields?.GetValueOrDefault(key), index);
+        json.WriteEndObject();
+        json.WriteEndObject();
     }
 
     private static void WriteNames(Utf8JsonWriter json, string member, IEnumerable<string> names)
@@ -66,7 +93,7 @@ internal sealed class ViewFrame(ViewChange change)
         json.WriteStartObject();
         if (change.IsReset)
             json.WriteBoolean("reset", true);
-        if (change.IsReset || change.SetRows.Any() || change.Counts.Any(count => count.After is not null))
+        if (change.IsReset || change.SetRows.Any() || change.Counts.Length > 0)
             WriteSet(json, extras);
         if (change.Removed.Any())
             WriteNames(json, "remove", change.Removed);
@@ -74,6 +101,10 @@ internal sealed class ViewFrame(ViewChange change)
             WriteNames(json, "order", order);
         if (change.Total is { } total)
             json.WriteNumber("total", total);
+        if (change.Offset is { } offset)
+            json.WriteNumber("offset", offset);
+        if (change.Groups is { } groups)
+            WriteGroups(json, groups);
         json.WriteEndObject();
     }
 
@@ -82,10 +113,13 @@ internal sealed class ViewFrame(ViewChange change)
         json.WriteStartObject("set");
         foreach (var row in change.SetRows)
             PhoenixJson.WriteEntry(json, row.Key, row.After, extras, row.Fields);
-        foreach (var count in change.Counts.Where(count => count.After is not null))
+        foreach (var count in change.Counts)
         {
             json.WritePropertyName(count.Topic);
-            PresencePayload.WriteCount(json, count.After!.Value);
+            if (count.PreviewAfter is { } preview)
+                WritePreview(json, count.After, preview, extras);
+            else
+                PresencePayload.WriteCount(json, count.After);
         }
 
         json.WriteEndObject();

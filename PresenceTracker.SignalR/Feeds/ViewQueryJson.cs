@@ -5,6 +5,8 @@ namespace PresenceTracker.SignalR.Feeds;
 /// <summary>Parses a client's view query. Member names ignore case, and a null member counts as absent.</summary>
 internal static class ViewQueryJson
 {
+    private static readonly string[] OptionalPageMembers = ["offset", "prefix", "group", "anchor", "anchorrow"];
+
     /// <exception cref="PresenceException">The query is invalid or exceeds a limit.</exception>
     public static ViewQuery Parse(JsonElement query)
     {
@@ -22,19 +24,37 @@ internal static class ViewQueryJson
         }
     }
 
+    /// <param name="allowExtendedQueries">False if the application's own checks may know only the members of version 0.4.</param>
+    public static ViewQuery Parse(JsonElement query, bool allowExtendedQueries) =>
+        Parse(query) is var parsed && (allowExtendedQueries || !parsed.IsExtended)
+            ? parsed
+            : throw Refusal
+                .Invalid("For prefix, group, anchor and preview, the hub must pass allowExtendedQueries to WatchViewAsync.")
+                .ToException();
+
     private static ViewQuery Parse(SortedList<string, JsonProperty> members) =>
         members.Keys switch
         {
             ["keys", "topic"] => ViewQuery.ForKeys(Text(members["topic"]), Texts(members["keys"])),
-            ["limit", "topic"] => ViewQuery.ForPage(Text(members["topic"]), offset: 0, Integer(members["limit"])),
-            ["limit", "offset", "topic"] => ViewQuery.ForPage(
-                Text(members["topic"]),
-                Integer(members["offset"]),
-                Integer(members["limit"])
-            ),
+            ["preview", "topics"] => ViewQuery.ForCounts(Texts(members["topics"]), Integer(members["preview"])),
             ["topics"] => ViewQuery.ForCounts(Texts(members["topics"])),
+            var names when names.Except(OptionalPageMembers).SequenceEqual(["limit", "topic"]) => ParsePage(members),
             _ => throw Invalid($"it has the members {{{Excerpt.Of(string.Join(", ", members.Values.Select(member => member.Name)))}}}"),
         };
+
+    private static ViewQuery ParsePage(SortedList<string, JsonProperty> members)
+    {
+        var page = ViewQuery
+            .ForPage(Text(members["topic"]), OptionalInteger("offset") ?? 0, Integer(members["limit"]))
+            .WithPrefix(OptionalText("prefix"))
+            .WithGroup(OptionalText("group"));
+        var (anchor, row) = (OptionalText("anchor"), OptionalInteger("anchorrow"));
+        return anchor is null && row is null ? page : page.WithAnchor(anchor, row ?? 0);
+
+        string? OptionalText(string name) => members.TryGetValue(name, out var member) ? Text(member) : null;
+
+        int? OptionalInteger(string name) => members.TryGetValue(name, out var member) ? Integer(member) : null;
+    }
 
     private static SortedList<string, JsonProperty> MembersOf(JsonElement query)
     {
@@ -63,5 +83,10 @@ internal static class ViewQueryJson
             : throw Invalid($"'{member.Name}' is not a 32-bit integer");
 
     private static PresenceRefusedException Invalid(string cause) =>
-        Refusal.Invalid($"Invalid view query: {cause}. Expected {{topic, keys}}, {{topic, offset, limit}} or {{topics}}.").ToException();
+        Refusal
+            .Invalid(
+                $"Invalid view query: {cause}. "
+                    + "Expected {topic, keys}, {topic, limit, offset?, prefix?, group?, anchor?, anchorRow?} or {topics, preview?}."
+            )
+            .ToException();
 }

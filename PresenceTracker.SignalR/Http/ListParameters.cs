@@ -6,16 +6,22 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>The query parameters that select part of a topic's list. Numbers are text, so that errors can name the value.</summary>
-internal readonly record struct ListParameters(string[]? Keys, string? Offset, string? Limit)
+internal readonly record struct ListParameters(string[]? Keys, string? Offset, string? Limit, string? Prefix, string? Group)
 {
     /// <returns>Null if the request is for the whole list.</returns>
     /// <exception cref="PresenceException">The parameters are invalid or exceed a limit.</exception>
     public ViewQuery? ToQuery(string topic, PresenceHubOptions options, PresenceSettings settings)
     {
+        if (Limit is null && (Prefix ?? Group) is not null)
+            throw Refusal.Invalid("The parameters prefix and group require the parameter limit.").ToException();
+
         var query = (Keys, Offset, Limit) switch
         {
             (null or [], null, null) => null,
-            (null or [], _, not null) => ViewQuery.ForPage(topic, Parse(Offset ?? "0", "offset"), Parse(Limit, "limit"), options.SortBy),
+            (null or [], _, not null) => ViewQuery
+                .ForPage(topic, Parse(Offset ?? "0", "offset"), Parse(Limit, "limit"))
+                .WithPrefix(Prefix)
+                .WithGroup(Group),
             (null or [], _, null) => throw Refusal.Invalid("The parameter offset requires the parameter limit.").ToException(),
             (_, null, null) => ViewQuery.ForKeys(topic, SplitKeys(Keys!, settings.KeyBytesMax, options.KeysMax)),
             _ => throw Refusal.Invalid("The parameter keys cannot be combined with offset or limit.").ToException(),

@@ -42,17 +42,19 @@ internal static class TopicEndpoints
         Tracker tracker,
         [Description("Lists only these keys. Repeat the parameter, or separate them with commas.")] string[]? keys,
         [Description("The number of keys to skip. Requires limit. Default: 0.")] string? offset,
-        [Description("Lists one page of 1 to 500 keys. The header X-Total-Count has the number of keys in the topic.")] string? limit,
+        [Description("Lists one page of 1 to 500 keys. The header X-Total-Count has the number of keys that match.")] string? limit,
+        [Description("Lists only keys whose sort field starts with this text, ignoring case and accents. Requires limit.")] string? prefix,
+        [Description("Lists only keys whose group field has this value. Requires limit.")] string? group,
         TopicFeeds feeds,
         HttpAccess access,
         HttpContext context
     )
     {
         var (name, extras) = (NameOf(topic, tracker), ExtrasOf(nodes, since));
-        var query = new ListParameters(keys, offset, limit).ToQuery(name, feeds.Options, tracker.Settings);
+        var query = new ListParameters(keys, offset, limit, prefix, group).ToQuery(name, feeds.Options, tracker.Settings);
         var hidden = await access.ReadTopicAsync(context, name, query);
         if (query is not null)
-            return await ListViewAsync(query, hidden, extras, feeds, context);
+            return await ListViewAsync(feeds.Resolve(query), hidden, extras, feeds, context);
 
         var view = hidden.Filter(tracker.List(name));
         var fields = await feeds.Enricher.FetchAsync(view.Topic, view.Keys);

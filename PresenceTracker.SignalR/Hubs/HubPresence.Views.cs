@@ -31,15 +31,24 @@ public sealed partial class HubPresence
     /// topic. A counts view omits the topics that it may not list.
     /// </summary>
     /// <param name="id">The name of the view on this connection: 1 to 64 characters.</param>
-    /// <param name="query">A page without a sort field is sorted by <see cref="PresenceHubOptions.SortBy"/>.</param>
+    /// <param name="query">The sort field, the group field and the culture default to those of <see cref="PresenceHubOptions"/>.</param>
     public Task WatchViewAsync(HubCallerContext connection, string id, ViewQuery query) =>
         CallAsync(connection, () => Of(connection).Views.WatchAsync(id, query));
 
     /// <inheritdoc cref="WatchViewAsync(HubCallerContext, string, ViewQuery)" path="/summary"/>
     /// <param name="id">The name of the view on this connection: 1 to 64 characters.</param>
     /// <param name="query">A client's query: <c>{topic, keys}</c>, <c>{topic, offset, limit}</c> or <c>{topics}</c>.</param>
+    /// <remarks>Rejects a prefix, group, anchor or preview. To accept them, use the overload with <c>allowExtendedQueries</c>.</remarks>
     public Task WatchViewAsync(HubCallerContext connection, string id, JsonElement query) =>
-        CallAsync(connection, () => Of(connection).Views.WatchAsync(id, ViewQueryJson.Parse(query)));
+        WatchViewAsync(connection, id, query, allowExtendedQueries: false);
+
+    /// <inheritdoc cref="WatchViewAsync(HubCallerContext, string, ViewQuery)" path="/summary"/>
+    /// <param name="allowExtendedQueries">
+    /// Whether to accept a prefix, group, anchor or preview. Your own checks must allow for them: the first three can select any users of
+    /// the topic, whatever the offset is, and a preview shows users of each counted topic.
+    /// </param>
+    public Task WatchViewAsync(HubCallerContext connection, string id, JsonElement query, bool allowExtendedQueries) =>
+        CallAsync(connection, () => Of(connection).Views.WatchAsync(id, ViewQueryJson.Parse(query, allowExtendedQueries)));
 
     /// <summary>Closes a view. Does nothing if the connection has no view with this id.</summary>
     public Task UnwatchViewAsync(HubCallerContext connection, string id) =>

@@ -42,7 +42,8 @@ public class PresenceHub(HubPresence presence) : Hub
     /// <c>InvalidRequest</c> unless you override it too, so that clients cannot bypass your checks.
     /// </remarks>
     [HubMethodName(MethodAliasProtocol.Prefix + nameof(WatchPresenceView))]
-    public virtual Task WatchPresenceView(string id, JsonElement query) => presence.WatchViewAsync(Context, id, query);
+    public virtual Task WatchPresenceView(string id, JsonElement query) =>
+        presence.WatchViewAsync(Context, id, query, allowExtendedQueries: !IsOverridden(WatchPresenceView));
 
     /// <inheritdoc cref="HubPresence.UnwatchViewAsync"/>
     [HubMethodName(MethodAliasProtocol.Prefix + nameof(UnwatchPresenceView))]

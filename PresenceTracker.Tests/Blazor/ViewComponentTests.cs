@@ -25,6 +25,10 @@ public sealed class ViewComponentTests : WebServerTest
     {
         var (app, page) = await OpenAsync(isBrowser);
 
+        await _sidebar.SetAsync(new(Group: "2", Preview: 2));
+        await page.ShowsOnlyAsync("keys(bob=1) page(cat=2 of 1) counts(3)ann=0,bob=1");
+        await _sidebar.SetAsync(new(Prefix: "b"));
+        await page.ShowsAsync("no sort field is set");
         await _sidebar.SetAsync(new(Friend: "ann", Offset: 2, Level: 7));
         await page.ShowsOnlyAsync("keys(ann=7) page(cat=2 of 3) counts(3)");
         await app.Tracker.UntrackKeyAsync(Room, "cat");
@@ -130,6 +134,7 @@ public sealed class ViewComponentTests : WebServerTest
             configure: options =>
             {
                 options.CountInterval = TimeSpan.FromMilliseconds(20);
+                options.GroupBy = "level";
                 if (sessionsMax is not null)
                     (options.ConnectionsPerKeyMax, options.ConnectionsPerKeyPolicy) = (sessionsMax, ConnectionsPerKeyPolicy.CloseOldest);
             },
@@ -156,7 +161,15 @@ public sealed class ViewComponentTests : WebServerTest
 
     private sealed record Player(int Level);
 
-    private sealed record SidebarState(string Topic = Room, string Friend = "bob", int Offset = 0, int Level = 0);
+    private sealed record SidebarState(
+        string Topic = Room,
+        string Friend = "bob",
+        int Offset = 0,
+        int Level = 0,
+        string Prefix = "",
+        string Group = "",
+        int Preview = 0
+    );
 
     private sealed class ChangingAuthorizer : OpenAuthorizer, IPresenceAuthorizer
     {
@@ -193,16 +206,31 @@ public sealed class ViewComponentTests : WebServerTest
 
         protected override void BuildRenderTree(RenderTreeBuilder builder)
         {
-            if (_state is not var (topic, friend, offset, level))
+            if (_state is not var (topic, friend, offset, level, prefix, group, preview))
                 return;
 
             var keys = Text<IReadOnlyDictionary<string, ListedKey>>(users => $"keys({Describe(users.Values)}) ");
             var page = Text<ListedPage>(members => $"page({Describe(members.Users)} of {members.Total}) ");
-            var counts = Text<IReadOnlyDictionary<string, RoomCount>>(rooms => $"counts({rooms.GetValueOrDefault(topic)?.Keys})");
+            var counts = Text<IReadOnlyDictionary<string, RoomCount>>(rooms =>
+                $"counts({rooms.GetValueOrDefault(topic)?.Keys}){Describe(rooms.Values.SelectMany(room => room.Users))}"
+            );
             builder.AddContent(0, Component<TrackPresence>(("Topic", topic), ("Meta", new Player(level))));
             builder.AddContent(1, Component<PresenceKeysView>(("Topic", topic), ("Keys", new[] { friend }), ("ChildContent", keys)));
-            builder.AddContent(2, Component<PresencePageView>(("Topic", topic), ("Offset", offset), ("Limit", 2), ("ChildContent", page)));
-            builder.AddContent(3, Component<PresenceCountsView>(("Topics", new[] { topic }), ("ChildContent", counts)));
+            builder.AddContent(
+                2,
+                Component<PresencePageView>(
+                    ("Topic", topic),
+                    ("Offset", offset),
+                    ("Limit", 2),
+                    ("Prefix", prefix),
+                    ("Group", group),
+                    ("ChildContent", page)
+                )
+            );
+            builder.AddContent(
+                3,
+                Component<PresenceCountsView>(("Topics", new[] { topic }), ("Preview", preview), ("ChildContent", counts))
+            );
         }
 
         private static string Describe(IEnumerable<ListedKey> users) =>

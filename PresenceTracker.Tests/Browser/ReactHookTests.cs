@@ -203,6 +203,73 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
     }
 
     [BrowserAndNpmFact]
+    public async Task A_scrolled_list_shows_placeholders_and_then_keeps_its_place_when_users_join_and_leave_above_it()
+    {
+        await TrackAsync("member", count: 3_000);
+        var page = await OpenAsync(_app, new { shown = "List PlainList" });
+        await ShowsAtTopAsync("member0000", row: 0);
+
+        var loading = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _authorizer.MayList = loading.Task;
+        await ScrollToAsync(1_500);
+        await page.WaitForFunctionAsync("topRows() === '…,…'");
+        loading.SetResult();
+        await ShowsAtTopAsync("member1500", row: 1_500);
+
+        await TrackAsync("early", count: 25);
+        await ShowsAtTopAsync("member1500", row: 1_525);
+        await TrackAsync("member1499-", count: 200);
+        await ShowsAtTopAsync("member1500", row: 1_725);
+
+        // At the end of the list, the browser also scrolls by itself.
+        await Expect(page.Locator(".list > [style*='height: 64500px']")).ToHaveCountAsync(2);
+        await ScrollToAsync(3_215);
+        await ShowsAtTopAsync("member2990", row: 3_215);
+        await Task.WhenAll(Enumerable.Range(0, 25).Select(row => _app.Tracker.UntrackKeyAsync("lobby", $"early{row:D4}")));
+        await ShowsAtTopAsync("member2990", row: 3_190);
+        await Expect(page.Locator(".list > [style*='height: 64000px']")).ToHaveCountAsync(2);
+        await ShowsAtTopAsync("member2990", row: 3_190);
+
+        await ScrollToAsync(0);
+        await ShowsAtTopAsync("member0000", row: 0);
+        await TrackAsync("early", count: 1);
+        await ShowsAtTopAsync("early0000", row: 0);
+
+        Task TrackAsync(string prefix, int count) =>
+            _app.Tracker.TrackManyAsync([
+                .. Enumerable
+                    .Range(0, count)
+                    .Select(row => new TrackRequest("lobby", $"{prefix}{row:D4}", Owner.Connection(prefix), Meta.Empty)),
+            ]);
+
+        Task ScrollToAsync(int row) =>
+            page.EvaluateAsync($"document.querySelectorAll('.list').forEach(list => list.scrollTop = {row * 20})");
+
+        async Task ShowsAtTopAsync(string key, int row)
+        {
+            await Expect(page.Locator(".list[title=active]")).ToHaveCountAsync(2);
+            await Expect(page.Locator(".list").First).ToHaveJSPropertyAsync("scrollTop", row * 20);
+            await page.WaitForFunctionAsync($"topRows() === '{key},{key}'");
+            await Expect(page.Locator(".list[title=active]")).ToHaveCountAsync(2);
+        }
+    }
+
+    [BrowserAndNpmFact]
+    public async Task A_table_of_100_rows_shows_their_viewers_in_Unicode_order_with_one_view()
+    {
+        string[] names = ["Євген", "Іван", "Јован", "Милан", "Юлія", "پریسا", "مریم", "アキラ", "さくら"];
+        await using var host = await HostProcess.StartAsync("--hub-sort-by", "name");
+        var page = await OpenAsync($"{host.Url}health/live", new { shown = "Table" });
+
+        // JavaScript enumerates numeric keys in ascending order, which is the opposite of the expected one.
+        foreach (var (index, name) in names.Index())
+            await host.PutAsync("ticket99", $"{9 - index}", "5m", JsonSerializer.Serialize(new { name }));
+
+        await HasTextAsync(page, "table", string.Join(' ', names));
+        Assert.Equal(1, CallsOf("WatchPresenceView"));
+    }
+
+    [BrowserAndNpmFact]
     public async Task Rows_with_inline_arrays_share_one_view_and_only_the_changed_row_renders()
     {
         var keys = Enumerable.Range(0, 200).Select(row => $"{row}").Append("__proto__").ToArray();
@@ -288,7 +355,10 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
     private Task<HubApp> StartAppAsync(HubApp? first) =>
         HubApp.StartAsync(first: first, map: HubApp.SignInByQuery, authorizer: _authorizer);
 
-    private async Task<IPage> OpenAsync(WebServer server, object props)
+    private Task<IPage> OpenAsync(WebServer server, object props) =>
+        OpenAsync($"{server.Url}{(server is HostNode ? "health/live" : "api/topics/empty/presences")}", props);
+
+    private async Task<IPage> OpenAsync(string url, object props)
     {
         var bundle = await Bundle.Value;
         var page = await chromium.NewPageAsync();
@@ -297,7 +367,7 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
         page.WebSocket += (_, socket) => socket.FrameSent += (_, frame) => _sentFrames.Enqueue(frame.Text ?? "");
 
         // Any document from the server will do. Chromium does not let a page that only the test serves connect to loopback.
-        await page.GotoAsync($"{server.Url}{(server is HostNode ? "health/live" : "api/topics/empty/presences")}");
+        await page.GotoAsync(url);
         await page.AddScriptTagAsync(new() { Content = bundle });
         await ShowAsync(page, props);
         return page;
@@ -308,6 +378,18 @@ public sealed class ReactHookTests(Chromium chromium) : IClassFixture<Chromium>,
         public bool ThrowsOnJoin { get; set; }
 
         public string HiddenKey { get; set; } = "";
+
+        public Task MayList { get; set; } = Task.CompletedTask;
+
+        public override async ValueTask<PresenceAccess> MayListAsync(
+            PresenceCaller caller,
+            string topic,
+            CancellationToken cancellationToken
+        )
+        {
+            await MayList;
+            return PresenceAccess.Allowed;
+        }
 
         public override ValueTask<PresenceAccess> MayJoinAsync(
             PresenceCaller caller,

@@ -63,6 +63,36 @@ public sealed class ClientViewTests : WebServerTest
     }
 
     [Fact]
+    public async Task A_search_keeps_its_place_and_100_rows_have_previews_within_the_default_limits()
+    {
+        var app = await StartAsync(options => (options.SortBy, options.GroupBy) = ("name", "role"));
+        var client = Connect(app, usesMessagePack: true);
+        await Task.WhenAll(TrackAsync("Ann", "agent"), TrackAsync("Amy", "agent"), TrackAsync("Al", "admin"), TrackAsync("Bo", "agent"));
+        var rows = Enumerable.Range(1, 100).Select(row => client.WatchCounts([$"room:{row}"], preview: 2)).ToList();
+        using var counts = client.WatchCounts([Room]);
+        using var page = client.WatchPage(
+            Room,
+            new PresencePageQuery
+            {
+                Prefix = "a",
+                Group = "agent",
+                KeepPlace = true,
+            }
+        );
+        page.SetRange(offset: 1, limit: 5);
+        await Task.WhenAll(rows.Concat<HubView>([counts, page]).Select(view => view.WaitUntilActiveAsync())).InTime();
+        Assert.Equal(["Al", "Amy"], rows[0].Counts[Room].Users.Select(user => user.Key));
+        Assert.Empty(counts.Counts[Room].Users);
+
+        await TrackAsync("Abe", "agent");
+
+        await Expect.UntilAsync(() => page.Snapshot is { Offset: 2, Total: 3, Users: [{ Key: "Ann" }] }, "the page to follow its row");
+        Assert.Equal((1, 3), (page.Groups["admin"], page.Groups["agent"]));
+
+        Task TrackAsync(string name, string role) => app.Tracker.TrackAsync(Room, name, Owner.Connection(name), new { name, role });
+    }
+
+    [Fact]
     public async Task The_room_and_the_view_of_an_invisible_user_become_active_without_listing_them()
     {
         var client = Connect(await StartAsync(authorizer: new InvisibleAuthorizer()));

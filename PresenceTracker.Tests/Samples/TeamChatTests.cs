@@ -41,6 +41,7 @@ public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITe
             await CheckStatusesAsync(ada, adaSecondTab, bob);
             await CheckBlockingAsync(ada, bob, cat);
             await CheckLargeChannelAsync(adaSecondTab, bob);
+            await CheckFindingMembersAsync(adaSecondTab, bob);
             await CheckPhoneLayoutAsync(bob);
             await CheckTokenRenewalAsync(ada);
             await CheckFailoverAsync(launcher, ada, adaSecondTab, bob, cat);
@@ -129,15 +130,46 @@ public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITe
         await ada.OpenChannelAsync("community");
         await Expect(bob.ChannelCounts).ToHaveTextAsync(["3", "100,001", "0", "0"]);
         await Expect(ada.Page.Locator("#members .count")).ToHaveTextAsync("100,001");
-        await Expect(ada.MemberNames).ToHaveCountAsync(70);
-        await Expect(ada.MemberNames).ToContainTextAsync(["Ada", "Agile Amber Alpaca", "Agile Amber Zebra", "Agile Aqua Alpaca"]);
-        await Expect(ada.MemberList.GetByText("Simulated")).ToHaveCountAsync(69);
+        await Expect(ada.MemberNames).ToContainTextAsync(["Ada", "Agile Amber Alpaca", "Agile Amber Badger"]);
+        Assert.InRange(await ada.MemberList.GetByText("Simulated").CountAsync(), 29, 69);
 
-        await ada.MemberList.PressAsync("End");
+        // Scrolling removes the focused row, and the keyboard must keep working.
+        var ownRow = ada.MemberList.Locator("button");
+        await ownRow.FocusAsync();
+        var rowRemoved = Expect(ownRow).ToHaveCountAsync(0);
+        while (!rowRemoved.IsCompleted)
+            await ada.Page.Keyboard.PressAsync("PageDown", new() { Delay = 200 });
+        await rowRemoved;
+        await Expect(ada.MemberList).ToBeFocusedAsync();
+
+        await ada.Page.Keyboard.PressAsync("End");
         await Expect(ada.MemberNames.Last).ToHaveTextAsync("Zesty Violet Zebra");
         await Expect(ada.MemberNames.Last).ToBeInViewportAsync();
         await ada.MemberList.PressAsync("Home");
         await Expect(ada.MemberNames.First).ToHaveTextAsync("Ada");
+    }
+
+    private static async Task CheckFindingMembersAsync(TeamChatTab ada, TeamChatTab bob)
+    {
+        await Expect(bob.Page.Locator("nav a[href='#community'] .avatar")).ToHaveTextAsync(["A", "AA", "AB"]);
+
+        var groups = ada.Page.Locator(".groups button");
+        await ada.ByLabel("Find a member").PressSequentiallyAsync("ÁGILE amber e");
+        await Expect(ada.MemberNames).ToHaveTextAsync(["Agile Amber Eagle", "Agile Amber Elk"]);
+        await Expect(groups).ToHaveTextAsync(["1 Online", "1 Away", "0 Do not disturb"]);
+        await groups.Nth(1).PressAsync("Enter");
+        await Expect(ada.MemberNames).ToHaveTextAsync(["Agile Amber Eagle"]);
+        await groups.Nth(1).PressAsync("Enter");
+        await ada.ByLabel("Find a member").ClearAsync();
+
+        await ada.MessageInput.PressSequentiallyAsync("Hi @zesty teal o");
+        await Expect(ada.Page.Locator("#mentions[aria-busy=false] .name"))
+            .ToHaveTextAsync(["Zesty Teal Orca", "Zesty Teal Otter", "Zesty Teal Owl"]);
+        await ada.Page.Keyboard.PressAsync("ArrowDown");
+        await ada.Page.Keyboard.PressAsync("Enter");
+        await Expect(ada.MessageInput).ToHaveValueAsync("Hi @Zesty Teal Otter ");
+        await Expect(ada.ByLabel("Members to mention")).ToBeHiddenAsync();
+        await ada.MessageInput.ClearAsync();
     }
 
     private static async Task CheckPhoneLayoutAsync(TeamChatTab tab)

@@ -3,8 +3,8 @@ using System.Runtime.InteropServices;
 namespace PresenceTracker.Views;
 
 /// <summary>
-/// Sends viewers (the subscribers of views) the sizes of topics: those in a counts view, and the total of a paged list. One timer reads the
-/// size of each watched topic once per interval, so a change costs nothing here, and a counted topic needs no subscription. Thread-safe.
+/// Serves the counts views without a preview. One timer reads the size of each watched topic once per interval, so a change costs nothing
+/// here, and a counted topic needs no subscription. Thread-safe.
 /// </summary>
 internal sealed class CountPoller(ViewSource source)
 {
@@ -13,8 +13,8 @@ internal sealed class CountPoller(ViewSource source)
     private readonly Dictionary<Viewer, string[]> _topicsOfViewer = [];
     private ITimer? _timer;
 
-    /// <summary>Starts a counts view once the node is ready, or applies a change of its <see cref="Viewer.CountedTopics"/>.</summary>
-    public async Task RefreshAsync(Viewer viewer)
+    /// <summary>Starts a counts view once the node is ready.</summary>
+    public async Task AddAsync(Viewer viewer)
     {
         try
         {
@@ -31,35 +31,19 @@ internal sealed class CountPoller(ViewSource source)
             if (viewer.IsClosed)
                 return;
 
-            var before = _topicsOfViewer.GetValueOrDefault(viewer);
-            var after = _topicsOfViewer[viewer] = viewer.CountedTopics;
+            _topicsOfViewer[viewer] = viewer.Query.Topics;
             List<CountChange> changes = [];
-            foreach (var topic in (before ?? []).Except(after))
-                changes.Add(new(topic, Before: Unwatch(topic, viewer), After: null));
-            foreach (var topic in after.Except(before ?? []))
+            foreach (var topic in viewer.Query.Topics)
             {
                 var count = viewer.CurrentHiddenKeys.CountVisible(source.List(topic));
                 Watch(topic, viewer, count);
                 changes.Add(new(topic, Before: null, After: count));
             }
 
-            viewer.AddChange(new() { IsReset = before is null, Counts = [.. changes] });
+            viewer.AddChange(new() { IsReset = true, Counts = [.. changes] });
         }
 
         viewer.OnChanged();
-    }
-
-    /// <param name="total">The total that the viewer has already received.</param>
-    public void AddPage(Viewer viewer, int total)
-    {
-        lock (_gate)
-        {
-            if (viewer.IsClosed)
-                return;
-
-            _topicsOfViewer[viewer] = [viewer.Query.Topic!];
-            Watch(viewer.Query.Topic!, viewer, new TopicCount(total, Metas: 0));
-        }
     }
 
     public void Remove(Viewer viewer)
@@ -81,10 +65,6 @@ internal sealed class CountPoller(ViewSource source)
         }
     }
 
-    // A page shows only the number of keys.
-    private static TopicCount ShownBy(Viewer viewer, TopicCount count) =>
-        viewer.Query.Kind == ViewKind.Page ? count with { Metas = 0 } : count;
-
     private void Watch(string topic, Viewer viewer, TopicCount delivered)
     {
         var watched = CollectionsMarshal.GetValueRefOrAddDefault(_topics, topic, out _) ??= new WatchedTopic();
@@ -92,14 +72,12 @@ internal sealed class CountPoller(ViewSource source)
         _timer ??= SchedulePoll();
     }
 
-    /// <returns>The count that was last delivered.</returns>
-    private TopicCount Unwatch(string topic, Viewer viewer)
+    private void Unwatch(string topic, Viewer viewer)
     {
         var delivered = _topics[topic].Delivered;
-        delivered.Remove(viewer, out var last);
+        delivered.Remove(viewer);
         if (delivered.Count == 0)
             _topics.Remove(topic);
-        return last.Count;
     }
 
     private ITimer SchedulePoll()
@@ -136,13 +114,7 @@ internal sealed class CountPoller(ViewSource source)
             }
 
             foreach (var (viewer, counts) in changes)
-            {
-                var isPage = viewer.Query.Kind == ViewKind.Page;
-                deliveries.Add(
-                    viewer,
-                    deliveries.Intern(isPage ? new() { Total = counts[0].After?.Keys } : new() { Counts = [.. counts] })
-                );
-            }
+                deliveries.Add(viewer, deliveries.Intern(new() { Counts = [.. counts] }));
 
             deliveries.Enqueue();
         }
@@ -179,7 +151,7 @@ internal sealed class CountPoller(ViewSource source)
             foreach (var (viewer, (before, polledWith)) in Delivered)
             {
                 var hidden = viewer.CurrentHiddenKeys;
-                var after = ShownBy(viewer, counter.Count(hidden, countBefore: hidden == polledWith ? before : null));
+                var after = counter.Count(hidden, countBefore: hidden == polledWith ? before : null);
                 Delivered[viewer] = new(after, hidden);
                 if (after == before)
                     continue;

@@ -11,6 +11,8 @@ internal sealed class MergedViewChanges
     private readonly bool _isReset;
     private string[]? _order;
     private int? _total;
+    private GroupCounts? _groups;
+    private int? _offset;
 
     public MergedViewChanges(ViewChange first)
     {
@@ -21,6 +23,7 @@ internal sealed class MergedViewChanges
     public void Add(ViewChange change)
     {
         (_order, _total) = (change.Order ?? _order, change.Total ?? _total);
+        (_groups, _offset) = (change.Groups ?? _groups, change.Offset ?? _offset);
         foreach (var row in change.Rows)
         {
             var merged = _rows.Remove(row.Key, out var earlier) ? row with { Before = earlier.Before } : row;
@@ -30,8 +33,14 @@ internal sealed class MergedViewChanges
 
         foreach (var count in change.Counts)
         {
-            var merged = _counts.Remove(count.Topic, out var earlier) ? count with { Before = earlier.Before } : count;
-            if (merged.Before != merged.After)
+            var merged = _counts.Remove(count.Topic, out var earlier)
+                ? count with
+                {
+                    Before = earlier.Before,
+                    PreviewBefore = earlier.PreviewBefore,
+                }
+                : count;
+            if (!merged.IsEmpty)
                 _counts[count.Topic] = merged;
         }
     }
@@ -44,5 +53,7 @@ internal sealed class MergedViewChanges
             Counts = [.. _counts.Values],
             Order = _order,
             Total = _total,
+            Groups = _groups,
+            Offset = _offset,
         };
 }

@@ -11,10 +11,14 @@ internal sealed class PageReader(KeyOrder order)
     private readonly Dictionary<HiddenKeys, long> _scanCosts = [];
 
     /// <summary>Returns the same array of rows for all pages that cover the same positions and contain no hidden key.</summary>
-    public PageContent Read(ViewQuery query, HiddenKeys hidden)
+    /// <param name="shown">What the viewer shows so far; null for a new page.</param>
+    public PageContent Read(ViewQuery query, HiddenKeys hidden, PageContent? shown = null) =>
+        Read(query.AnchorRow is { } row ? FollowAnchor(query, row, hidden, shown) : query.Offset, query.Limit, hidden);
+
+    public PageContent Read(int offset, int limit, HiddenKeys hidden)
     {
-        var start = Math.Min(query.Offset, OffsetMax);
-        var end = start + query.Limit;
+        var start = Math.Min(offset, OffsetMax);
+        var end = start + limit;
         List<int>? hiddenOnPage = null;
         foreach (var position in PositionsOf(hidden, end))
         {
@@ -29,7 +33,7 @@ internal sealed class PageReader(KeyOrder order)
         }
 
         var range = new RowRange(start, end);
-        return new PageContent(range, hiddenOnPage is null ? RowsIn(range) : [.. Without(range, hiddenOnPage).SelectMany(RowsIn)]);
+        return new PageContent(offset, range, hiddenOnPage is null ? RowsIn(range) : [.. Without(range, hiddenOnPage).SelectMany(RowsIn)]);
     }
 
     /// <summary>Returns the parts of the range between some ascending positions.</summary>
@@ -43,6 +47,29 @@ internal sealed class PageReader(KeyOrder order)
             start = end + 1;
         }
     }
+
+    /// <summary>Returns the offset that keeps the anchor in its row. If it has left or moved, the nearest other row stays put.</summary>
+    private int FollowAnchor(ViewQuery query, int anchorRow, HiddenKeys hidden, PageContent? shown)
+    {
+        if (shown is not { } page)
+            return (query.Anchor is { } key ? OffsetFor(key, anchorRow, hidden) : null) ?? query.Offset;
+
+        // The rows below the anchor come first, because those are on the screen.
+        var rows = page.Rows.Index();
+        foreach (var (row, entry) in rows.Skip(anchorRow).Concat(rows.Take(anchorRow).Reverse()))
+        {
+            if (!order.HasMoved(entry) && OffsetFor(entry.Key, row, hidden) is { } offset)
+                return offset;
+        }
+
+        return page.Offset;
+    }
+
+    /// <returns>Null if the viewer does not see the key.</returns>
+    private int? OffsetFor(string key, int row, HiddenKeys hidden) =>
+        !hidden.Contains(key) && order.IndexOf(key) is { } position
+            ? Math.Max(0, position - row - PositionsOf(hidden, position + 1).Count(other => other < position))
+            : null;
 
     private ViewEntry[] RowsIn(RowRange range)
     {
@@ -60,12 +87,12 @@ internal sealed class PageReader(KeyOrder order)
             return [];
 
         // For a long block list, scanning the rows is cheaper than looking up every key, until the scans for the client's pages add up.
-        var scanCost = _scanCosts[hidden] = _scanCosts.GetValueOrDefault(hidden) + visibleRows;
+        var scanCost = _scanCosts[hidden] = _scanCosts.GetValueOrDefault(hidden) + Math.Min(visibleRows, order.Count);
         if (scanCost < hidden.Count)
             return ScanForHiddenKeys(hidden, visibleRows);
 
         if (!_hiddenPositions.TryGetValue(hidden, out var positions))
-            _hiddenPositions[hidden] = positions = [.. hidden.PresentIn(order.State).Select(key => order.IndexOf(key)!.Value).Order()];
+            _hiddenPositions[hidden] = positions = [.. hidden.PresentIn(order.State).Select(order.IndexOf).OfType<int>().Order()];
         return positions;
     }
 
@@ -86,8 +113,9 @@ internal sealed class PageReader(KeyOrder order)
     }
 }
 
-/// <param name="Range">The positions that the page covers in the whole topic, including hidden keys.</param>
-internal readonly record struct PageContent(RowRange Range, ViewEntry[] Rows);
+/// <param name="Offset">The position of the first row among the keys that the viewer sees.</param>
+/// <param name="Range">The positions that the page covers, including hidden keys.</param>
+internal readonly record struct PageContent(int Offset, RowRange Range, ViewEntry[] Rows);
 
 /// <summary>Consecutive positions in a sorted topic.</summary>
 /// <param name="End">Exclusive.</param>

@@ -1,54 +1,161 @@
+using System.Runtime.InteropServices;
+
 namespace PresenceTracker.Views;
 
-/// <summary>The keys of one state of a topic, sorted by a meta field and then by key. Immutable.</summary>
-internal sealed class SortIndex : KeyOrder
+/// <summary>The keys of one state of a topic in the order of pages: all together, and for each group. Immutable.</summary>
+internal sealed class SortIndex
 {
-    private readonly string _field;
-    private readonly ImmutableSortedSet<Item> _items;
+    // The values of this many rows share one array, so that the garbage collector has few objects to move after the first sort.
+    private const int RowsPerBlock = 256;
 
-    /// <summary>Sorts all keys. O(n log n).</summary>
-    public SortIndex(TopicView state, string field)
-        : this(state, field, state.Keys.Select(key => ItemOf(state, key, field)!.Value).ToImmutableSortedSet()) { }
+    private readonly IndexDefinition _definition;
 
-    private SortIndex(TopicView state, string field, ImmutableSortedSet<Item> items)
-        : base(state) => (_field, _items) = (field, items);
+    // Null for a whole topic that is sorted by key, because its state already has that order.
+    private readonly SortedRows? _rows;
+    private readonly ImmutableSortedDictionary<string, SortedRows> _groups;
 
-    /// <summary>Returns the index of a later or earlier state of the topic. O(log n) for each key that differs.</summary>
-    public SortIndex At(TopicView other)
+    private SortIndex(
+        TopicView state,
+        IndexDefinition definition,
+        SortedRows? rows,
+        ImmutableSortedDictionary<string, SortedRows> groups
+    ) => (State, _definition, _rows, _groups) = (state, definition, rows, groups);
+
+    public TopicView State { get; }
+
+    /// <summary>The groups that have keys, in ordinal order. Null if the index has no group field.</summary>
+    public IEnumerable<string>? Groups => _definition.GroupBy is null ? null : _groups.Keys;
+
+    /// <summary>Sorts all keys. O(n log n), or O(1) if the definition names no field.</summary>
+    public static SortIndex Of(TopicView state, IndexDefinition definition)
     {
-        var items = _items.ToBuilder();
-        foreach (var key in other.KeysChangedSince(State))
+        if (!definition.ReadsMetas)
+            return new(state, definition, rows: null, ImmutableSortedDictionary<string, SortedRows>.Empty);
+
+        var (rows, count) = (new IndexRow[state.KeyCount], 0);
+        foreach (var presence in state)
         {
-            var (before, after) = (ItemOf(State, key, _field), ItemOf(other, key, _field));
-            if (Nullable.Compare(before, after) == 0)
+            // The presences of a key are adjacent.
+            if (count > 0 && rows[count - 1].Key == presence.Key)
+            {
+                rows[count - 1] = definition.RowOf(presence).Merge(rows[count - 1]);
+                continue;
+            }
+
+            rows[count++] = definition.RowOf(presence);
+            if (count % RowsPerBlock == 0)
+                PackValues(rows.AsSpan(count - RowsPerBlock, RowsPerBlock));
+        }
+
+        return Build(state, definition, rows, listsAllRows: definition.SortBy is not null);
+    }
+
+    /// <summary>Returns an index of those of some distinct keys that are present.</summary>
+    public SortIndex Subset(IEnumerable<string> keys) =>
+        Build(State, _definition, [.. keys.Select(RowOf).Where(row => row is not null).Select(row => row!.Value)], listsAllRows: true);
+
+    /// <summary>Returns the index of a later or earlier state of the topic. O(log n) for each changed key.</summary>
+    /// <param name="changedKeys">The keys that differ between the states. For a subset, only its own keys.</param>
+    public SortIndex At(TopicView other, IEnumerable<string> changedKeys)
+    {
+        var (rows, groups) = (_rows, _groups.ToBuilder());
+        foreach (var key in changedKeys)
+        {
+            var (before, after) = (RowOf(key), _definition.RowOf(other.GetByKey(key)));
+            if (Nullable.Compare(before, after) == 0 && before?.Group == after?.Group)
                 continue;
 
             if (before is { } removed)
-                items.Remove(removed);
+                Edit(removed.Group, list => list.Remove(removed));
             if (after is { } added)
-                items.Add(added);
+                Edit(added.Group, list => list.Add(added with { Group = null }));
         }
 
-        return new SortIndex(other, _field, items.ToImmutable());
+        return new(other, _definition, rows, groups.ToImmutable());
+
+        void Edit(string? group, Func<SortedRows, SortedRows> edit)
+        {
+            if (rows is not null)
+                rows = edit(rows);
+            if (group is null)
+                return;
+
+            var members = edit(groups.GetValueOrDefault(group, SortedRows.Empty));
+            if (members.Count > 0)
+                groups[group] = members;
+            else
+                groups.Remove(group);
+        }
     }
 
-    public override int? IndexOf(string key) => ItemOf(State, key, _field) is { } item ? _items.IndexOf(item) : null;
-
-    public override IEnumerable<string> KeysFrom(int index)
+    /// <summary>Returns the keys that match. O(log n).</summary>
+    public KeyOrder Select(PageFilter filter)
     {
-        for (; index < _items.Count; index++)
-            yield return _items[index].Key;
+        if ((filter.Group is null ? _rows : _groups.GetValueOrDefault(filter.Group, SortedRows.Empty)) is not { } rows)
+            return new KeyOrder(State);
+
+        return new Matches(this, rows, filter.Prefix is { } prefix ? RangeOf(prefix, rows) : new(0, rows.Count));
     }
 
-    // A key with several presences sorts by its lowest value. Unlike the latest value, that needs no clock to be the same on all nodes.
-    private static Item? ItemOf(TopicView state, string key, string field) =>
-        state.GetByKey(key) is { Count: > 0 } presences
-            ? presences.Min(presence => new Item(SortValue.Of(presence.Meta, field), key))
-            : null;
-
-    private readonly record struct Item(byte[] Value, string Key) : IComparable<Item>
+    private static void PackValues(Span<IndexRow> rows)
     {
-        public int CompareTo(Item other) =>
-            Value.AsSpan().SequenceCompareTo(other.Value) is not 0 and var order ? order : string.CompareOrdinal(Key, other.Key);
+        var length = 0;
+        foreach (var row in rows)
+            length += row.Value.Length;
+
+        Memory<byte> free = new byte[length];
+        foreach (ref var row in rows)
+        {
+            row.Value.CopyTo(free);
+            row = row with { Value = free[..row.Value.Length] };
+            free = free[row.Value.Length..];
+        }
+    }
+
+    private static RowRange RangeOf(byte[] prefix, SortedRows rows)
+    {
+        // The lowest value after all matches. The first byte is a type tag, so there is always a byte to increment.
+        var end = prefix.AsSpan().TrimEnd(byte.MaxValue).ToArray();
+        end[^1]++;
+
+        // No key is empty, so each search ends before the first row that has at least this value.
+        return new(~rows.BinarySearch(new("", prefix, Group: null)), ~rows.BinarySearch(new("", end, Group: null)));
+    }
+
+    private static SortIndex Build(TopicView state, IndexDefinition definition, IndexRow[] rows, bool listsAllRows)
+    {
+        rows = IndexRow.Sorted(rows);
+        Dictionary<string, List<IndexRow>> groups = [];
+        foreach (ref var row in rows.AsSpan())
+        {
+            // Stored rows drop their own copy of the group's name.
+            if (row.Group is { } group)
+                (CollectionsMarshal.GetValueRefOrAddDefault(groups, group, out _) ??= []).Add(row = row with { Group = null });
+        }
+
+        return new(
+            state,
+            definition,
+            listsAllRows ? SortedRows.Of(rows) : null,
+            groups.ToImmutableSortedDictionary(group => group.Key, group => SortedRows.Of([.. group.Value]), StringComparer.Ordinal)
+        );
+    }
+
+    private IndexRow? RowOf(string key) => _definition.RowOf(State.GetByKey(key));
+
+    private sealed class Matches(SortIndex sorted, SortedRows rows, RowRange range) : KeyOrder(sorted.State)
+    {
+        public override int Count => range.Length;
+
+        public override bool HasMoved(ViewEntry earlier) =>
+            earlier.Presences != State.GetByKey(earlier.Key)
+            && Nullable.Compare(sorted._definition.RowOf(earlier.Presences), sorted.RowOf(earlier.Key)) != 0;
+
+        public override int? IndexOf(string key) =>
+            sorted.RowOf(key) is { } row && rows.BinarySearch(row) is var index && index >= range.Start && index < range.End
+                ? index - range.Start
+                : null;
+
+        public override IEnumerable<string> KeysFrom(int index) => rows.KeysIn(range with { Start = range.Start + index });
     }
 }

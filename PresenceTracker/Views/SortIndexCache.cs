@@ -12,7 +12,7 @@ internal sealed class SortIndexCache(TimeProvider time)
     private static readonly TimeSpan KeepTime = TimeSpan.FromSeconds(30);
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<(string Topic, string Field), Entry> _entries = [];
+    private readonly Dictionary<(string Topic, IndexDefinition Definition), Entry> _entries = [];
 
     /// <summary>The number of keys in all indexes.</summary>
     public long KeyCount
@@ -25,20 +25,23 @@ internal sealed class SortIndexCache(TimeProvider time)
     }
 
     /// <summary>Keeps the topic's index until the result is disposed, which must happen exactly once.</summary>
-    public IDisposable Retain(string topic, string field) => Acquire(topic, field);
+    /// <returns>Null if the definition needs no index.</returns>
+    public IDisposable? Retain(string topic, IndexDefinition definition) => definition.ReadsMetas ? Acquire(topic, definition) : null;
 
-    /// <param name="field">Null to order by key, which needs no index.</param>
-    public async Task<KeyOrder> OrderAsync(TopicView state, string? field)
+    public async ValueTask<SortIndex> GetAsync(TopicView state, IndexDefinition definition)
     {
-        if (field is null)
-            return new KeyOrder(state);
+        if (!definition.ReadsMetas)
+            return SortIndex.Of(state, definition);
+
+        using var entry = Acquire(state.Topic, definition);
+        if (entry.Index is { } current && current.State == state)
+            return current;
 
         // Sorting can take seconds, so it leaves the caller's thread, and other callers wait for its result.
-        using var entry = Acquire(state.Topic, field);
         await entry.UpdateLock.WaitAsync().ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         try
         {
-            return entry.Index = entry.Index?.At(state) ?? new SortIndex(state, field);
+            return entry.Index = entry.Index?.At(state, state.KeysChangedSince(entry.Index.State)) ?? SortIndex.Of(state, definition);
         }
         finally
         {
@@ -46,12 +49,12 @@ internal sealed class SortIndexCache(TimeProvider time)
         }
     }
 
-    private Entry Acquire(string topic, string field)
+    private Entry Acquire(string topic, IndexDefinition definition)
     {
         lock (_gate)
         {
-            if (!_entries.TryGetValue((topic, field), out var entry))
-                _entries[(topic, field)] = entry = new Entry(this, (topic, field));
+            if (!_entries.TryGetValue((topic, definition), out var entry))
+                _entries[(topic, definition)] = entry = new Entry(this, (topic, definition));
             entry.References++;
             entry.Expiry?.Dispose();
             return entry;
@@ -86,9 +89,9 @@ internal sealed class SortIndexCache(TimeProvider time)
         }
     }
 
-    private sealed class Entry(SortIndexCache cache, (string Topic, string Field) key) : IDisposable
+    private sealed class Entry(SortIndexCache cache, (string Topic, IndexDefinition Definition) key) : IDisposable
     {
-        public (string Topic, string Field) Key => key;
+        public (string Topic, IndexDefinition Definition) Key => key;
 
         public SemaphoreSlim UpdateLock { get; } = new(1, 1);
 

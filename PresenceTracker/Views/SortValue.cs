@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Text;
 using System.Text.Json;
 
 namespace PresenceTracker.Views;
@@ -18,36 +17,17 @@ internal static class SortValue
 
     public static bool IsValidField(string field) => field is [not ('-' or '+' or '.'), ..] && !field.AsSpan().ContainsAny(" \t\r\n,;\"'");
 
-    public static byte[] Of(Meta meta, string field)
-    {
-        using var json = JsonDocument.Parse(meta.Utf8);
-        var value = Find(json.RootElement, field);
-        return value.ValueKind switch
+    public static byte[] Of(Utf8JsonReader value, Collation collation) =>
+        value.TokenType switch
         {
-            JsonValueKind.Number => OfNumber(value.GetDouble()),
-            JsonValueKind.String => [TextTag, .. Encoding.UTF8.GetBytes(TextFolding.Fold(value.GetString()!))],
-            JsonValueKind.False => False,
-            JsonValueKind.True => True,
+            JsonTokenType.Number => OfNumber(value.GetDouble()),
+            JsonTokenType.String => OfText(value.GetString()!, collation),
+            JsonTokenType.False => False,
+            JsonTokenType.True => True,
             _ => Missing,
         };
-    }
 
-    private static JsonElement Find(JsonElement parent, ReadOnlySpan<char> path)
-    {
-        if (parent.ValueKind != JsonValueKind.Object)
-            return default;
-        if (parent.TryGetProperty(path, out var exact))
-            return exact;
-
-        // The C# property Name is serialized as "name".
-        foreach (var member in parent.EnumerateObject())
-        {
-            if (path.Equals(member.Name, StringComparison.OrdinalIgnoreCase))
-                return member.Value;
-        }
-
-        return path.IndexOf('.') is > 0 and var dot ? Find(Find(parent, path[..dot]), path[(dot + 1)..]) : default;
-    }
+    public static byte[] OfText(string text, Collation collation) => collation.SortKeyOf(TextTag, text);
 
     // IEEE 754 numbers compare like unsigned integers once negative ones are inverted and the others have the sign bit set.
     private static byte[] OfNumber(double number)

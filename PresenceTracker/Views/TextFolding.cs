@@ -3,10 +3,7 @@ using System.Text;
 
 namespace PresenceTracker.Views;
 
-/// <summary>
-/// Removes case and accents from text, for sorting. A culture's collation would not give the same order on all nodes: it depends on the
-/// installed ICU version, and is not available with invariant globalization. Neither is Unicode normalization.
-/// </summary>
+/// <summary>Removes case and accents from text, for sorting without ICU. Unicode normalization is not available then either.</summary>
 internal static class TextFolding
 {
     // Each group has the replacement, a colon, and the letters that it replaces.

@@ -18,19 +18,22 @@ internal sealed class ViewChange
     /// <summary>All keys of a page; null if unchanged.</summary>
     public string[]? Order { get; init; }
 
-    /// <summary>The number of keys in a page's topic; null if unchanged.</summary>
+    /// <summary>The number of keys that match a page's query; null if unchanged.</summary>
     public int? Total { get; init; }
 
-    public bool IsEmpty => this is { IsReset: false, Rows: [], Counts: [], Order: null, Total: null };
+    /// <summary>All group counts of a page; null if unchanged.</summary>
+    public GroupCounts? Groups { get; init; }
+
+    /// <summary>The position of an anchored page; null if unchanged.</summary>
+    public int? Offset { get; init; }
+
+    public bool IsEmpty => this is { IsReset: false, Rows: [], Counts: [], Order: null, Total: null, Groups: null, Offset: null };
 
     /// <summary>The rows that were added or replaced.</summary>
     public IEnumerable<RowChange> SetRows => Rows.Where(row => row.After.Count > 0);
 
-    /// <summary>The keys or topics that left the view.</summary>
-    public IEnumerable<string> Removed =>
-        Rows.Length > 0
-            ? Rows.Where(row => row.After.Count == 0).Select(row => row.Key)
-            : Counts.Where(count => count.After is null).Select(count => count.Topic);
+    /// <summary>The keys that left the view.</summary>
+    public IEnumerable<string> Removed => Rows.Where(row => row.After.Count == 0).Select(row => row.Key);
 
     /// <summary>Returns the wire form that all viewers of this change share. The first caller creates it.</summary>
     public T GetEncoding<T>(Func<ViewChange, T> create)
@@ -42,7 +45,7 @@ internal sealed class ViewChange
     }
 
     private bool HasSameContent(ViewChange other) =>
-        (IsReset, Total, Order is null) == (other.IsReset, other.Total, other.Order is null)
+        (IsReset, Total, Groups, Offset, Order is null) == (other.IsReset, other.Total, other.Groups, other.Offset, other.Order is null)
         && Rows.AsSpan().SequenceEqual(other.Rows)
         && Counts.AsSpan().SequenceEqual(other.Counts)
         && Order.AsSpan().SequenceEqual(other.Order);
@@ -50,7 +53,7 @@ internal sealed class ViewChange
     private int HashContent()
     {
         var hash = new HashCode();
-        hash.Add(Total);
+        hash.Add((Total, Groups, Offset));
         foreach (var row in Rows)
             hash.Add(row.Key);
         foreach (var count in Counts)
@@ -71,5 +74,14 @@ internal readonly record struct RowChange(string Key, KeyPresences Before, KeyPr
     public bool IsEmpty => Before == After || (Before.Count == After.Count && Before.SequenceEqual(After, ByRef));
 }
 
-/// <summary>A topic's size before and after a change. It is null while the topic is not in the view.</summary>
-internal readonly record struct CountChange(string Topic, TopicCount? Before, TopicCount? After);
+/// <summary>A topic's size and preview before and after a change. A view's first change has no earlier ones.</summary>
+internal readonly record struct CountChange(
+    string Topic,
+    TopicCount? Before,
+    TopicCount After,
+    TopicPreview? PreviewBefore = null,
+    TopicPreview? PreviewAfter = null
+)
+{
+    public bool IsEmpty => Before == After && PreviewBefore == PreviewAfter;
+}

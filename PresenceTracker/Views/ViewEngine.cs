@@ -13,11 +13,13 @@ internal sealed class ViewEngine(ViewSource source)
 
     public CountPoller Counts { get; } = new(source);
 
+    public PreviewPoller Previews { get; } = new(source);
+
     /// <summary>Computes a view once.</summary>
     public async Task<ViewSnapshot> ReadAsync(ViewQuery query, HiddenKeys hidden, CancellationToken cancellationToken)
     {
         if (query.Kind == ViewKind.Counts)
-            return new() { Counts = query.Topics.ToDictionary(topic => topic, topic => hidden.CountVisible(source.List(topic))) };
+            return await ReadCountsAsync(query, hidden, cancellationToken).ConfigureAwait(false);
 
         var state = source.List(query.Topic!);
         if (query.Kind == ViewKind.Keys)
@@ -26,19 +28,28 @@ internal sealed class ViewEngine(ViewSource source)
             return new() { Entries = [.. online.Select(key => new ViewEntry(key, state.GetByKey(key)))] };
         }
 
-        var order = await source.SortIndexes.OrderAsync(state, query.SortBy).WaitAsync(cancellationToken).ConfigureAwait(false);
-        return new() { Entries = [.. new PageReader(order).Read(query, hidden).Rows], Total = hidden.CountVisible(state).Keys };
+        var index = await source.SortIndexes.GetAsync(state, query.Index).AsTask().WaitAsync(cancellationToken).ConfigureAwait(false);
+        var filter = query.ToFilter();
+        var page = new PageReader(index.Select(filter)).Read(query, hidden);
+        var (total, groups) = new PageCounter(source).Count(index, filter, hidden);
+        return new()
+        {
+            Entries = [.. page.Rows],
+            Offset = page.Offset,
+            Total = total,
+            Groups = groups?.ToDictionary() ?? ImmutableDictionary<string, int>.Empty,
+        };
     }
 
     /// <summary>Returns a reference to the group that serves a keys or page query. Pass it to <see cref="Release"/> afterwards.</summary>
     public async Task<ViewGroup> AcquireGroupAsync(ViewQuery query, CancellationToken cancellationToken)
     {
-        var key = new ViewGroupKey(query.Topic!, query.Kind, query.SortBy);
+        var key = new ViewGroupKey(query.Topic!, query.Kind, query.Index);
         ViewGroup? group;
         lock (_gate)
         {
             if (!_groups.TryGetValue(key, out group) || group.HasFailed)
-                _groups[key] = group = ViewGroup.Start(key, source, Counts);
+                _groups[key] = group = ViewGroup.Start(key, source);
             group.References++;
         }
 
@@ -66,5 +77,20 @@ internal sealed class ViewEngine(ViewSource source)
         }
 
         group.Stop();
+    }
+
+    private async Task<ViewSnapshot> ReadCountsAsync(ViewQuery query, HiddenKeys hidden, CancellationToken cancellationToken)
+    {
+        List<CountChange> counts = [];
+        foreach (var state in query.Topics.Select(source.List))
+        {
+            var preview =
+                query.Preview > 0
+                    ? await TopicPreview.ReadAsync(source, state, query, hidden).WaitAsync(cancellationToken).ConfigureAwait(false)
+                    : null;
+            counts.Add(new(state.Topic, Before: null, hidden.CountVisible(state), PreviewBefore: null, preview));
+        }
+
+        return new ViewSnapshot().After(new() { Counts = [.. counts] });
     }
 }

@@ -16,7 +16,6 @@ internal sealed class ViewGroup : ITopicObserver
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(2);
 
     private readonly ViewSource _source;
-    private readonly CountPoller _counts;
     private readonly TaskCompletionSource _subscribed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Channel<bool> _signals = Channel.CreateBounded<bool>(1);
 
@@ -32,11 +31,13 @@ internal sealed class ViewGroup : ITopicObserver
     private TopicView? _observedState;
     private volatile Exception? _failure;
     private volatile bool _isPaused;
+    private volatile bool _areTotalsStale;
+    private bool _isRecountDue;
 
-    private ViewGroup(ViewGroupKey key, ViewSource source, CountPoller counts)
+    private ViewGroup(ViewGroupKey key, ViewSource source)
     {
-        (Key, _source, _counts) = (key, source, counts);
-        _index = key.Kind == ViewKind.Keys ? new KeysViewerIndex() : new PageViewerIndex(source.SortIndexes, key.SortBy);
+        (Key, _source) = (key, source);
+        _index = key.Kind == ViewKind.Keys ? new KeysViewerIndex() : new PageViewerIndex(source, key.Index);
     }
 
     public ViewGroupKey Key { get; }
@@ -49,9 +50,9 @@ internal sealed class ViewGroup : ITopicObserver
 
     public bool HasFailed => _failure is not null;
 
-    public static ViewGroup Start(ViewGroupKey key, ViewSource source, CountPoller counts)
+    public static ViewGroup Start(ViewGroupKey key, ViewSource source)
     {
-        var group = new ViewGroup(key, source, counts);
+        var group = new ViewGroup(key, source);
 
         // The loop outlives its first viewer, so it must not keep that viewer's execution context.
         using (ExecutionContext.SuppressFlow())
@@ -105,7 +106,8 @@ internal sealed class ViewGroup : ITopicObserver
         try
         {
             await using var subscription = await _source.FollowAsync(Key.Topic, this);
-            using var sortIndex = Key.SortBy is null ? null : _source.SortIndexes.Retain(Key.Topic, Key.SortBy);
+            using var sortIndex = _source.SortIndexes.Retain(Key.Topic, Key.Index);
+            await using var countTimer = Key.Kind == ViewKind.Page ? _source.StartCountTimer(OnCountTimer) : null;
             _subscribed.TrySetResult();
             await foreach (var _ in _signals.Reader.ReadAllAsync())
                 await StepAsync();
@@ -132,10 +134,30 @@ internal sealed class ViewGroup : ITopicObserver
 
         _deliveredState ??= observed;
         _newestState = Newer(_newestState, observed);
+        _areTotalsStale |= toRefresh is not null || observed != _deliveredState;
         if (toRefresh is not null)
             await RefreshAsync(toRefresh);
         if (observed != _deliveredState && !_isPaused)
             await AdvanceAsync(observed);
+        if (Interlocked.Exchange(ref _isRecountDue, false) && _index is PageViewerIndex pages)
+            await RecountAsync(pages);
+    }
+
+    private void OnCountTimer()
+    {
+        if (!_areTotalsStale)
+            return;
+
+        Volatile.Write(ref _isRecountDue, true);
+        Signal();
+    }
+
+    private async Task RecountAsync(PageViewerIndex pages)
+    {
+        _areTotalsStale = false;
+        var deliveries = new ViewDeliveries();
+        await pages.RecountAsync(_newestState!, deliveries);
+        await DeliverAsync(deliveries);
     }
 
     private async Task RefreshAsync(HashSet<Viewer> viewers)
@@ -193,16 +215,8 @@ internal sealed class ViewGroup : ITopicObserver
         if (_source.EnrichAsync is { } enrich)
             deliveries.SetFields(await enrich(Key.Topic, deliveries.DeliveredKeys));
         deliveries.Enqueue();
-
-        // Only a page's first change has a total. Later totals come from the poller.
-        foreach (var (viewer, change) in deliveries.All)
-        {
-            if (change.Total is { } total)
-                _counts.AddPage(viewer, total);
-        }
-
         deliveries.Notify();
     }
 }
 
-internal readonly record struct ViewGroupKey(string Topic, ViewKind Kind, string? SortBy);
+internal readonly record struct ViewGroupKey(string Topic, ViewKind Kind, IndexDefinition Index);

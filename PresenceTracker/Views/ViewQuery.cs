@@ -9,6 +9,7 @@ public sealed class ViewQuery
 {
     private const int LimitMax = 500;
     private const int TopicsMax = 1_000;
+    private const int PreviewMax = 10;
     private const int OverheadBytesPerView = 512;
     private const int OverheadBytesPerName = 48;
 
@@ -22,19 +23,39 @@ public sealed class ViewQuery
     /// <summary>Distinct, and in ordinal order.</summary>
     internal string[] Keys { get; private init; } = [];
 
-    internal string[] Topics { get; private init; } = [];
+    internal string[] Topics { get; private set; } = [];
 
     internal int Offset { get; private init; }
 
     internal int Limit { get; private init; }
 
-    internal string? SortBy { get; private init; }
+    internal IndexDefinition Index { get; private set; }
+
+    internal string? Prefix { get; private set; }
+
+    internal string? Group { get; private set; }
+
+    internal string? Anchor { get; private set; }
+
+    /// <summary>The row of a page that keeps its key; null if the page keeps its offset instead.</summary>
+    internal int? AnchorRow { get; private set; }
+
+    /// <summary>The number of keys that a counts view shows of each topic; zero for none.</summary>
+    internal int Preview { get; private set; }
+
+    /// <summary>Whether the query can show users that its keys, offset and limit alone would not.</summary>
+    internal bool IsExtended => Preview > 0 || AnchorRow is not null || (Prefix ?? Group) is not null;
 
     /// <summary>The most keys or topics that the view can show.</summary>
-    internal int ItemsMax => Keys.Length + Topics.Length + Limit;
+    internal int ItemsMax => Keys.Length + (Topics.Length * Math.Max(1, Preview)) + Limit;
 
     /// <summary>An estimate of the memory that an open view uses for this query. The presences that it shows are shared.</summary>
-    internal long Bytes => OverheadBytesPerView + Keys.Concat(Topics).Sum(name => OverheadBytesPerName + (name.Length * sizeof(char)));
+    internal long Bytes =>
+        OverheadBytesPerView
+        + (Topics.Length * Preview * OverheadBytesPerName)
+        + Keys.Concat<string?>([.. Topics, Prefix, Group, Anchor])
+            .OfType<string>()
+            .Sum(name => OverheadBytesPerName + (name.Length * sizeof(char)));
 
     /// <summary>Selects the presences of some keys in a topic, such as a user's friends. Keys that are offline are omitted.</summary>
     public static ViewQuery ForKeys(string topic, IEnumerable<string> keys)
@@ -57,14 +78,11 @@ public sealed class ViewQuery
         ArgumentNullException.ThrowIfNull(topic);
         CheckRange(nameof(offset), offset, 0, int.MaxValue);
         CheckRange(nameof(limit), limit, 1, LimitMax);
-        if (sortBy is not null && !SortValue.IsValidField(sortBy))
-            throw new LimitExceededException("sort field", $"'{Excerpt.Of(sortBy)}'", SortValue.ValidFields, nameof(sortBy));
-
         return new(ViewKind.Page, topic)
         {
             Offset = offset,
             Limit = limit,
-            SortBy = sortBy,
+            Index = new() { SortBy = CheckField("sort field", sortBy, nameof(sortBy)) },
         };
     }
 
@@ -78,20 +96,109 @@ public sealed class ViewQuery
         return new(ViewKind.Counts, topic: null) { Topics = distinct };
     }
 
+    /// <summary>Selects the sizes of several topics, and the first keys of each with their presences.</summary>
+    /// <param name="preview">The most keys of each topic, from 1 to 10.</param>
+    /// <param name="sortBy">The meta field to sort by, as for a page. Null sorts by key.</param>
+    /// <exception cref="LimitExceededException">There are more than 1,000 topics, or an argument is outside its range.</exception>
+    public static ViewQuery ForCounts(IEnumerable<string> topics, int preview, string? sortBy = null)
+    {
+        CheckRange(nameof(preview), preview, 1, PreviewMax);
+        var query = ForCounts(topics);
+        (query.Preview, query.Index) = (preview, new() { SortBy = CheckField("sort field", sortBy, nameof(sortBy)) });
+        return query;
+    }
+
+    /// <summary>Narrows a page to the keys whose sort field starts with a text, ignoring case and accents.</summary>
+    /// <param name="prefix">At most 256 characters. Null or empty selects all keys.</param>
+    /// <exception cref="LimitExceededException">The prefix is too long.</exception>
+    /// <exception cref="InvalidOperationException">The query is not a page.</exception>
+    public ViewQuery WithPrefix(string? prefix) => CopyPage(page => page.Prefix = CheckText(nameof(prefix), prefix, Collation.LengthMax));
+
+    /// <summary>
+    /// Groups the keys of a page's topic by a meta field, for <see cref="WithGroup"/> and <see cref="ViewSnapshot.Groups"/>. A key with
+    /// several presences belongs to the first of their groups in ordinal order.
+    /// </summary>
+    /// <param name="field">For example <c>role</c> or <c>user.role</c>. Null for no groups.</param>
+    /// <exception cref="LimitExceededException">The argument is not the name of one field.</exception>
+    /// <exception cref="InvalidOperationException">The query is not a page.</exception>
+    public ViewQuery WithGroupBy(string? field) =>
+        CopyPage(page => page.Index = Index with { GroupBy = CheckField("group field", field, nameof(field)) });
+
+    /// <summary>Narrows a page to the keys whose group field has exactly this value.</summary>
+    /// <param name="group">At most 128 characters. Null or empty selects all keys.</param>
+    /// <exception cref="LimitExceededException">The value is too long.</exception>
+    /// <exception cref="InvalidOperationException">The query is not a page.</exception>
+    public ViewQuery WithGroup(string? group) =>
+        CopyPage(page => page.Group = CheckText(nameof(group), group, IndexDefinition.GroupLengthMax));
+
+    /// <summary>Makes a page keep its rows when keys join or leave above it. <see cref="ViewSnapshot.Offset"/> changes instead.</summary>
+    /// <param name="anchor">The key to show in the row. If it is null or not listed, the page starts at the query's offset.</param>
+    /// <param name="anchorRow">The row that keeps its key, from 0 to one less than the page's limit.</param>
+    /// <exception cref="LimitExceededException">The row is not on the page.</exception>
+    /// <exception cref="InvalidOperationException">The query is not a page.</exception>
+    public ViewQuery WithAnchor(string? anchor, int anchorRow = 0) =>
+        CopyPage(page =>
+        {
+            CheckRange(nameof(anchorRow), anchorRow, 0, Limit - 1);
+            (page.Anchor, page.AnchorRow) = (anchor, anchorRow);
+        });
+
+    /// <summary>Sorts and searches the text of the sort field by the rules of a language.</summary>
+    /// <param name="culture">A name such as <c>sv</c> or <c>tr-TR</c>. Null selects the default order.</param>
+    /// <exception cref="LimitExceededException">The culture is unknown, or .NET runs without ICU.</exception>
+    public ViewQuery WithCulture(string? culture) =>
+        Collation.Find(culture) is { } collation
+            ? Copy(query => query.Index = Index with { Collation = collation })
+            : throw new LimitExceededException("culture", $"'{Excerpt.Of(culture!)}'", Collation.ValidCultures, nameof(culture));
+
     /// <summary>Narrows a counts query to some of its topics.</summary>
-    internal ViewQuery WithTopics(string[] topics) => new(Kind, Topic) { Topics = topics };
+    internal ViewQuery WithTopics(string[] topics) => Copy(query => query.Topics = topics);
 
     /// <summary>Narrows a keys query to some of its keys.</summary>
     internal ViewQuery WithKeys(string[] keys) => ForKeys(Topic!, keys);
 
-    internal ViewQuery WithDefaultSort(string? field) => Kind == ViewKind.Page ? ForPage(Topic!, Offset, Limit, SortBy ?? field) : this;
+    /// <summary>Fills in the fields and the culture that the query leaves open.</summary>
+    /// <exception cref="LimitExceededException">A prefix or a group has no field to apply to.</exception>
+    internal ViewQuery Resolve(IndexDefinition defaults)
+    {
+        var index = new IndexDefinition(
+            Index.SortBy ?? defaults.SortBy,
+            Index.GroupBy ?? defaults.GroupBy,
+            new(Index.Collation.Rules ?? defaults.Collation.Rules)
+        );
+        if (Prefix is not null && index.SortBy is null)
+            throw new LimitExceededException("prefix", $"'{Excerpt.Of(Prefix)}'", "no prefix, because no sort field is set", "SortBy");
+        if (Group is not null && index.GroupBy is null)
+            throw new LimitExceededException("group", $"'{Excerpt.Of(Group)}'", "no group, because no group field is set", "GroupBy");
+
+        // A preview has no groups, but takes the whole definition so that it shares the index of the topic's pages.
+        var usesIndex = Kind == ViewKind.Page || (Preview > 0 && index.SortBy is not null);
+        return Copy(query => query.Index = usesIndex ? index : default);
+    }
+
+    internal PageFilter ToFilter() => new(Group, Prefix is null ? null : SortValue.OfText(Prefix, Index.Collation));
 
     /// <exception cref="LimitExceededException">A topic or key is empty or too long.</exception>
     internal void CheckNames(PresenceSettings settings)
     {
         Array.ForEach(Topic is null ? Topics : [Topic], settings.CheckTopic);
         Array.ForEach(Keys, settings.CheckKey);
+        if (Anchor is not null)
+            settings.CheckKey(Anchor);
     }
+
+    private static string? CheckField(string name, string? field, string parameter) =>
+        field is null || SortValue.IsValidField(field)
+            ? field
+            : throw new LimitExceededException(name, $"'{Excerpt.Of(field)}'", SortValue.ValidFields, parameter);
+
+    private static string? CheckText(string name, string? text, int lengthMax) =>
+        string.IsNullOrEmpty(text) ? null
+        : text.Length <= lengthMax ? text
+        : throw new LimitExceededException(name, $"{text.Length} characters", $"at most {lengthMax} characters", $"the parameter {name}")
+        {
+            Code = PresenceErrorCode.LimitExceeded,
+        };
 
     private static void CheckRange(string name, int value, int min, int max)
     {
@@ -102,6 +209,16 @@ public sealed class ViewQuery
                 Code = value < min ? PresenceErrorCode.InvalidRequest : PresenceErrorCode.LimitExceeded,
             };
         }
+    }
+
+    private ViewQuery CopyPage(Action<ViewQuery> change) =>
+        Kind == ViewKind.Page ? Copy(change) : throw new InvalidOperationException("Only a page can have a prefix, groups or an anchor.");
+
+    private ViewQuery Copy(Action<ViewQuery> change)
+    {
+        var copy = (ViewQuery)MemberwiseClone();
+        change(copy);
+        return copy;
     }
 }
 

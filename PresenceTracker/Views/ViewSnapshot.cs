@@ -11,8 +11,21 @@ public sealed class ViewSnapshot
     /// <summary>The rows of a page in their order, or the online keys of a keys view in ordinal order. Empty for a counts view.</summary>
     public IReadOnlyList<ViewEntry> Entries { get; internal init; } = [];
 
-    /// <summary>For a page, the number of keys in the whole topic. Null for other views.</summary>
+    /// <summary>For a page, the number of keys in the topic that match its prefix and group. Null for other views.</summary>
     public int? Total { get; internal init; }
+
+    /// <summary>For a page, the position of its first row. It differs from the query's offset only if the page has an anchor.</summary>
+    public int Offset { get; internal init; }
+
+    /// <summary>
+    /// For a page with a group field, the number of keys in each group that match its prefix. Only the topic's first 100 groups in ordinal
+    /// order are counted. Empty for other views.
+    /// </summary>
+    public IReadOnlyDictionary<string, int> Groups { get; internal init; } = ImmutableDictionary<string, int>.Empty;
+
+    /// <summary>For a counts view with a preview, the first keys of each topic. Empty for other views.</summary>
+    public IReadOnlyDictionary<string, IReadOnlyList<ViewEntry>> Previews { get; internal init; } =
+        ImmutableDictionary<string, IReadOnlyList<ViewEntry>>.Empty;
 
     /// <summary>For a counts view, the size of each topic, including the empty ones. Empty for other views.</summary>
     public IReadOnlyDictionary<string, TopicCount> Counts { get; internal init; } = ImmutableDictionary<string, TopicCount>.Empty;
@@ -23,9 +36,13 @@ public sealed class ViewSnapshot
         foreach (var row in change.Rows)
             presences[row.Key] = row.After;
 
-        var counts = Counts.ToDictionary();
+        var (counts, previews) = (Counts.ToDictionary(), Previews.ToDictionary());
         foreach (var count in change.Counts)
-            counts[count.Topic] = count.After.GetValueOrDefault();
+        {
+            counts[count.Topic] = count.After;
+            if (count.PreviewAfter is { } preview)
+                previews[count.Topic] = [.. preview.Entries];
+        }
 
         var isPage = Total is not null;
         var order = change.Order ?? (isPage ? Entries.Select(entry => entry.Key) : presences.Keys.Order(StringComparer.Ordinal));
@@ -33,7 +50,10 @@ public sealed class ViewSnapshot
         {
             Entries = [.. order.Select(key => new ViewEntry(key, presences[key])).Where(entry => entry.Presences.Count > 0)],
             Total = change.Total ?? Total,
+            Offset = change.Offset ?? Offset,
+            Groups = change.Groups?.ToDictionary() ?? Groups,
             Counts = counts,
+            Previews = previews,
         };
     }
 }
@@ -43,7 +63,7 @@ public sealed class ViewSnapshot
 /// <param name="Presences">Its presences in the topic, one for each device. Never empty.</param>
 public readonly record struct ViewEntry(string Key, KeyPresences Presences);
 
-/// <summary>A change of a view. Both lists are empty if only a page's order or total has changed.</summary>
+/// <summary>A change of a view. Both lists are empty if only a page's order, offset, total or groups have changed.</summary>
 public sealed class ViewDiff
 {
     internal ViewDiff(ViewSnapshot after, ViewChange change)
@@ -56,7 +76,7 @@ public sealed class ViewDiff
     /// <summary>The whole view after the change.</summary>
     public ViewSnapshot After { get; }
 
-    /// <summary>The keys that entered the view or whose presences changed. For a counts view, the topics whose size changed.</summary>
+    /// <summary>The keys that entered the view or whose presences changed. For a counts view, the topics that changed.</summary>
     public IReadOnlyList<string> Changed { get; }
 
     /// <summary>The keys that went offline or moved off the page.</summary>

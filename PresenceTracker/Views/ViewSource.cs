@@ -30,6 +30,18 @@ internal sealed record ViewSource
 
     /// <summary>Looks up extra fields for some keys of a topic, within a deadline.</summary>
     public Func<string, IEnumerable<string>, ValueTask<IReadOnlyDictionary<string, Meta>>>? EnrichAsync { get; init; }
+
+    /// <summary>Receives a topic each time that its group counts are cut off at <see cref="PageCounter.GroupsMax"/>.</summary>
+    public Action<string>? OnTooManyGroups { get; init; }
+
+    /// <summary>Calls the action once per <see cref="CountInterval"/>, outside the caller's execution context.</summary>
+    public ITimer StartCountTimer(Action tick)
+    {
+        // A timer truncates its period to milliseconds, and does not repeat if that gives zero.
+        var period = TimeSpan.FromMilliseconds(Math.Ceiling(CountInterval.TotalMilliseconds));
+        using (ExecutionContext.SuppressFlow())
+            return Time.CreateTimer(_ => tick(), state: null, period, period);
+    }
 }
 
 /// <summary>Receives the states of one topic. Its methods do not block.</summary>

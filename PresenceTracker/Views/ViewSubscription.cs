@@ -12,12 +12,13 @@ namespace PresenceTracker;
 public sealed class ViewSubscription : IAsyncDisposable
 {
     private readonly SignalingViewer _viewer;
-    private ViewSnapshot _current = new();
+    private ViewSnapshot _current;
 
     internal ViewSubscription(ViewEngine engine, ViewQuery query)
     {
         var hidden = new HiddenKeysSource();
         hidden.Set(HiddenKeys.None);
+        _current = new() { Offset = query.Offset };
         (_viewer, Snapshot) = (new SignalingViewer(engine, query, hidden), _current);
     }
 

@@ -12,7 +12,6 @@ internal abstract class Viewer(ViewEngine engine, ViewQuery query, HiddenKeysSou
 
     // Null unless more than one change is unread.
     private MergedViewChanges? _allUnread;
-    private volatile string[] _countedTopics = query.Topics;
     private volatile bool _isClosed;
 
     public ViewQuery Query => query;
@@ -20,9 +19,6 @@ internal abstract class Viewer(ViewEngine engine, ViewQuery query, HiddenKeysSou
     public bool IsClosed => _isClosed;
 
     public HiddenKeys CurrentHiddenKeys => hidden.Current;
-
-    /// <summary>The topics of a counts view, which shows only their sizes. See <see cref="SetCountedTopics"/>.</summary>
-    public string[] CountedTopics => _countedTopics;
 
     /// <summary>The hidden keys that its rows reflect; null until it has rows. Only its <see cref="ViewGroup"/> uses this.</summary>
     public HiddenKeys? AppliedHiddenKeys { get; set; }
@@ -58,13 +54,6 @@ internal abstract class Viewer(ViewEngine engine, ViewQuery query, HiddenKeysSou
         Refresh();
     }
 
-    /// <summary>Replaces the topics of a started counts view. The difference is delivered as an ordinary change.</summary>
-    public void SetCountedTopics(string[] topics)
-    {
-        _countedTopics = topics;
-        Refresh();
-    }
-
     /// <summary>Discards the unread changes and all later ones. Can be called repeatedly.</summary>
     public void Close()
     {
@@ -78,6 +67,7 @@ internal abstract class Viewer(ViewEngine engine, ViewQuery query, HiddenKeysSou
 
         hidden.Changed -= OnHiddenKeysChanged;
         engine.Counts.Remove(this);
+        engine.Previews.Remove(this);
         if (_group is not null)
         {
             _group.Refresh(this);
@@ -115,14 +105,18 @@ internal abstract class Viewer(ViewEngine engine, ViewQuery query, HiddenKeysSou
 
     private void OnHiddenKeysChanged()
     {
-        _group?.Refresh(this);
-        engine.Counts.Invalidate(this);
+        if (query is { Kind: ViewKind.Counts, Preview: 0 })
+            engine.Counts.Invalidate(this);
+        else
+            Refresh();
     }
 
     private void Refresh()
     {
-        if (_group is null)
-            engine.Source.Background.Observe(nameof(CountPoller), engine.Counts.RefreshAsync(this));
+        if (query.Preview > 0)
+            engine.Previews.Refresh(this);
+        else if (_group is null)
+            engine.Source.Background.Observe(nameof(CountPoller), engine.Counts.AddAsync(this));
         else
             _group.Refresh(this);
     }

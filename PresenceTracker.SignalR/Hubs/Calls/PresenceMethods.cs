@@ -72,7 +72,7 @@ internal static class PresenceMethods
             [nameof(PresenceHub.WatchPresenceView)] = new(SubjectsOfView)
             {
                 StandsFor = [nameof(PresenceHub.Watch), nameof(PresenceHub.WatchCount), nameof(PresenceHub.List)],
-                ToOlderCalls = call => WatchCallsOf((JsonElement)call.HubMethodArguments[1]!),
+                ToOlderCalls = call => WatchCallsOf(call.HubMethodArguments[0], (JsonElement)call.HubMethodArguments[1]!),
             },
         };
 
@@ -80,19 +80,25 @@ internal static class PresenceMethods
     private static object?[] SubjectsOfView(IReadOnlyList<object?> arguments) =>
         TryParse((JsonElement)arguments[1]!)?.Topic is { } topic ? [(Subject.View, arguments[0]), topic] : [(Subject.View, arguments[0])];
 
-    private static HubCall[] WatchCallsOf(JsonElement json)
+    private static HubCall[] WatchCallsOf(object? id, JsonElement json)
     {
         if (TryParse(json) is not { } query)
             return [];
-        if (query.Topic is { } topic)
-            return [new(nameof(PresenceHub.Watch), topic)];
 
-        // Any member besides the topics may ask for more than their counts.
-        var isCountsOnly = json.EnumerateObject().Count(member => member.Value.ValueKind != JsonValueKind.Null) == 1;
-        return
-        [
-            .. query.Topics.Select(name => new HubCall(isCountsOnly ? nameof(PresenceHub.WatchCount) : nameof(PresenceHub.Watch), name)),
-        ];
+        // A search, a group or an anchor can reach any row, so it must pass a filter that limits the offset.
+        const int FarOffset = 1_000_000_000;
+        if (query.Topic is { } topic)
+            return query.IsExtended ? PageCalls(topic, FarOffset, query.Limit) : [new(nameof(PresenceHub.Watch), topic)];
+
+        var counts = query.Topics.Select(name => new HubCall(nameof(PresenceHub.WatchCount), name));
+        return query.IsExtended ? [.. counts, .. query.Topics.SelectMany(name => PageCalls(name, offset: 0, query.Preview))] : [.. counts];
+
+        // A filter may guard a topic's users in Watch, or only in the views that it knows.
+        HubCall[] PageCalls(string name, int offset, int limit)
+        {
+            var page = JsonElement.Parse($$"""{"topic":"{{JsonEncodedText.Encode(name)}}","offset":{{offset}},"limit":{{limit}}}""");
+            return [new(nameof(PresenceHub.Watch), name), new(nameof(PresenceHub.WatchPresenceView), id, page)];
+        }
     }
 
     /// <returns>Null for an invalid query, which the method itself rejects.</returns>

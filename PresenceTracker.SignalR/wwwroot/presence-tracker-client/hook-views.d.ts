@@ -1,6 +1,6 @@
 import type { PresenceClient } from "./presence-client.js";
 import type { RefusedError } from "./refused-error.js";
-import type { AnyMeta, PageRange, PresenceUser, SubscriptionStatus, TopicCount } from "./types.js";
+import type { AnyMeta, PageRange, PresenceUser, SubscriptionStatus, TopicSummary } from "./types.js";
 import type { View } from "./views.js";
 /** What the results of all view hooks have in common. */
 export interface ViewSnapshot {
@@ -15,8 +15,10 @@ export interface PageSnapshot<TMeta extends object = AnyMeta> extends ViewSnapsh
     users: readonly PresenceUser<TMeta>[];
     /** The position of `users[0]` in the topic. It differs from the requested offset until the new users arrive. */
     offset: number;
-    /** The number of users in the topic. */
+    /** The number of users who match the prefix and the group. */
     total: number;
+    /** The number of users in each group who match the prefix. Empty unless the server has the `GroupBy` option. */
+    groups: ReadonlyMap<string, number>;
 }
 /** The result of `usePresenceKeys`. Immutable. */
 export interface KeysSnapshot<TMeta extends object = AnyMeta> extends ViewSnapshot {
@@ -24,9 +26,9 @@ export interface KeysSnapshot<TMeta extends object = AnyMeta> extends ViewSnapsh
     users: ReadonlyMap<string, PresenceUser<TMeta>>;
 }
 /** The result of `usePresenceCounts`. Immutable. */
-export interface CountsSnapshot extends ViewSnapshot {
+export interface CountsSnapshot<TMeta extends object = AnyMeta> extends ViewSnapshot {
     /** The counts, in the order of your topics. Topics that the user may not list are absent. */
-    counts: ReadonlyMap<string, TopicCount>;
+    counts: ReadonlyMap<string, TopicSummary<TMeta>>;
 }
 /** What one hook needs. */
 export type ViewRequest = {
@@ -40,6 +42,7 @@ export type ViewRequest = {
     names: readonly string[];
 } | {
     kind: "counts";
+    preview: number;
     names: readonly string[];
 };
 /** The views of the mounted components. Keys of one topic share a view, and so do all counts, so that each row of a list can use a hook. */

@@ -1,3 +1,4 @@
+import { NO_GROUPS } from "./view-content.js";
 /** The views of the mounted components. Keys of one topic share a view, and so do all counts, so that each row of a list can use a hook. */
 export class HookViews {
     #views = new Map();
@@ -32,7 +33,7 @@ export class HookViews {
                 this.#getOrOpen(id, () => client.watchKeys(request.topic, names)).setKeys(names);
             }
             else {
-                this.#getOrOpen(id, () => client.watchCounts(names)).setTopics(names);
+                this.#getOrOpen(id, () => client.watchCounts(names, { preview: request.preview })).setTopics(names);
             }
         }
     }
@@ -50,16 +51,20 @@ export class HookViews {
         return this.#views.get(id);
     }
 }
-const groupOf = (request) => request.kind === "page" ? `page ${request.hookId} ${request.topic}` : request.kind === "keys" ? `keys ${request.topic}` : "counts";
-const LOADING_PAGE = { users: [], offset: 0, total: 0, isLoading: true, status: "pending", error: undefined };
+const groupOf = (request) => request.kind === "page" ? `page ${request.hookId} ${request.topic}`
+    : request.kind === "keys" ? `keys ${request.topic}`
+        : `counts ${request.preview}`;
+const LOADING_PAGE = {
+    users: [], offset: 0, total: 0, groups: NO_GROUPS, isLoading: true, status: "pending", error: undefined,
+};
 /**
  * Returns the part of a view that one hook asked for.
  * @param view Undefined on the server, and until the component has mounted.
  */
 export function snapshotOfView(request, view) {
     if (request.kind === "page") {
-        const { users, offset, total, isLoading, status, error } = view ?? LOADING_PAGE;
-        return { users, offset, total, isLoading, status, error };
+        const { users, offset, total, groups, isLoading, status, error } = view ?? LOADING_PAGE;
+        return { users, offset, total, groups, isLoading, status, error };
     }
     const state = stateOfNames(request.names, view);
     return request.kind === "keys"

@@ -1,6 +1,6 @@
 import type { HubConnection } from "@microsoft/signalr";
 import { FriendsList } from "./friends-list.js";
-import type { AnyMeta, ConnectionStatus, PageRange, TokenCallback } from "./types.js";
+import type { AnyMeta, ConnectionStatus, CountsOptions, PageRange, TokenCallback } from "./types.js";
 import { CountsView, KeysView, PageView } from "./views.js";
 /** The events of `PresenceClient.addListener`. */
 export interface ClientEvents {
@@ -43,7 +43,7 @@ export declare class PresenceClient {
     /** Watches a range of a topic's users, in the server's order. Returns immediately; the view's status reports errors. */
     watchPage<TMeta extends object = AnyMeta>(topic: string, range: PageRange): PageView<TMeta>;
     /** Watches the sizes of several topics. Returns immediately; the view's status reports errors. */
-    watchCounts(topics: readonly string[]): CountsView;
+    watchCounts<TMeta extends object = AnyMeta>(topics: readonly string[], options?: CountsOptions): CountsView<TMeta>;
     /** Starts connecting, and retries with backoff until it succeeds or you call `stop`. Failures are reported to `onDisconnected`. */
     start(): void;
     /**

@@ -87,8 +87,8 @@ export class PresenceClient {
         return new PageView(this, topic, range);
     }
     /** Watches the sizes of several topics. Returns immediately; the view's status reports errors. */
-    watchCounts(topics) {
-        return new CountsView(this, topics);
+    watchCounts(topics, options = {}) {
+        return new CountsView(this, topics, options);
     }
     /** Starts connecting, and retries with backoff until it succeeds or you call `stop`. Failures are reported to `onDisconnected`. */
     start() {

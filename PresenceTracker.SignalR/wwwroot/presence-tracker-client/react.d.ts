@@ -2,9 +2,11 @@ import type { ReactElement, ReactNode } from "react";
 import { type CountsSnapshot, type KeysSnapshot, type PageSnapshot } from "./hook-views.js";
 import { PresenceClient } from "./presence-client.js";
 import type { RefusedError } from "./refused-error.js";
+import { type ListContent, type ListOptions } from "./scroll-follower.js";
 import { type TopicSnapshot } from "./shared-topic.js";
-import type { AnyMeta, ConnectionStatus, MessageCallback, PageRange, SubscriptionStatus, TokenCallback } from "./types.js";
+import type { AnyMeta, ConnectionStatus, CountsOptions, MessageCallback, PageRange, SubscriptionStatus, TokenCallback } from "./types.js";
 export type { CountsSnapshot, KeysSnapshot, PageSnapshot, ViewSnapshot } from "./hook-views.js";
+export type { ListOptions, ListRow } from "./scroll-follower.js";
 export type { PresenceSnapshot, TopicSnapshot } from "./shared-topic.js";
 export type { PresenceUser } from "./types.js";
 export interface PresenceProviderProps {
@@ -61,11 +63,21 @@ export declare function useTrackPresence<TMeta extends object = AnyMeta>(topic: 
  * Returns a range of a topic's users in the server's order, without joining it. The range can change with every scroll event. The previous
  * users and their `offset` stay until the new ones arrive, unless the topic has changed.
  */
-export declare function usePresencePage<TMeta extends object = AnyMeta>(topic: string, { offset, limit }: PageRange): PageSnapshot<TMeta>;
+export declare function usePresencePage<TMeta extends object = AnyMeta>(topic: string, range: PageRange): PageSnapshot<TMeta>;
+/** The result of `usePresenceList`. */
+export interface ListSnapshot<TMeta extends object = AnyMeta> extends PageSnapshot<TMeta>, ListContent<TMeta> {
+    /** Pass it as the `ref` of the element that scrolls. */
+    scrollRef: (element: HTMLElement | null) => void;
+}
+/**
+ * Returns the rows of a virtual list of a topic's users, without joining it. It loads the rows near the scroll position, and keeps the
+ * reader's place when users join or leave. Another topic, prefix or group scrolls to the top.
+ */
+export declare function usePresenceList<TMeta extends object = AnyMeta>(topic: string, { rowHeight, ...filter }: ListOptions): ListSnapshot<TMeta>;
 /** Returns chosen users of a topic with their metas, without joining it. The array does not need to be memoized. */
 export declare function usePresenceKeys<TMeta extends object = AnyMeta>(topic: string, keys: readonly string[]): KeysSnapshot<TMeta>;
 /** Returns the sizes of several topics, without joining them. The array does not need to be memoized. */
-export declare function usePresenceCounts(topics: readonly string[]): CountsSnapshot;
+export declare function usePresenceCounts<TMeta extends object = AnyMeta>(topics: readonly string[], options?: CountsOptions): CountsSnapshot<TMeta>;
 /** Returns the number of users in a topic, without joining it or receiving its list. */
 export declare function usePresenceCount(topic: string): Omit<TopicSnapshot, "users">;
 /**

@@ -1,5 +1,5 @@
 "use client";
-import { createContext, createElement, useCallback, useContext, useEffect, useId, useInsertionEffect, useMemo, useRef, useState, useSyncExternalStore, } from "react";
+import { createContext, createElement, useCallback, useContext, useEffect, useId, useInsertionEffect, useLayoutEffect, useMemo, useRef, useState, useSyncExternalStore, } from "react";
 import { reuseIfEqual, snapshotOfView } from "./hook-views.js";
 import { watchIdle } from "./idle.js";
 import { MetaFilter } from "./meta-filter.js";
@@ -7,11 +7,14 @@ import { PresenceClient } from "./presence-client.js";
 import { PresenceStore } from "./presence-store.js";
 import { reported } from "./reported.js";
 import { statusAfter } from "./retry.js";
+import { checkRowHeight, FIRST_RANGE, layOut, ScrollFollower } from "./scroll-follower.js";
 import { LOADING } from "./shared-topic.js";
 import { TypingIndicator } from "./typing-indicator.js";
-import { requireArray } from "./views.js";
+import { previewOf, requireArray } from "./views.js";
 // A render this soon after a presence event may be its result, through a parent component or an effect.
 const RENDER_ECHO_MS = 100;
+// React 18 warns about a layout effect on the server.
+const useBeforePaint = typeof document === "undefined" ? useEffect : useLayoutEffect;
 const StoreContext = createContext(undefined);
 /** Provides one connection to all the hooks below it. It starts the client when it mounts, and stops it when it unmounts. */
 export function PresenceProvider(props) {
@@ -48,10 +51,29 @@ export function useTrackPresence(topic, { key, meta } = {}) {
  * Returns a range of a topic's users in the server's order, without joining it. The range can change with every scroll event. The previous
  * users and their `offset` stay until the new ones arrive, unless the topic has changed.
  */
-export function usePresencePage(topic, { offset, limit }) {
+export function usePresencePage(topic, range) {
     const hookId = useId();
-    const request = useMemo(() => ({ kind: "page", topic, range: { offset, limit }, hookId }), [topic, offset, limit, hookId]);
+    const { offset, limit, prefix, group, anchor, anchorRow } = range;
+    const request = useMemo(() => ({ kind: "page", topic, range, hookId }), [topic, offset, limit, prefix, group, anchor, anchorRow, Object.keys(range).join(), hookId]);
     return useView("usePresencePage", request);
+}
+/**
+ * Returns the rows of a virtual list of a topic's users, without joining it. It loads the rows near the scroll position, and keeps the
+ * reader's place when users join or leave. Another topic, prefix or group scrolls to the top.
+ */
+export function usePresenceList(topic, { rowHeight, ...filter }) {
+    checkRowHeight(rowHeight);
+    const [element, scrollRef] = useState(null);
+    const [range, setRange] = useState(FIRST_RANGE);
+    const follower = useRef(undefined);
+    const page = usePresencePage(topic, { ...filter, ...range });
+    useBeforePaint(() => {
+        follower.current = element ? new ScrollFollower(element, rowHeight, setRange) : undefined;
+        return () => follower.current?.stop();
+    }, [element, rowHeight]);
+    useBeforePaint(() => (follower.current ? follower.current.restart() : setRange(FIRST_RANGE)), [topic, filter.prefix, filter.group]);
+    useBeforePaint(() => follower.current?.drawn(page), [page, element, rowHeight]);
+    return useMemo(() => ({ ...page, ...layOut(page, range, rowHeight), scrollRef }), [page, range, rowHeight]);
 }
 /** Returns chosen users of a topic with their metas, without joining it. The array does not need to be memoized. */
 export function usePresenceKeys(topic, keys) {
@@ -59,9 +81,10 @@ export function usePresenceKeys(topic, keys) {
     return useView("usePresenceKeys", useMemo(() => ({ kind: "keys", topic, names }), [topic, names]));
 }
 /** Returns the sizes of several topics, without joining them. The array does not need to be memoized. */
-export function usePresenceCounts(topics) {
+export function usePresenceCounts(topics, options = {}) {
+    const preview = previewOf(options);
     const names = useStableArray("topics", topics);
-    return useView("usePresenceCounts", useMemo(() => ({ kind: "counts", names }), [names]));
+    return useView("usePresenceCounts", useMemo(() => ({ kind: "counts", names, preview }), [names, preview]));
 }
 /** Returns the number of users in a topic, without joining it or receiving its list. */
 export function usePresenceCount(topic) {

@@ -27,11 +27,31 @@ export interface TopicCount {
     metas: number;
 }
 /** The users that a page shows. */
-export interface PageRange {
+export interface PageRange extends PageFilter {
     /** The number of users to skip. Default: 0. */
     offset?: number | undefined;
     /** The maximum number of users, from 1 to 500. */
     limit: number;
+    /** The key of a user who stays in `anchorRow` when others join or leave above. The page's `offset` then changes instead. */
+    anchor?: string | undefined;
+    /** The row of the page that keeps its user, from 0 to `limit - 1`. Default: 0 with an `anchor`, and otherwise none. */
+    anchorRow?: number | undefined;
+}
+/** Narrows a page. An empty string selects all users. */
+export interface PageFilter {
+    /** Only users whose `SortBy` field starts with this text, ignoring case and accents. At most 256 characters. */
+    prefix?: string | undefined;
+    /** Only users whose `GroupBy` field has this value. At most 128 characters. */
+    group?: string | undefined;
+}
+export interface CountsOptions {
+    /** Also receive up to this many users of each topic, from 1 to 10. */
+    preview?: number | undefined;
+}
+/** A topic in a counts view. */
+export interface TopicSummary<TMeta extends object = AnyMeta> extends TopicCount {
+    /** The first users, in the server's order. Absent without the `preview` option. */
+    users?: readonly PresenceUser<TMeta>[];
 }
 /** The entries of a topic by key, as sent in `presence_state`. */
 export type Entries<TMeta extends object = AnyMeta> = Record<string, Entry<TMeta>>;

@@ -1,11 +1,10 @@
-import type { Entry, PresenceUser, TopicCount } from "./types.js";
+import type { Entry, PageRange, PresenceUser, TopicCount, TopicSummary } from "./types.js";
 /** The second argument of `WatchPresenceView`. Its members decide the kind of view. */
-export interface ViewQuery {
+export interface ViewQuery extends Partial<PageRange> {
     topic?: string;
     keys?: readonly string[];
     topics?: readonly string[];
-    offset?: number;
-    limit?: number;
+    preview?: number;
 }
 /** The payload of `presence_view`. An absent member is unchanged. */
 export interface ViewFrame {
@@ -14,7 +13,10 @@ export interface ViewFrame {
     remove?: string[];
     order?: string[];
     total?: number;
+    offset?: number;
+    groups?: Record<string, number>;
 }
+export declare const NO_GROUPS: ReadonlyMap<string, number>;
 /** The keys or topics that a query lists. */
 export declare const namesIn: (query: ViewQuery | undefined) => readonly string[];
 /** The result of one query, built from the server's frames. */
@@ -22,9 +24,11 @@ export declare class ViewContent {
     readonly query: ViewQuery;
     readonly names: ReadonlySet<string>;
     /** Users by key, or counts by topic. */
-    readonly items: Map<string, TopicCount | PresenceUser<import("./types.js").AnyMeta>>;
+    readonly items: Map<string, PresenceUser<import("./types.js").AnyMeta> | TopicSummary<import("./types.js").AnyMeta>>;
     order: readonly string[];
     total: number;
+    offset: number;
+    groups: ReadonlyMap<string, number>;
     constructor(query: ViewQuery);
-    apply({ set, remove, order, total }: ViewFrame): void;
+    apply({ set, remove, order, total, offset, groups }: ViewFrame): void;
 }

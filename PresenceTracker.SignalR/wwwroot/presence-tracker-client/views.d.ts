@@ -1,5 +1,5 @@
 import { RefusedError } from "./refused-error.js";
-import type { AnyMeta, PageRange, PresenceUser, SubscriptionStatus, TopicCount } from "./types.js";
+import type { AnyMeta, PageRange, PresenceUser, SubscriptionStatus, TopicSummary } from "./types.js";
 /** The events of `View.addListener`. */
 export interface ViewEvents {
     change: () => void;
@@ -26,15 +26,21 @@ export declare abstract class View {
 }
 /** A range of a topic's users, in the server's order. Open it with `PresenceClient.watchPage`. */
 export declare class PageView<TMeta extends object = AnyMeta> extends View {
+    #private;
     readonly topic: string;
     /** The users from `offset` on. Immutable: a change creates a new array. */
     get users(): readonly PresenceUser<TMeta>[];
-    /** The position of `users[0]` in the topic. After `setRange`, it changes when the new users arrive. */
+    /** The position of `users[0]` among the matches. After `setRange`, it changes when the new users arrive. */
     get offset(): number;
-    /** The number of users in the topic. By default, it is updated at most once per second. */
+    /** The number of users who match the prefix and the group. By default, it is updated at most once per second. */
     get total(): number;
-    /** Moves the page. You can call it for every scroll event: only the latest range is sent, at most ten times per second. */
-    setRange({ offset, limit }: PageRange): void;
+    /** The number of users in each group who match the prefix. Empty unless the server has the `GroupBy` option. Immutable. */
+    get groups(): ReadonlyMap<string, number>;
+    /**
+     * Replaces the whole query, including its prefix and group. You can call it for every scroll event or keystroke: only the latest query is
+     * sent, at most ten times per second. An unknown option is skipped, and logged as an error.
+     */
+    setRange({ offset, limit, prefix, group, anchor, anchorRow, ...others }: PageRange): void;
 }
 /** A view that has at most one item for each name in a list. A name is a key or a topic. */
 export declare abstract class LookupView<TItem> extends View {
@@ -49,9 +55,10 @@ export declare class KeysView<TMeta extends object = AnyMeta> extends LookupView
     setKeys(keys: readonly string[]): void;
 }
 /** The sizes of several topics. Open it with `PresenceClient.watchCounts`. */
-export declare class CountsView extends LookupView<TopicCount> {
+export declare class CountsView<TMeta extends object = AnyMeta> extends LookupView<TopicSummary<TMeta>> {
+    #private;
     /** The counts, in the order of your topics. Topics that the user may not list are absent. Immutable: a change creates a new map. */
-    get counts(): ReadonlyMap<string, TopicCount>;
+    get counts(): ReadonlyMap<string, TopicSummary<TMeta>>;
     /** Replaces the topics. An invalid topic is skipped, and reported in `error`. */
     setTopics(topics: readonly string[]): void;
 }

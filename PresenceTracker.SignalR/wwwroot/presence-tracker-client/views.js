@@ -2,7 +2,9 @@ import { Listeners } from "./listeners.js";
 import { isValidName, NAME_BYTES_MAX, RESERVED_KEY, splitNames } from "./names.js";
 import { RefusedError } from "./refused-error.js";
 import { statusAfter } from "./retry.js";
+import { NO_GROUPS } from "./view-content.js";
 import { ViewSubscription } from "./view-subscription.js";
+const TEXT_LENGTH_MAX = { prefix: 256, group: 128, anchor: NAME_BYTES_MAX.key };
 /**
  * The live result of a query that the server evaluates. It keeps its last value while the client is disconnected, and is subscribed again
  * on each connection until you call `close`.
@@ -98,6 +100,7 @@ export class View {
 /** A range of a topic's users, in the server's order. Open it with `PresenceClient.watchPage`. */
 export class PageView extends View {
     topic;
+    #loggedProblem;
     /** @internal */
     constructor(client, topic, range) {
         super(client);
@@ -109,26 +112,37 @@ export class PageView extends View {
         const content = this.subscription.contentOf(0);
         return this.cachedResult(() => (content?.order.flatMap(key => content.items.get(key) ?? []) ?? []));
     }
-    /** The position of `users[0]` in the topic. After `setRange`, it changes when the new users arrive. */
+    /** The position of `users[0]` among the matches. After `setRange`, it changes when the new users arrive. */
     get offset() {
-        return this.subscription.contentOf(0)?.query.offset ?? 0;
+        return this.subscription.contentOf(0)?.offset ?? 0;
     }
-    /** The number of users in the topic. By default, it is updated at most once per second. */
+    /** The number of users who match the prefix and the group. By default, it is updated at most once per second. */
     get total() {
         return this.subscription.contentOf(0)?.total ?? 0;
     }
-    /** Moves the page. You can call it for every scroll event: only the latest range is sent, at most ten times per second. */
-    setRange({ offset = 0, limit }) {
-        if (!this.recordInput([offset, limit])) {
+    /** The number of users in each group who match the prefix. Empty unless the server has the `GroupBy` option. Immutable. */
+    get groups() {
+        return this.subscription.contentOf(0)?.groups ?? NO_GROUPS;
+    }
+    /**
+     * Replaces the whole query, including its prefix and group. You can call it for every scroll event or keystroke: only the latest query is
+     * sent, at most ten times per second. An unknown option is skipped, and logged as an error.
+     */
+    setRange({ offset = 0, limit, prefix, group, anchor, anchorRow, ...others }) {
+        // Unused members are omitted, because servers of version 0.4 reject them.
+        const used = Object.entries({ prefix, group, anchor, anchorRow }).filter(([, value]) => (value ?? "") !== "");
+        const query = { topic: this.topic, offset, limit, ...Object.fromEntries(used) };
+        const unknown = describeUnknown(others, "offset, limit, prefix, group, anchor or anchorRow");
+        if (unknown && unknown !== this.#loggedProblem) {
+            // Not the view's error, because applications written for 0.4 may pass an object with further properties.
+            console.error(invalidInput((this.#loggedProblem = unknown)));
+        }
+        if (!this.recordInput(query)) {
             return;
         }
-        // Checked here, because JSON turns NaN into null, which the server reads as the default.
-        if (Number.isInteger(offset) && Number.isInteger(limit)) {
-            this.inputError = undefined;
-            this.subscription.setQueries([{ topic: this.topic, offset, limit }]);
-        }
-        else {
-            this.inputError = invalidInput(`Invalid range (offset ${describe(offset)}, limit ${describe(limit)}). Expected integers.`);
+        this.inputError = checkPage(query);
+        if (!this.inputError) {
+            this.subscription.setQueries([query]);
         }
     }
 }
@@ -191,9 +205,12 @@ export class KeysView extends LookupView {
 }
 /** The sizes of several topics. Open it with `PresenceClient.watchCounts`. */
 export class CountsView extends LookupView {
+    #options;
     /** @internal */
-    constructor(client, topics) {
+    constructor(client, topics, options) {
+        const preview = previewOf(options);
         super(client);
+        this.#options = preview > 0 ? { preview } : {};
         this.setTopics(topics);
     }
     /** The counts, in the order of your topics. Topics that the user may not list are absent. Immutable: a change creates a new map. */
@@ -202,7 +219,7 @@ export class CountsView extends LookupView {
     }
     /** Replaces the topics. An invalid topic is skipped, and reported in `error`. */
     setTopics(topics) {
-        this.setNames("topic", topics, part => ({ topics: part }));
+        this.setNames("topic", topics, part => ({ topics: part, ...this.#options }));
     }
 }
 /** @internal */
@@ -210,6 +227,35 @@ export function requireArray(parameter, value) {
     if (!Array.isArray(value)) {
         throw new TypeError(`Invalid ${parameter} ${describe(value)}. Expected an array of strings.`);
     }
+}
+/** Returns the size of the preview, or zero for none. The server checks the upper limit. @internal */
+export function previewOf(options) {
+    if (typeof options !== "object") {
+        throw new TypeError(`Invalid options ${describe(options)}. Expected an object, such as { preview: 3 }.`);
+    }
+    const { preview = 0, ...others } = options;
+    const problem = describeUnknown(others, "preview") ??
+        (Number.isInteger(preview) && preview >= 0 ? undefined : `Invalid preview ${describe(preview)}. Expected an integer from 1 to 10.`);
+    if (problem) {
+        throw new TypeError(problem);
+    }
+    return preview;
+}
+function describeUnknown(others, expected) {
+    const [name] = Object.keys(others);
+    return name === undefined ? undefined : `Unknown option ${describe(name)}. Expected ${expected}.`;
+}
+/** Finds what the server could not report: JSON turns NaN into null, and SignalR closes the connection for an oversized message. */
+function checkPage(query) {
+    const { offset, limit, anchorRow } = query;
+    if (!Number.isInteger(offset) || !Number.isInteger(limit)) {
+        return invalidInput(`Invalid range (offset ${describe(offset)}, limit ${describe(limit)}). Expected integers.`);
+    }
+    if (!Number.isInteger(anchorRow ?? 0)) {
+        return invalidInput(`Invalid anchorRow ${describe(anchorRow)}. Expected an integer.`);
+    }
+    const tooLong = ["prefix", "group", "anchor"].find(name => (query[name]?.length ?? 0) > TEXT_LENGTH_MAX[name]);
+    return tooLong && new RefusedError(`The ${tooLong} is longer than ${TEXT_LENGTH_MAX[tooLong]} characters.`, { code: "LimitExceeded" });
 }
 const describe = (value) => (typeof value === "string" ? JSON.stringify(value) : String(value));
 const invalidInput = (message) => new RefusedError(message, { code: "InvalidRequest" });

@@ -35,6 +35,29 @@ public sealed class TrackerViewTests(SingleNode node)
         Assert.Throws<LimitExceededException>(() => ViewQuery.ForPage(_topic, offset: 0, limit: 1, sortBy));
 
     [Fact]
+    public async Task Reads_and_subscriptions_support_searches_groups_anchors_and_previews()
+    {
+        foreach (var (name, role) in new[] { ("Ändy", "agent"), ("anna", "agent"), ("Anton", "admin"), ("Bob", "agent") })
+            await _tracker.TrackAsync(_topic, name, _owner, new { name, role });
+        var search = ViewQuery.ForPage(_topic, offset: 0, limit: 5, sortBy: "name").WithPrefix("AN").WithGroupBy("role");
+
+        Assert.All(await ReadBothWaysAsync(search.WithGroup("agent").WithAnchor("anna")), page =>
+        {
+            Assert.Equal(("anna", 1, 2), (Assert.Single(page.Entries).Key, page.Offset, page.Total));
+            Assert.Equal(new Dictionary<string, int> { ["admin"] = 1, ["agent"] = 2 }, page.Groups);
+        });
+        Assert.All(await ReadBothWaysAsync(ViewQuery.ForCounts([_topic], preview: 2, sortBy: "name")), counts =>
+            Assert.Equal(["Ändy", "anna"], counts.Previews[_topic].Select(entry => entry.Key))
+        );
+
+        async Task<ViewSnapshot[]> ReadBothWaysAsync(ViewQuery query)
+        {
+            await using var subscription = await _tracker.SubscribeViewAsync(query).InTime();
+            return [subscription.Snapshot, await _tracker.ReadViewAsync(query)];
+        }
+    }
+
+    [Fact]
     public async Task A_page_subscription_reports_the_keys_that_enter_and_leave_the_page()
     {
         await TrackAsync("b", "c");
@@ -80,9 +103,10 @@ public sealed class TrackerViewTests(SingleNode node)
         await TrackAsync([.. Enumerable.Range(0, 100).Select(number => $"indexed{number}")]);
         var time = new FakeTimeProvider();
         var cache = new SortIndexCache(time);
-        await cache.OrderAsync(_tracker.List(_topic), "name");
+        var byName = new IndexDefinition { SortBy = "name" };
+        await cache.GetAsync(_tracker.List(_topic), byName);
 
-        using (cache.Retain(_topic, "name"))
+        using (cache.Retain(_topic, byName))
             time.Advance(TimeSpan.FromHours(1));
         time.Advance(TimeSpan.FromSeconds(29));
         Assert.Equal(100, cache.KeyCount);

@@ -1,6 +1,7 @@
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.Tests.Cluster.Network;
 using PresenceTracker.Tests.SignalR.Access;
+using PresenceTracker.Tests.SignalR.Views;
 
 namespace PresenceTracker.Tests.SignalR.HiddenUsers;
 
@@ -57,6 +58,53 @@ public sealed class HiddenUserHistoryTests : WebServerTest
         Task ReauthorizeAsync() => app.Tracker.ReauthorizeAsync(absence == Absence.Blocked ? Viewer.UserId : Hidden);
 
         IEnumerable<string> FramesOf(string name) => viewer.Screens.Single(screen => screen.Name == name).Frames;
+    }
+
+    [Theory]
+    [InlineData(Absence.Blocked)]
+    [InlineData(Absence.Invisible)]
+    public async Task A_hidden_user_affects_no_search_group_anchor_or_preview(Absence absence)
+    {
+        var authorizer = new HidingAuthorizer();
+        Conceal(authorizer, absence);
+        var app = DisposeAfterTest(
+            await HubApp.StartAsync(Settings, authorizer: authorizer, map: HubApp.SignInByQuery, configure: options =>
+            {
+                (options.SortBy, options.GroupBy) = ("name", "role");
+                (options.CountInterval, options.UpdateInterval) = (TimeSpan.FromMilliseconds(10), TimeSpan.Zero);
+            })
+        );
+        var user = DisposeAfterTest(await HubViewClient.ConnectAsync(app, Hidden)).Connection;
+        var viewer = DisposeAfterTest(await HubViewClient.ConnectAsync(app, Viewer.UserId));
+        await app.Tracker.TrackAsync(Room, "ann", Owner.Connection("ann"), new { name = "Ann", role = "agent" });
+        await user.InvokeAsync("Join", Room, Hidden, new { name = "Adam", role = "agent" }).InTime();
+        (string Query, string Content)[] views =
+        [
+            ("""{"topic":"room:1","limit":1,"prefix":"a"}""", "ann of 1 agent:1"),
+            ("""{"topic":"room:1","limit":1,"prefix":"ad"}""", " of 0"),
+            ("""{"topic":"room:1","limit":1,"group":"agent"}""", "ann of 1 agent:1"),
+            ("""{"topic":"room:1","limit":1,"group":"admin"}""", " of 0 agent:1"),
+            ("""{"topic":"room:1","limit":1,"anchor":"ann"}""", "ann of 1 agent:1"),
+            ("""{"topics":["room:1"],"preview":1}""", "room:1=1/1[ann]"),
+        ];
+        foreach (var (query, _) in views)
+            await viewer.OpenAsync(query, JsonNode.Parse(query)!);
+        var marker = await viewer.OpenAsync("marker", new { topics = new[] { "marker" }, preview = 1 });
+
+        foreach (var (step, (name, role)) in new[] { ("Zed", "agent"), ("Adam", "admin"), ("Abe", "agent") }.Index())
+        {
+            await user.InvokeAsync("Update", Room, new { name, role }).InTime();
+
+            // Lets a count interval pass.
+            await app.Tracker.TrackAsync("marker", "key", Owner.Connection(name));
+            await marker.UntilAsync($"marker=1/{step + 1}[key]");
+        }
+
+        Assert.All(views, view => Assert.Equal((view.Content, 1), (viewer[view.Query].Describe(), viewer[view.Query].Frames.Count)));
+        using var response = await app.Http.GetAsync(
+            WebServer.PathOf(Room, $"presences?limit=5&prefix=a&group=agent&user={Viewer.UserId}")
+        );
+        Assert.Equal(["1"], response.Headers.GetValues("X-Total-Count"));
     }
 
     private static void Conceal(HidingAuthorizer authorizer, Absence absence) =>

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Configuration;
 
 namespace PresenceTracker.Tests.SignalR.Views;
 
-/// <summary>The parameters keys, offset and limit of the HTTP presence list.</summary>
+/// <summary>The parameters that select a part of the HTTP presence list.</summary>
 public sealed class HttpViewTests : ViewTest
 {
     [Fact]
@@ -41,6 +41,8 @@ public sealed class HttpViewTests : ViewTest
         var app = await StartAsync(options => options.KeysMax = 2);
 
         foreach (var query in (string[])["offset=1", "limit=ten", "limit=0", "offset=-1&limit=1", "keys=ann&limit=1"])
+            Assert.Equal("InvalidRequest", await CodeOfAsync(query));
+        foreach (var query in (string[])["prefix=a", "keys=ann&group=a", "limit=1&prefix=a", "limit=1&group=a"])
             Assert.Equal("InvalidRequest", await CodeOfAsync(query));
         foreach (var query in (string[])["limit=501", "keys=a,b,c"])
             Assert.Equal("LimitExceeded", await CodeOfAsync(query));

@@ -12,6 +12,8 @@ public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
     private const string SeedVariable = "PRESENCE_VIEW_SEED";
 
     private static readonly string[] Topics = [Room, "room:2"];
+    private static readonly string?[] Roles = [null, "admin", "agent", "agent2"];
+    private static readonly string[] Names = ["", "A", "an", "Änn", "Ann-Marie Berg", "ann-marie Adler", "Bo", "bob"];
 
     private readonly Dictionary<TrackedId, Tracked> _presences = [];
     private readonly Dictionary<(ViewClient Client, string Id), Func<string>> _expectedViews = [];
@@ -20,16 +22,17 @@ public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
     private Random _random = null!;
     private string[] _keys = [];
     private bool _isSorted;
+    private bool _isGrouped;
 
     public static TheoryData<int> Seeds =>
-        int.TryParse(Environment.GetEnvironmentVariable(SeedVariable), out var seed) ? [seed] : [1, 2, 3, 4];
+        int.TryParse(Environment.GetEnvironmentVariable(SeedVariable), out var seed) ? [seed] : [1, 2, 3, 4, 6];
 
     [Theory]
     [MemberData(nameof(Seeds))]
     public async Task Client_views_equal_their_queries_after_random_histories(int seed)
     {
         output.WriteLine($"Replay: {SeedVariable}={seed} dotnet test --filter {nameof(RandomViewTests)}");
-        (_random, _isSorted) = (new Random(seed), seed % 2 == 0);
+        (_random, _isSorted, _isGrouped) = (new Random(seed), seed % 2 == 0, seed % 5 != 1);
 
         // A small topic often becomes empty. A large one needs several levels in the tree that stores its keys.
         _keys = [.. Enumerable.Range(0, seed % 4 < 2 ? 5 : 150).Select(number => $"user{number}")];
@@ -41,7 +44,7 @@ public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
 
             _clients.OfType<PausableViewClient>().ToList().ForEach(client => client.Resume());
             foreach (var ((client, id), expected) in _expectedViews)
-                await client[id].UntilAsync(expected(), withRefs: true);
+                await client[id].UntilAsync(expected, withRefs: true);
         }
 
         output.WriteLine(
@@ -51,6 +54,19 @@ public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
 
     private static string Describe(IEnumerable<IGrouping<string, Tracked>> rows) =>
         string.Join(' ', rows.Select(row => $"{row.Key}({string.Join(',', row.Select(presence => presence.Ref).Order())})"));
+
+    private static string SortValueOf(object? rank) =>
+        rank switch
+        {
+            int number => $"0{number + 500}",
+            string name => "1" + name.Replace('Ä', 'A').ToLowerInvariant(),
+            _ => "2",
+        };
+
+    private static string LowestValueOf(IEnumerable<Tracked> devices) =>
+        devices.Select(device => SortValueOf(device.Rank)).Min(StringComparer.Ordinal)!;
+
+    private static string? GroupOf(IEnumerable<Tracked> devices) => devices.Select(device => device.Role).Min(StringComparer.Ordinal);
 
     private async Task StartClusterAsync()
     {
@@ -67,7 +83,11 @@ public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
             await ChangeQueryAsync(client);
 
         void Configure(PresenceHubOptions options) =>
-            (options.SortBy, options.DiffWindowPerConnection) = (_isSorted ? "rank" : null, TimeSpan.FromMilliseconds(1));
+            (options.SortBy, options.GroupBy, options.DiffWindowPerConnection) = (
+                _isSorted ? "rank" : null,
+                _isGrouped ? "role" : null,
+                TimeSpan.FromMilliseconds(1)
+            );
     }
 
     private Task RandomStepAsync()
@@ -90,9 +110,15 @@ public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
     private async Task TrackOrUpdateAsync()
     {
         var id = new TrackedId(Pick(Topics), Pick(_keys), _random.Next(2));
-        int? rank = _random.Next(5) == 0 ? null : _random.Next(-10, 20);
-        var result = await _nodes[id.Node].Tracker.TrackOrUpdateAsync(id.Topic, id.Key, id.Owner, new { rank });
-        _presences[id] = new Tracked(result.Ref!, rank, IsInvisible: _presences.GetValueOrDefault(id)?.IsInvisible == true);
+        var role = Pick(Roles);
+        object? rank = _random.Next(6) switch
+        {
+            0 => null,
+            < 3 => _random.Next(-10, 20),
+            _ => Pick(Names),
+        };
+        var result = await _nodes[id.Node].Tracker.TrackOrUpdateAsync(id.Topic, id.Key, id.Owner, new { rank, role });
+        _presences[id] = new Tracked(result.Ref!, rank, role, IsInvisible: _presences.GetValueOrDefault(id)?.IsInvisible == true);
     }
 
     private async Task JoinAsync(HubViewClient client)
@@ -100,14 +126,14 @@ public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
         var (rank, isInvisible) = (_random.Next(-10, 20), _random.Next(2) == 0);
         Access.IsInvisible[client.User] = isInvisible;
         var joined = await client.Connection.InvokeAsync<string>("TrackPresence", Room, client.User, new { rank }).InTime();
-        _presences[new(Room, client.User, Node: 0)] = new Tracked(joined, rank, isInvisible);
+        _presences[new(Room, client.User, Node: 0)] = new Tracked(joined, rank, Role: null, isInvisible);
     }
 
     private async Task ToggleInvisibleAsync(TrackedId id)
     {
         var isInvisible = !_presences[id].IsInvisible;
         var result = await _nodes[id.Node].Tracker.SetInvisibleAsync(id.Topic, id.Key, id.Owner, isInvisible);
-        _presences[id] = new Tracked(result.Ref!, _presences[id].Rank, isInvisible);
+        _presences[id] = _presences[id] with { Ref = result.Ref!, IsInvisible = isInvisible };
     }
 
     private Task LeaveAsync(TrackedId id)
@@ -118,7 +144,14 @@ public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
 
     private Task ChangeBlocksAsync(ViewClient client)
     {
-        Access.HiddenKeysByViewer[client.User] = _random.Next(3) == 0 ? [] : RandomKeys();
+        Access.HiddenKeysByViewer[client.User] = _random.Next(3) switch
+        {
+            0 => [],
+            1 => RandomKeys(),
+
+            // The server counts incrementally for a long list.
+            _ => [.. RandomKeys(), .. Enumerable.Range(0, 100).Select(number => $"offline{number}")],
+        };
         return Pick(_nodes).Tracker.ReauthorizeAsync(client.User);
     }
 
@@ -126,22 +159,55 @@ public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
     {
         var (id, topic, keys) = ($"view{_random.Next(5)}", Pick(Topics), RandomKeys());
         var (offset, limit) = (_random.Next(2) * _random.Next(_keys.Length / 2), _random.Next(1, 12));
-        (object Query, Func<string> Expected) view = _random.Next(5) switch
+        var prefix = _isSorted && _random.Next(2) == 0 ? Pick(Names) : "";
+        var group = _isGrouped && _random.Next(2) == 0 ? Pick(Roles) : null;
+        var (anchor, anchorRow) = _random.Next(4) == 0 ? (Pick(_keys), _random.Next(limit)) : default((string?, int?));
+        var preview = _random.Next(1, 11);
+        if (prefix != "" || group is not null)
+            offset /= 10;
+
+        (object Query, Func<string> Expected) view = _random.Next(7) switch
         {
             0 => (new { topic, keys }, () => Describe(Visible(topic).Where(row => keys.Contains(row.Key)))),
             1 => (Counts(Topics), () => string.Join(' ', Topics.Select(ExpectedCount))),
-            _ => (Page(offset, limit, topic), ExpectedPage),
+            2 => (new { topics = Topics, preview }, () => string.Join(' ', Topics.Select(ExpectedPreview))),
+            _ => (
+                new
+                {
+                    topic,
+                    offset,
+                    limit,
+                    prefix,
+                    group,
+                    anchor,
+                    anchorRow,
+                },
+                ExpectedPage
+            ),
         };
         _expectedViews[(client, id)] = view.Expected;
         return client.WatchAsync(id, view.Query);
 
         string ExpectedCount(string counted) => $"{counted}={Visible(counted).Count()}/{Visible(counted).Sum(row => row.Count())}";
 
+        string ExpectedPreview(string counted) => $"{ExpectedCount(counted)}[{Describe(Sorted(counted).Take(preview))}]";
+
         string ExpectedPage()
         {
-            var sorted = Visible(topic).OrderBy(row => _isSorted ? row.Min(presence => presence.Rank ?? int.MaxValue) : 0).ToList();
-            return $"{Describe(sorted.Skip(offset).Take(limit))} of {sorted.Count}";
+            var found = Sorted(topic)
+                .Where(row => prefix == "" || LowestValueOf(row).StartsWith(SortValueOf(prefix), StringComparison.Ordinal))
+                .ToList();
+            var matches = found.FindAll(row => group is null || GroupOf(row) == group);
+            var groups = found.Select(GroupOf).OfType<string>().Order(StringComparer.Ordinal).CountBy(role => role);
+
+            // Where an anchored page ends up depends on how the changes were batched, so it is checked at the offset that it reports.
+            var rows = matches.Skip(anchor is null ? offset : client[id].Offset ?? 0).Take(limit);
+            return $"{Describe(rows)} of {matches.Count}"
+                + string.Concat(_isGrouped ? groups.Select(count => $" {count.Key}:{count.Value}") : []);
         }
+
+        IEnumerable<IGrouping<string, Tracked>> Sorted(string listed) =>
+            _isSorted ? Visible(listed).OrderBy(LowestValueOf, StringComparer.Ordinal) : Visible(listed);
 
         IEnumerable<IGrouping<string, Tracked>> Visible(string listed) =>
             _presences
@@ -158,7 +224,7 @@ public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
 
     private T Pick<T>(IReadOnlyList<T> items) => items[_random.Next(items.Count)];
 
-    private sealed record Tracked(string Ref, int? Rank, bool IsInvisible);
+    private sealed record Tracked(string Ref, object? Rank, string? Role, bool IsInvisible);
 
     private sealed record TrackedId(string Topic, string Key, int Node)
     {

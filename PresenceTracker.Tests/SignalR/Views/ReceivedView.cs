@@ -7,6 +7,7 @@ internal sealed class ReceivedView
     private readonly SortedDictionary<string, JsonNode> _entries = new(StringComparer.Ordinal);
     private string[]? _order;
     private int? _total;
+    private JsonObject? _groups;
     private int _applied;
 
     public IReadOnlyCollection<JsonNode> Frames => _frames;
@@ -16,24 +17,40 @@ internal sealed class ReceivedView
     /// <summary>The error code with which the server closed the view.</summary>
     public string? ClosedWith { get; set; }
 
+    /// <summary>The position of an anchored page, as of the last <see cref="Describe"/>.</summary>
+    public int? Offset { get; private set; }
+
     public void Add(JsonNode frame) => _frames.Enqueue(frame);
 
-    /// <param name="expected">For example "ann bob" for keys, "ann bob of 5" for a page, or "room=2/3" for counts.</param>
+    /// <param name="expected">For example "ann bob" for keys, "ann of 5 admin:2" for a page, or "room=2/3[ann]" for counts.</param>
     /// <param name="withRefs">Whether each key is followed by its refs, as in "ann(ref1,ref2)".</param>
-    public Task UntilAsync(string expected, bool withRefs = false) =>
-        Expect.UntilAsync(() => Describe(withRefs) == expected, $"the view to show '{expected}'", () => Describe(withRefs));
+    public Task UntilAsync(string expected, bool withRefs = false) => UntilAsync(() => expected, withRefs);
+
+    public Task UntilAsync(Func<string> expected, bool withRefs) =>
+        Expect.UntilAsync(
+            () => Describe(withRefs) == expected(),
+            "the view's content",
+            () => $"'{Describe(withRefs)}', not '{expected()}'"
+        );
 
     public string Describe(bool withRefs = false)
     {
         foreach (var frame in _frames.Skip(_applied))
             Apply(frame.AsObject());
 
-        var rows = (_order ?? [.. _entries.Keys]).Select(name =>
-            _entries[name]["metas"] is not JsonArray metas ? $"{name}={_entries[name]["keys"]}/{_entries[name]["metas"]}"
+        var rows = (_order ?? [.. _entries.Keys]).Select(name => DescribeEntry(name, _entries[name]));
+        var groups = (_groups ?? []).Select(group => $" {group.Key}:{group.Value}");
+        return string.Join(' ', rows) + (_total is null ? "" : $" of {_total}") + string.Concat(groups);
+
+        string DescribeEntry(string name, JsonNode entry) =>
+            entry["metas"] is not JsonArray metas ? $"{name}={entry["keys"]}/{entry["metas"]}{DescribePreview(entry["users"])}"
             : withRefs ? $"{name}({string.Join(',', metas.Select(meta => (string?)meta!["phx_ref"]).Order())})"
-            : name
-        );
-        return string.Join(' ', rows) + (_total is null ? "" : $" of {_total}");
+            : name;
+
+        string DescribePreview(JsonNode? preview) =>
+            preview?.AsObject().OrderBy(user => (int)user.Value!["phx_index"]!) is { } users
+                ? $"[{string.Join(' ', users.Select(user => DescribeEntry(user.Key, user.Value!)))}]"
+                : "";
     }
 
     private void Apply(JsonObject frame)
@@ -43,7 +60,7 @@ internal sealed class ReceivedView
         if (frame["reset"] is not null)
         {
             _entries.Clear();
-            (_order, _total) = (null, null);
+            (_order, _total, _groups, Offset) = (null, null, null, null);
         }
 
         foreach (var (name, entry) in frame["set"]?.AsObject() ?? [])
@@ -56,6 +73,7 @@ internal sealed class ReceivedView
             Assert.True(_entries.Remove($"{name}"), $"'{name}' was removed although it was not in the view.");
 
         (_order, _total) = (frame["order"]?.Deserialize<string[]>() ?? _order, (int?)frame["total"] ?? _total);
+        (_groups, Offset) = (frame["groups"]?.AsObject() ?? _groups, (int?)frame["offset"] ?? Offset);
         if (_order is not null)
             Assert.Equal(_entries.Keys, _order.Order(StringComparer.Ordinal));
     }

@@ -98,7 +98,81 @@ public sealed class ViewAccessTests : ViewTest
 
         await guarded.AssertRejectedAsync("overrides Join", "TrackPresence", Room, "ann", null);
         await guarded.AssertRejectedAsync("overrides Watch", "WatchPresenceView", "view", Page(offset: 0, limit: 5));
+        await withViews.AssertRejectedAsync(
+            "allowExtendedQueries",
+            "WatchPresenceView",
+            "view",
+            new { topics = new[] { Room }, preview = 1 }
+        );
+        await withViews.AssertRejectedAsync("allowExtendedQueries", "WatchPresenceView", "view", PageWith("anchor"));
         await withViews.CallAsync("WatchPresenceView", "view", Page(offset: 0, limit: 5));
+    }
+
+    [Theory]
+    [InlineData("Watch")]
+    [InlineData("WatchPresenceView")]
+    public async Task A_hub_filter_that_allows_only_the_count_of_a_topic_rejects_its_preview(string guardedMethod)
+    {
+        var app = await StartAsync(add: services =>
+            services.Configure<HubOptions>(hub => hub.AddFilter(new PrivateListFilter(guardedMethod)))
+        );
+        var client = await ConnectAsync(app);
+        await client.OpenAsync("counts", Counts("private"));
+        await client.OpenAsync("public", new { topics = new[] { Room }, preview = 1 });
+
+        var error = await Assert.ThrowsAsync<HubException>(() =>
+            client.WatchAsync("both", new { topics = new[] { Room, "private" }, preview = 1 })
+        );
+
+        Assert.Contains("Members only.", error.Message);
+        Assert.Empty(client["both"].Frames);
+    }
+
+    [Fact]
+    public async Task A_hub_filter_that_allows_only_the_first_page_rejects_searches_groups_and_anchors()
+    {
+        var app = await StartAsync(
+            options => (options.SortBy, options.GroupBy) = ("name", "role"),
+            add: services => services.Configure<HubOptions>(hub => hub.AddFilter(new FirstPageFilter()))
+        );
+        var client = await ConnectAsync(app);
+        await client.OpenAsync("view", Page(offset: 0, limit: 5));
+
+        foreach (var member in (string[])["prefix", "group", "anchor"])
+        {
+            var error = await Assert.ThrowsAsync<HubException>(() => client.WatchAsync("view", PageWith(member)));
+            Assert.Contains("First page only.", error.Message);
+        }
+    }
+
+    private static JsonElement PageWith(string member) =>
+        JsonElement.Parse($$"""{"topic":"room:1","offset":0,"limit":5,"{{member}}":"z"}""");
+
+    private sealed class FirstPageFilter : IHubFilter
+    {
+        public ValueTask<object?> InvokeMethodAsync(
+            HubInvocationContext invocationContext,
+            Func<HubInvocationContext, ValueTask<object?>> next
+        ) =>
+            invocationContext.HubMethodArguments is [_, JsonElement query] && query.GetProperty("offset").GetInt32() > 0
+                ? throw new HubException("First page only.")
+                : next(invocationContext);
+    }
+
+    private sealed class PrivateListFilter(string guardedMethod) : IHubFilter
+    {
+        public ValueTask<object?> InvokeMethodAsync(
+            HubInvocationContext invocationContext,
+            Func<HubInvocationContext, ValueTask<object?>> next
+        )
+        {
+            var arguments = invocationContext.HubMethodArguments;
+            var topic =
+                arguments is [_, JsonElement query] && query.TryGetProperty("topic", out var name) ? name.GetString() : arguments[0];
+            return invocationContext.HubMethodName == guardedMethod && topic is "private"
+                ? throw new HubException("Members only.")
+                : next(invocationContext);
+        }
     }
 
     private class GuardedHub(HubPresence presence) : PresenceHub(presence)

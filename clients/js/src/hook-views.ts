@@ -1,6 +1,7 @@
 import type { PresenceClient } from "./presence-client.js";
 import type { RefusedError } from "./refused-error.js";
-import type { AnyMeta, PageRange, PresenceUser, SubscriptionStatus, TopicCount } from "./types.js";
+import type { AnyMeta, PageRange, PresenceUser, SubscriptionStatus, TopicSummary } from "./types.js";
+import { NO_GROUPS } from "./view-content.js";
 import type { CountsView, KeysView, LookupView, PageView, View } from "./views.js";
 
 /** What the results of all view hooks have in common. */
@@ -20,8 +21,11 @@ export interface PageSnapshot<TMeta extends object = AnyMeta> extends ViewSnapsh
   /** The position of `users[0]` in the topic. It differs from the requested offset until the new users arrive. */
   offset: number;
 
-  /** The number of users in the topic. */
+  /** The number of users who match the prefix and the group. */
   total: number;
+
+  /** The number of users in each group who match the prefix. Empty unless the server has the `GroupBy` option. */
+  groups: ReadonlyMap<string, number>;
 }
 
 /** The result of `usePresenceKeys`. Immutable. */
@@ -31,16 +35,16 @@ export interface KeysSnapshot<TMeta extends object = AnyMeta> extends ViewSnapsh
 }
 
 /** The result of `usePresenceCounts`. Immutable. */
-export interface CountsSnapshot extends ViewSnapshot {
+export interface CountsSnapshot<TMeta extends object = AnyMeta> extends ViewSnapshot {
   /** The counts, in the order of your topics. Topics that the user may not list are absent. */
-  counts: ReadonlyMap<string, TopicCount>;
+  counts: ReadonlyMap<string, TopicSummary<TMeta>>;
 }
 
 /** What one hook needs. */
 export type ViewRequest =
   | { kind: "page"; topic: string; range: PageRange; hookId: string }
   | { kind: "keys"; topic: string; names: readonly string[] }
-  | { kind: "counts"; names: readonly string[] };
+  | { kind: "counts"; preview: number; names: readonly string[] };
 
 /** The views of the mounted components. Keys of one topic share a view, and so do all counts, so that each row of a list can use a hook. */
 export class HookViews {
@@ -79,7 +83,7 @@ export class HookViews {
       } else if (request.kind === "keys") {
         this.#getOrOpen(id, () => client.watchKeys(request.topic, names)).setKeys(names);
       } else {
-        this.#getOrOpen(id, () => client.watchCounts(names)).setTopics(names);
+        this.#getOrOpen(id, () => client.watchCounts(names, { preview: request.preview })).setTopics(names);
       }
     }
   }
@@ -102,9 +106,13 @@ export class HookViews {
 }
 
 const groupOf = (request: ViewRequest): string =>
-  request.kind === "page" ? `page ${request.hookId} ${request.topic}` : request.kind === "keys" ? `keys ${request.topic}` : "counts";
+  request.kind === "page" ? `page ${request.hookId} ${request.topic}`
+  : request.kind === "keys" ? `keys ${request.topic}`
+  : `counts ${request.preview}`;
 
-const LOADING_PAGE: PageSnapshot = { users: [], offset: 0, total: 0, isLoading: true, status: "pending", error: undefined };
+const LOADING_PAGE: PageSnapshot = {
+  users: [], offset: 0, total: 0, groups: NO_GROUPS, isLoading: true, status: "pending", error: undefined,
+};
 
 /**
  * Returns the part of a view that one hook asked for.
@@ -112,8 +120,8 @@ const LOADING_PAGE: PageSnapshot = { users: [], offset: 0, total: 0, isLoading: 
  */
 export function snapshotOfView(request: ViewRequest, view: View | undefined): PageSnapshot | KeysSnapshot | CountsSnapshot {
   if (request.kind === "page") {
-    const { users, offset, total, isLoading, status, error } = (view as PageView | undefined) ?? LOADING_PAGE;
-    return { users, offset, total, isLoading, status, error };
+    const { users, offset, total, groups, isLoading, status, error } = (view as PageView | undefined) ?? LOADING_PAGE;
+    return { users, offset, total, groups, isLoading, status, error };
   }
 
   const state = stateOfNames(request.names, view as LookupView<unknown> | undefined);

@@ -7,7 +7,7 @@ import type { Session } from "./session.js";
 import { buildHub, interceptWaits } from "./signalr.js";
 import { TokenRenewal } from "./token-renewal.js";
 import { Topics } from "./topics.js";
-import type { AnyMeta, ConnectionStatus, PageRange, TokenCallback } from "./types.js";
+import type { AnyMeta, ConnectionStatus, CountsOptions, PageRange, TokenCallback } from "./types.js";
 import { ViewRouter } from "./view-router.js";
 import { CountsView, KeysView, PageView } from "./views.js";
 
@@ -122,8 +122,8 @@ export class PresenceClient {
   }
 
   /** Watches the sizes of several topics. Returns immediately; the view's status reports errors. */
-  watchCounts(topics: readonly string[]): CountsView {
-    return new CountsView(this, topics);
+  watchCounts<TMeta extends object = AnyMeta>(topics: readonly string[], options: CountsOptions = {}): CountsView<TMeta> {
+    return new CountsView(this, topics, options);
   }
 
   /** Starts connecting, and retries with backoff until it succeeds or you call `stop`. Failures are reported to `onDisconnected`. */

@@ -2,7 +2,7 @@
 
 import type { ReactElement, ReactNode } from "react";
 import {
-  createContext, createElement, useCallback, useContext, useEffect, useId, useInsertionEffect, useMemo, useRef, useState,
+  createContext, createElement, useCallback, useContext, useEffect, useId, useInsertionEffect, useLayoutEffect, useMemo, useRef, useState,
   useSyncExternalStore,
 } from "react";
 import { type CountsSnapshot, type KeysSnapshot, type PageSnapshot, reuseIfEqual, snapshotOfView, type ViewRequest } from "./hook-views.js";
@@ -13,12 +13,16 @@ import { PresenceStore } from "./presence-store.js";
 import type { RefusedError } from "./refused-error.js";
 import { reported } from "./reported.js";
 import { statusAfter } from "./retry.js";
+import { checkRowHeight, FIRST_RANGE, layOut, type ListContent, type ListOptions, ScrollFollower } from "./scroll-follower.js";
 import { type HookRequest, LOADING, type Mode, type TopicSnapshot } from "./shared-topic.js";
-import type { AnyMeta, ConnectionStatus, MessageCallback, PageRange, SubscriptionStatus, TokenCallback, TopicMessage } from "./types.js";
+import type {
+  AnyMeta, ConnectionStatus, CountsOptions, MessageCallback, PageRange, SubscriptionStatus, TokenCallback, TopicMessage,
+} from "./types.js";
 import { TypingIndicator, type TypingPayload } from "./typing-indicator.js";
-import { requireArray } from "./views.js";
+import { previewOf, requireArray } from "./views.js";
 
 export type { CountsSnapshot, KeysSnapshot, PageSnapshot, ViewSnapshot } from "./hook-views.js";
+export type { ListOptions, ListRow } from "./scroll-follower.js";
 export type { PresenceSnapshot, TopicSnapshot } from "./shared-topic.js";
 export type { PresenceUser } from "./types.js";
 
@@ -79,6 +83,9 @@ export interface TypingState extends SubscriptionState {
   stopTyping: () => void;
 }
 
+// React 18 warns about a layout effect on the server.
+const useBeforePaint = typeof document === "undefined" ? useEffect : useLayoutEffect;
+
 const StoreContext = createContext<PresenceStore | undefined>(undefined);
 
 /** Provides one connection to all the hooks below it. It starts the client when it mounts, and stops it when it unmounts. */
@@ -126,10 +133,39 @@ export function useTrackPresence<TMeta extends object = AnyMeta>(
  * Returns a range of a topic's users in the server's order, without joining it. The range can change with every scroll event. The previous
  * users and their `offset` stay until the new ones arrive, unless the topic has changed.
  */
-export function usePresencePage<TMeta extends object = AnyMeta>(topic: string, { offset, limit }: PageRange): PageSnapshot<TMeta> {
+export function usePresencePage<TMeta extends object = AnyMeta>(topic: string, range: PageRange): PageSnapshot<TMeta> {
   const hookId = useId();
-  const request = useMemo(() => ({ kind: "page", topic, range: { offset, limit }, hookId }) as const, [topic, offset, limit, hookId]);
+  const { offset, limit, prefix, group, anchor, anchorRow } = range;
+  const request = useMemo(
+    () => ({ kind: "page", topic, range, hookId }) as const,
+    [topic, offset, limit, prefix, group, anchor, anchorRow, Object.keys(range).join(), hookId],
+  );
   return useView("usePresencePage", request) as PageSnapshot<TMeta>;
+}
+
+/** The result of `usePresenceList`. */
+export interface ListSnapshot<TMeta extends object = AnyMeta> extends PageSnapshot<TMeta>, ListContent<TMeta> {
+  /** Pass it as the `ref` of the element that scrolls. */
+  scrollRef: (element: HTMLElement | null) => void;
+}
+
+/**
+ * Returns the rows of a virtual list of a topic's users, without joining it. It loads the rows near the scroll position, and keeps the
+ * reader's place when users join or leave. Another topic, prefix or group scrolls to the top.
+ */
+export function usePresenceList<TMeta extends object = AnyMeta>(topic: string, { rowHeight, ...filter }: ListOptions): ListSnapshot<TMeta> {
+  checkRowHeight(rowHeight);
+  const [element, scrollRef] = useState<HTMLElement | null>(null);
+  const [range, setRange] = useState(FIRST_RANGE);
+  const follower = useRef<ScrollFollower | undefined>(undefined);
+  const page = usePresencePage<TMeta>(topic, { ...filter, ...range });
+  useBeforePaint(() => {
+    follower.current = element ? new ScrollFollower(element, rowHeight, setRange) : undefined;
+    return () => follower.current?.stop();
+  }, [element, rowHeight]);
+  useBeforePaint(() => (follower.current ? follower.current.restart() : setRange(FIRST_RANGE)), [topic, filter.prefix, filter.group]);
+  useBeforePaint(() => follower.current?.drawn(page), [page, element, rowHeight]);
+  return useMemo(() => ({ ...page, ...layOut(page, range, rowHeight), scrollRef }), [page, range, rowHeight]);
 }
 
 /** Returns chosen users of a topic with their metas, without joining it. The array does not need to be memoized. */
@@ -139,9 +175,13 @@ export function usePresenceKeys<TMeta extends object = AnyMeta>(topic: string, k
 }
 
 /** Returns the sizes of several topics, without joining them. The array does not need to be memoized. */
-export function usePresenceCounts(topics: readonly string[]): CountsSnapshot {
+export function usePresenceCounts<TMeta extends object = AnyMeta>(
+  topics: readonly string[],
+  options: CountsOptions = {},
+): CountsSnapshot<TMeta> {
+  const preview = previewOf(options);
   const names = useStableArray("topics", topics);
-  return useView("usePresenceCounts", useMemo(() => ({ kind: "counts", names }), [names])) as CountsSnapshot;
+  return useView("usePresenceCounts", useMemo(() => ({ kind: "counts", names, preview }), [names, preview])) as CountsSnapshot<TMeta>;
 }
 
 /** Returns the number of users in a topic, without joining it or receiving its list. */

@@ -1,13 +1,12 @@
 import { byRef } from "./topic-state.js";
-import type { Entry, PresenceUser, TopicCount } from "./types.js";
+import type { Entries, Entry, PageRange, PresenceUser, TopicCount, TopicSummary } from "./types.js";
 
 /** The second argument of `WatchPresenceView`. Its members decide the kind of view. */
-export interface ViewQuery {
+export interface ViewQuery extends Partial<PageRange> {
   topic?: string;
   keys?: readonly string[];
   topics?: readonly string[];
-  offset?: number;
-  limit?: number;
+  preview?: number;
 }
 
 /** The payload of `presence_view`. An absent member is unchanged. */
@@ -17,7 +16,11 @@ export interface ViewFrame {
   remove?: string[];
   order?: string[];
   total?: number;
+  offset?: number;
+  groups?: Record<string, number>;
 }
+
+export const NO_GROUPS: ReadonlyMap<string, number> = new Map();
 
 /** The keys or topics that a query lists. */
 export const namesIn = (query: ViewQuery | undefined): readonly string[] => query?.keys ?? query?.topics ?? [];
@@ -28,24 +31,38 @@ export class ViewContent {
   readonly names: ReadonlySet<string>;
 
   /** Users by key, or counts by topic. */
-  readonly items = new Map<string, PresenceUser | TopicCount>();
+  readonly items = new Map<string, PresenceUser | TopicSummary>();
   order: readonly string[] = [];
   total = 0;
+  offset: number;
+  groups: ReadonlyMap<string, number> = NO_GROUPS;
 
   constructor(query: ViewQuery) {
     this.query = query;
+    this.offset = query.offset ?? 0;
     this.names = new Set(namesIn(query));
   }
 
-  apply({ set, remove, order, total }: ViewFrame): void {
+  apply({ set, remove, order, total, offset, groups }: ViewFrame): void {
     remove?.forEach(name => this.items.delete(name));
     for (const [name, item] of Object.entries(set ?? {})) {
-      this.items.set(name, this.query.topics ? (item as TopicCount) : toUser(name, item as Entry));
+      this.items.set(name, this.query.topics ? toSummary(item as TopicCount) : toUser(name, item as Entry));
     }
 
     this.order = order ?? this.order;
     this.total = total ?? this.total;
+    this.offset = offset ?? this.offset;
+    this.groups = groups ? new Map(Object.entries(groups)) : this.groups;
   }
 }
 
 const toUser = (key: string, entry: Entry): PresenceUser => ({ ...entry, key, metas: [...entry.metas].sort(byRef) });
+
+function toSummary({ users, ...count }: TopicCount & { users?: Entries }): TopicSummary {
+  const ordered: PresenceUser[] = [];
+  for (const [key, { phx_index: index, ...entry }] of Object.entries(users ?? {})) {
+    ordered[index as number] = toUser(key, entry);
+  }
+
+  return users ? { ...count, users: ordered } : count;
+}

@@ -3,9 +3,11 @@ import { isValidName, NAME_BYTES_MAX, type NameKind, RESERVED_KEY, splitNames } 
 import type { PresenceClient } from "./presence-client.js";
 import { RefusedError } from "./refused-error.js";
 import { statusAfter } from "./retry.js";
-import type { AnyMeta, PageRange, PresenceUser, SubscriptionStatus, TopicCount } from "./types.js";
-import type { ViewContent, ViewQuery } from "./view-content.js";
+import type { AnyMeta, CountsOptions, PageRange, PresenceUser, SubscriptionStatus, TopicSummary } from "./types.js";
+import { NO_GROUPS, type ViewContent, type ViewQuery } from "./view-content.js";
 import { ViewSubscription } from "./view-subscription.js";
+
+const TEXT_LENGTH_MAX = { prefix: 256, group: 128, anchor: NAME_BYTES_MAX.key };
 
 /** The events of `View.addListener`. */
 export interface ViewEvents {
@@ -125,6 +127,7 @@ export abstract class View {
 /** A range of a topic's users, in the server's order. Open it with `PresenceClient.watchPage`. */
 export class PageView<TMeta extends object = AnyMeta> extends View {
   readonly topic: string;
+  #loggedProblem: string | undefined;
 
   /** @internal */
   constructor(client: PresenceClient, topic: string, range: PageRange) {
@@ -139,28 +142,42 @@ export class PageView<TMeta extends object = AnyMeta> extends View {
     return this.cachedResult(() => (content?.order.flatMap(key => content.items.get(key) ?? []) ?? []) as PresenceUser<TMeta>[]);
   }
 
-  /** The position of `users[0]` in the topic. After `setRange`, it changes when the new users arrive. */
+  /** The position of `users[0]` among the matches. After `setRange`, it changes when the new users arrive. */
   get offset(): number {
-    return this.subscription.contentOf(0)?.query.offset ?? 0;
+    return this.subscription.contentOf(0)?.offset ?? 0;
   }
 
-  /** The number of users in the topic. By default, it is updated at most once per second. */
+  /** The number of users who match the prefix and the group. By default, it is updated at most once per second. */
   get total(): number {
     return this.subscription.contentOf(0)?.total ?? 0;
   }
 
-  /** Moves the page. You can call it for every scroll event: only the latest range is sent, at most ten times per second. */
-  setRange({ offset = 0, limit }: PageRange): void {
-    if (!this.recordInput([offset, limit])) {
+  /** The number of users in each group who match the prefix. Empty unless the server has the `GroupBy` option. Immutable. */
+  get groups(): ReadonlyMap<string, number> {
+    return this.subscription.contentOf(0)?.groups ?? NO_GROUPS;
+  }
+
+  /**
+   * Replaces the whole query, including its prefix and group. You can call it for every scroll event or keystroke: only the latest query is
+   * sent, at most ten times per second. An unknown option is skipped, and logged as an error.
+   */
+  setRange({ offset = 0, limit, prefix, group, anchor, anchorRow, ...others }: PageRange): void {
+    // Unused members are omitted, because servers of version 0.4 reject them.
+    const used = Object.entries({ prefix, group, anchor, anchorRow }).filter(([, value]) => (value ?? "") !== "");
+    const query: ViewQuery = { topic: this.topic, offset, limit, ...Object.fromEntries(used) };
+    const unknown = describeUnknown(others, "offset, limit, prefix, group, anchor or anchorRow");
+    if (unknown && unknown !== this.#loggedProblem) {
+      // Not the view's error, because applications written for 0.4 may pass an object with further properties.
+      console.error(invalidInput((this.#loggedProblem = unknown)));
+    }
+
+    if (!this.recordInput(query)) {
       return;
     }
 
-    // Checked here, because JSON turns NaN into null, which the server reads as the default.
-    if (Number.isInteger(offset) && Number.isInteger(limit)) {
-      this.inputError = undefined;
-      this.subscription.setQueries([{ topic: this.topic, offset, limit }]);
-    } else {
-      this.inputError = invalidInput(`Invalid range (offset ${describe(offset)}, limit ${describe(limit)}). Expected integers.`);
+    this.inputError = checkPage(query);
+    if (!this.inputError) {
+      this.subscription.setQueries([query]);
     }
   }
 }
@@ -235,21 +252,25 @@ export class KeysView<TMeta extends object = AnyMeta> extends LookupView<Presenc
 }
 
 /** The sizes of several topics. Open it with `PresenceClient.watchCounts`. */
-export class CountsView extends LookupView<TopicCount> {
+export class CountsView<TMeta extends object = AnyMeta> extends LookupView<TopicSummary<TMeta>> {
+  readonly #options: Pick<ViewQuery, "preview">;
+
   /** @internal */
-  constructor(client: PresenceClient, topics: readonly string[]) {
+  constructor(client: PresenceClient, topics: readonly string[], options: CountsOptions) {
+    const preview = previewOf(options);
     super(client);
+    this.#options = preview > 0 ? { preview } : {};
     this.setTopics(topics);
   }
 
   /** The counts, in the order of your topics. Topics that the user may not list are absent. Immutable: a change creates a new map. */
-  get counts(): ReadonlyMap<string, TopicCount> {
+  get counts(): ReadonlyMap<string, TopicSummary<TMeta>> {
     return this.cachedResult(() => this.select());
   }
 
   /** Replaces the topics. An invalid topic is skipped, and reported in `error`. */
   setTopics(topics: readonly string[]): void {
-    this.setNames("topic", topics, part => ({ topics: part }));
+    this.setNames("topic", topics, part => ({ topics: part, ...this.#options }));
   }
 }
 
@@ -258,6 +279,42 @@ export function requireArray(parameter: string, value: unknown): void {
   if (!Array.isArray(value)) {
     throw new TypeError(`Invalid ${parameter} ${describe(value)}. Expected an array of strings.`);
   }
+}
+
+/** Returns the size of the preview, or zero for none. The server checks the upper limit. @internal */
+export function previewOf(options: CountsOptions): number {
+  if (typeof options !== "object") {
+    throw new TypeError(`Invalid options ${describe(options)}. Expected an object, such as { preview: 3 }.`);
+  }
+
+  const { preview = 0, ...others } = options;
+  const problem = describeUnknown(others, "preview") ??
+    (Number.isInteger(preview) && preview >= 0 ? undefined : `Invalid preview ${describe(preview)}. Expected an integer from 1 to 10.`);
+  if (problem) {
+    throw new TypeError(problem);
+  }
+
+  return preview;
+}
+
+function describeUnknown(others: object, expected: string): string | undefined {
+  const [name] = Object.keys(others);
+  return name === undefined ? undefined : `Unknown option ${describe(name)}. Expected ${expected}.`;
+}
+
+/** Finds what the server could not report: JSON turns NaN into null, and SignalR closes the connection for an oversized message. */
+function checkPage(query: ViewQuery): RefusedError | undefined {
+  const { offset, limit, anchorRow } = query;
+  if (!Number.isInteger(offset) || !Number.isInteger(limit)) {
+    return invalidInput(`Invalid range (offset ${describe(offset)}, limit ${describe(limit)}). Expected integers.`);
+  }
+
+  if (!Number.isInteger(anchorRow ?? 0)) {
+    return invalidInput(`Invalid anchorRow ${describe(anchorRow)}. Expected an integer.`);
+  }
+
+  const tooLong = (["prefix", "group", "anchor"] as const).find(name => (query[name]?.length ?? 0) > TEXT_LENGTH_MAX[name]);
+  return tooLong && new RefusedError(`The ${tooLong} is longer than ${TEXT_LENGTH_MAX[tooLong]} characters.`, { code: "LimitExceeded" });
 }
 
 const describe = (value: unknown): string => (typeof value === "string" ? JSON.stringify(value) : String(value));

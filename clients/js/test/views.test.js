@@ -141,3 +141,20 @@ test("a view on a 0.3 server names the required version, and works after an upgr
   await wait(1000);
   assert.deepEqual([view.status, view.counts.get("room")], ["active", { keys: 1, metas: 1 }]);
 });
+
+test("an unknown option of a page is reported, and the rest of the query works", async t => {
+  const { client, done } = await roomOf(t, ["a"]);
+  const logged = t.mock.method(console, "error", () => {});
+  const page = await done(client.watchPage("room", { limit: 5, search: "a" }));
+  assert.match(logged.mock.calls.at(-1).arguments[0].message, /Unknown option "search"/);
+  assert.equal(page.status, "active");
+  assert.deepEqual(keysOf(page), ["a"]);
+  assert.throws(() => client.watchCounts(["room"], { previews: 3 }), /Unknown option "previews"/);
+});
+
+test("a page sends neither empty filters nor an oversized prefix", async t => {
+  const { client, network, done } = await roomOf(t, ["a"]);
+  const page = await done(client.watchPage("room", { limit: 5, prefix: "", group: null }));
+  await done(page.setRange({ limit: 5, prefix: "x".repeat(40_000) }));
+  assert.deepEqual([page.error.code, queriesOf(network)], ["LimitExceeded", [{ topic: "room", offset: 0, limit: 5 }]]);
+});

@@ -11,7 +11,14 @@ internal sealed record Contact(string Id, string Name, string Relation);
 internal sealed record Message(long Id, string AuthorId, string AuthorName, string Text, long SentAt);
 
 /// <summary>What other users see of one browser tab.</summary>
-internal sealed record MemberMeta(string Name, bool Idle, bool DoNotDisturb, bool Simulated);
+internal sealed record MemberMeta(string Name, bool Idle, bool DoNotDisturb, bool Simulated)
+{
+    /// <summary>A user with several tabs belongs to the group that sorts first, so they are idle only if all of their tabs are.</summary>
+    public string Group =>
+        DoNotDisturb ? "busy"
+        : Idle ? "idle"
+        : "here";
+}
 
 internal sealed record Channel(string Name, string Description)
 {

@@ -1,6 +1,6 @@
 // Components for ReactHookTests. The test calls show() with the props to change, and reads the elements by their ids.
 
-import { Presence } from "presence-tracker-client";
+import { Presence, ScrollingList } from "presence-tracker-client";
 import * as hooks from "presence-tracker-client/react";
 import { createElement as h, StrictMode, useEffect, useState } from "react";
 import { createRoot } from "react-dom/client";
@@ -17,7 +17,37 @@ function StatusRow({ topic, id }) {
   return user ? `${describe(user)} ` : null;
 }
 
+function ViewersRow({ topic }) {
+  const users = hooks.usePresenceCounts([topic], { preview: 10 }).counts.get(topic)?.users ?? [];
+  return users.map(user => `${user.metas[0].name} `);
+}
+
+const LIST_STYLE = { position: "relative", height: 200, overflowY: "auto" };
+
 const components = {
+  Table: () => output("table", Array.from({ length: 100 }, (_, row) => h(ViewersRow, { topic: `ticket${row}`, key: row }))),
+
+  List({ topic }) {
+    const { scrollRef, rows, height, status } = hooks.usePresenceList(topic, { rowHeight: 20 });
+    const items = rows.map(({ id, top, user }) => h("div", { key: id, style: { position: "absolute", top } }, user?.key ?? "…"));
+    return h("div", { className: "list", title: status, ref: scrollRef, style: LIST_STYLE }, h("div", { style: { height } }, items));
+  },
+
+  /** The same list, drawn without React. */
+  PlainList({ topic }) {
+    const client = hooks.usePresenceClient();
+    const [element, ref] = useState();
+    useEffect(() => {
+      const render = ({ rows, height }) => {
+        const items = rows.map(({ top, user }) => `<div style="position: absolute; top: ${top}px">${user?.key ?? "…"}</div>`);
+        Object.assign(element, { title: list.page.status, innerHTML: `<div style="height: ${height}px">${items.join("")}</div>` });
+      };
+      const list = client && element && new ScrollingList(client, topic, { element, rowHeight: 20, render });
+      return () => list?.close();
+    }, [client, element, topic]);
+    return h("div", { className: "list", ref, style: LIST_STYLE });
+  },
+
   Room: ({ topic, user, status }) => listOf(hooks.usePresence(topic, { key: user, meta: { status } })),
   Count: ({ topic }) => output("count", hooks.usePresenceCount(topic).count),
   Connection: () => output("connection", hooks.useConnectionStatus().status),
@@ -93,6 +123,10 @@ const components = {
     return [output("chat", lines.join(", ")), button];
   },
 };
+
+/** The text of the first visible row of each list. */
+window.topRows = () => [...document.querySelectorAll(".list")]
+  .map(list => [...list.firstChild.children].find(row => row.offsetTop === list.scrollTop)?.textContent).join();
 
 const root = createRoot(document.body.appendChild(document.createElement("div")));
 const props = { topic: "lobby", user: "ann", status: "here" };

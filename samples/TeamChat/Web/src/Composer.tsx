@@ -2,6 +2,7 @@ import { usePresenceKeys, useTyping } from "presence-tracker-client/react";
 import { useState } from "react";
 import { callApi } from "./api";
 import { useAction } from "./hooks";
+import { MentionInput } from "./MentionInput";
 import type { Channel, MemberMeta } from "./model";
 import { useProfile } from "./ProfileProvider";
 import { ErrorText, IconButton } from "./widgets";
@@ -38,11 +39,12 @@ export function Composer({ channel }: { channel: Channel }) {
     <form className="composer" onSubmit={event => { event.preventDefault(); run(send); }}>
       <ErrorText error={error} />
       <div className="field">
-        <input
+        <MentionInput
+          topic={channel.topic}
           aria-label="Message"
           placeholder={`Message #${channel.name}`}
           value={text}
-          onChange={event => edit(event.target.value)}
+          onEdit={edit}
           autoComplete="off"
           autoFocus={!IS_TOUCH_SCREEN}
           enterKeyHint="send"

@@ -1,48 +1,61 @@
-import { usePresencePage } from "presence-tracker-client/react";
+import { type PresenceUser, usePresenceList } from "presence-tracker-client/react";
 import { useState } from "react";
 import { type MemberMeta, type Person, STATUS_LABELS, statusOf } from "./model";
 import { ErrorText, IconButton, PersonRow } from "./widgets";
 
 const ROW_HEIGHT = 48;
-const ROWS_ABOVE_VIEWPORT = 15;
-const PAGE_SIZE = 70;
 
-/** A virtual list. The server sorts the members by name, and sends only the rows near the scroll position. */
+/** The values of the server's `MemberMeta.Group`. */
+const GROUP_LABELS = { here: STATUS_LABELS.online, idle: STATUS_LABELS.away, busy: STATUS_LABELS.doNotDisturb };
+
+/** A virtual list. The server sorts, searches and counts the members, and sends only the rows near the scroll position. */
 export function MemberList({ topic, onSelect }: { topic: string; onSelect: (person: Person) => void }) {
-  const [topRow, setTopRow] = useState(0);
-  const page = usePresencePage<MemberMeta>(topic, { offset: Math.max(0, topRow - ROWS_ABOVE_VIEWPORT), limit: PAGE_SIZE });
+  const [search, setSearch] = useState("");
+  const [group, setGroup] = useState<string>();
+  const { scrollRef, rows, height, total, groups, isLoading, error } =
+    usePresenceList<MemberMeta>(topic, { rowHeight: ROW_HEIGHT, prefix: search.trim(), group });
   return (
     <aside id="members" popover="auto" aria-label="Members">
       <header>
         <h2>Members</h2>
-        <span className="count">{!page.isLoading && page.total.toLocaleString()}</span>
+        <span className="count" aria-live={search ? "polite" : "off"}>{!isLoading && total.toLocaleString()}</span>
         <IconButton icon="close" label="Hide members" popoverTarget="members" />
       </header>
-      <ErrorText error={page.error} />
-      <section
-        className="scroll"
-        aria-label="Member list"
-        tabIndex={0}
-        onScroll={event => setTopRow(Math.floor(event.currentTarget.scrollTop / ROW_HEIGHT))}
-      >
-        <ul style={{ height: page.total * ROW_HEIGHT }}>
-          {page.users.map(({ key, metas }, index) => {
-            const { name, simulated } = metas[0]!;
-            const status = statusOf(metas);
-            const row = page.offset + index;
-            return (
-              <li key={key} style={{ top: row * ROW_HEIGHT }} aria-posinset={row + 1} aria-setsize={page.total}>
-                <PersonRow
-                  name={name}
-                  status={status}
-                  detail={STATUS_LABELS[status] + (simulated ? " · Simulated" : "")}
-                  onClick={simulated ? undefined : () => onSelect({ id: key, name })}
-                />
-              </li>
-            );
-          })}
+      <search>
+        <input
+          type="search"
+          aria-label="Find a member"
+          placeholder="Find a member"
+          maxLength={100}
+          value={search}
+          onChange={event => setSearch(event.target.value)}
+        />
+        <div className="groups">
+          {Object.entries(GROUP_LABELS).map(([name, label]) => (
+            <button key={name} aria-pressed={name === group} onClick={() => setGroup(name === group ? undefined : name)}>
+              <strong>{isLoading ? "–" : (groups.get(name) ?? 0).toLocaleString()}</strong> {label}
+            </button>
+          ))}
+        </div>
+      </search>
+      <ErrorText error={error} />
+      <section className="scroll" aria-label="Member list" ref={scrollRef}>
+        {height === 0 && !isLoading && !error && <p className="hint">No members found.</p>}
+        <ul style={{ height }}>
+          {rows.map(({ id, index, top, user }) => (
+            <li key={id} style={{ top }} aria-posinset={index + 1} aria-setsize={total} aria-busy={!user}>
+              {user ? <Member user={user} onSelect={onSelect} /> : <div className="person placeholder" />}
+            </li>
+          ))}
         </ul>
       </section>
     </aside>
   );
+}
+
+function Member({ user, onSelect }: { user: PresenceUser<MemberMeta>; onSelect: (person: Person) => void }) {
+  const { name, simulated } = user.metas[0]!;
+  const status = statusOf(user.metas);
+  const detail = STATUS_LABELS[status] + (simulated ? " · Simulated" : "");
+  return <PersonRow name={name} status={status} detail={detail} onClick={simulated ? undefined : () => onSelect({ id: user.key, name })} />;
 }

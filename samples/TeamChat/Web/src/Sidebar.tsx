@@ -1,7 +1,7 @@
 import { useLastSeen, usePresenceCounts } from "presence-tracker-client/react";
 import { callApi, signOut } from "./api";
 import { useAction, useStatus } from "./hooks";
-import { type Channel, type Person, STATUS_LABELS } from "./model";
+import { type Channel, type MemberMeta, type Person, STATUS_LABELS } from "./model";
 import { useProfile } from "./ProfileProvider";
 import { Avatar, ErrorText, IconButton, PersonRow, Time } from "./widgets";
 
@@ -35,7 +35,7 @@ export function Sidebar({ current, onSelect }: { current: Channel; onSelect: (pe
 
 function ChannelList({ current }: { current: Channel }) {
   const { channels } = useProfile();
-  const { counts, error } = usePresenceCounts(channels.map(channel => channel.topic));
+  const { counts, error } = usePresenceCounts<MemberMeta>(channels.map(channel => channel.topic), { preview: 3 });
   const closeDrawer = () => document.getElementById("sidebar")?.hidePopover();
   return (
     <nav aria-label="Channels">
@@ -43,6 +43,7 @@ function ChannelList({ current }: { current: Channel }) {
       {channels.map(({ name, topic }) => (
         <a key={name} href={`#${name}`} aria-current={name === current.name && "page"} onClick={closeDrawer}>
           <span className="hash">#</span>{name}
+          <span className="avatars">{counts.get(topic)?.users?.map(user => <Avatar key={user.key} name={user.metas[0]!.name} />)}</span>
           <span className="count" title="Users in this channel now">{counts.get(topic)?.keys.toLocaleString()}</span>
         </a>
       ))}

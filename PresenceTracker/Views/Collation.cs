@@ -1,0 +1,61 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+
+namespace PresenceTracker.Views;
+
+/// <summary>Orders text, ignoring case and accents: by Unicode collation if .NET uses ICU, and otherwise by folded code points.</summary>
+/// <param name="Rules">The rules of a culture; null for Unicode's default order.</param>
+internal readonly record struct Collation(CompareInfo? Rules)
+{
+    /// <summary>The characters that ICU compares. This bounds the sort key of a name that a client chooses.</summary>
+    public const int LengthMax = 256;
+
+    // Together these select ICU's primary strength, at which the sort key of a prefix is a prefix of the sort key.
+    private const CompareOptions BaseLettersOnly =
+        CompareOptions.IgnoreCase | CompareOptions.IgnoreNonSpace | CompareOptions.IgnoreKanaType | CompareOptions.IgnoreWidth;
+
+    // ICU expands a character into at most 31 weights of 4 bytes. Asking it for the exact length would double the time.
+    private const int KeyBytesPerCharMax = 128;
+
+    /// <summary>False with invariant globalization, and with the NLS library of Windows, whose sort keys have another layout.</summary>
+    public static bool UsesIcu { get; } =
+        CultureInfo.InvariantCulture.CompareInfo.Version is { FullVersion: not 0 } version
+        && version.FullVersion == BitConverter.ToInt32(version.SortId.ToByteArray());
+
+    public static string ValidCultures =>
+        UsesIcu
+            ? "a culture name such as sv or tr-TR"
+            : "unset while .NET runs without ICU (install it, and turn InvariantGlobalization off)";
+
+    /// <param name="culture">Null or empty for Unicode's default order.</param>
+    /// <returns>Null if the culture is unknown, or if ICU is not in use.</returns>
+    public static Collation? Find(string? culture)
+    {
+        if (string.IsNullOrEmpty(culture))
+            return new Collation(Rules: null);
+
+        try
+        {
+            return UsesIcu ? new Collation(CultureInfo.GetCultureInfo(culture, predefinedOnly: true).CompareInfo) : null;
+        }
+        catch (CultureNotFoundException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Returns the tag, followed by bytes that sort like the text.</summary>
+    public byte[] SortKeyOf(byte tag, string text)
+    {
+        if (!UsesIcu)
+            return [tag, .. Encoding.UTF8.GetBytes(TextFolding.Fold(text))];
+
+        var start = text.AsSpan(0, Math.Min(text.Length, LengthMax));
+        var buffer = ArrayPool<byte>.Shared.Rent((start.Length + 1) * KeyBytesPerCharMax);
+        var length = (Rules ?? CultureInfo.InvariantCulture.CompareInfo).GetSortKey(start, buffer, BaseLettersOnly);
+        byte[] key = [tag, .. buffer.AsSpan(0, length).TrimEnd((byte)0)];
+        ArrayPool<byte>.Shared.Return(buffer);
+        return key;
+    }
+}

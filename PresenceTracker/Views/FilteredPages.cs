@@ -1,0 +1,129 @@
+namespace PresenceTracker.Views;
+
+/// <summary>
+/// The pages with one filter, indexed by position, so that a change visits only the pages that it touches or shifts. Not thread-safe.
+/// </summary>
+internal sealed class FilteredPages(PageFilter filter, PageCounter counter)
+{
+    private readonly Dictionary<Viewer, (PageContent Page, PageTotals Totals)> _shown = [];
+    private readonly ViewersByRange _withoutHiddenKeys = new();
+    private readonly ViewersByRange _withHiddenKeys = new();
+
+    public IReadOnlyCollection<Viewer> Viewers => _shown.Keys;
+
+    public void Refresh(IEnumerable<Viewer> viewers, SortIndex index, ViewDeliveries deliveries) =>
+        Update([.. viewers], index, viewer => viewer.CurrentHiddenKeys, deliveries);
+
+    /// <param name="changedKeys">The changed keys that match the filter in either state.</param>
+    public void Advance(SortIndex before, SortIndex after, string[] changedKeys, ViewDeliveries deliveries)
+    {
+        var (changed, firstMove) = Compare(before.Select(filter), after.Select(filter), changedKeys);
+
+        // A leave and a join above a page cancel out, but not for a viewer that hides one of the two keys.
+        var affected = _withoutHiddenKeys
+            .Overlapping(changed)
+            .Concat(_withHiddenKeys.Overlapping([.. changed, new(firstMove, int.MaxValue)]));
+        // A viewer with a StateAhead already shows a newer state than the others, and is updated by RefreshAsync.
+        Update([.. affected.Where(viewer => viewer.StateAhead is null)], after, viewer => viewer.AppliedHiddenKeys!, deliveries);
+    }
+
+    public void Recount(SortIndex index, ViewDeliveries deliveries)
+    {
+        foreach (var viewers in Viewers.GroupBy(viewer => viewer.CurrentHiddenKeys))
+        {
+            var totals = counter.Count(index, filter, viewers.Key);
+            foreach (var viewer in viewers.Where(viewer => _shown[viewer].Totals != totals))
+            {
+                var (page, shown) = _shown[viewer];
+                var change = new ViewChange
+                {
+                    Total = totals.Total == shown.Total ? null : totals.Total,
+                    Groups = totals.Groups == shown.Groups ? null : totals.Groups,
+                };
+                deliveries.Add(viewer, deliveries.Intern(change));
+                _shown[viewer] = (page, totals);
+            }
+        }
+    }
+
+    public void Remove(Viewer viewer)
+    {
+        if (_shown.Remove(viewer, out var shown))
+            RangesOf(viewer).Remove(shown.Page.Range, viewer);
+    }
+
+    /// <returns>The positions whose rows may differ, and the first position at which a key joined, left or moved.</returns>
+    private static (List<RowRange> Changed, int FirstMove) Compare(KeyOrder before, KeyOrder after, string[] changedKeys)
+    {
+        List<int> removed = [];
+        List<int> inserted = [];
+        var (end, firstMove) = (Math.Max(before.Count, after.Count), int.MaxValue);
+        foreach (var key in changedKeys)
+        {
+            removed.Add(before.IndexOf(key) ?? end);
+            inserted.Add(after.IndexOf(key) ?? end);
+            if (removed[^1] != inserted[^1])
+                firstMove = Math.Min(firstMove, Math.Min(removed[^1], inserted[^1]));
+        }
+
+        // A row stays in place if as many keys were removed above it as were inserted. So only the rows between the n-th removal and the
+        // n-th insertion can differ.
+        removed.Sort();
+        inserted.Sort();
+        return ([.. removed.Zip(inserted, (from, to) => new RowRange(Math.Min(from, to), Math.Max(from, to) + 1))], firstMove);
+    }
+
+    /// <param name="totals">Set for a viewer's first change; null for later changes.</param>
+    private static ViewChange Between(ViewEntry[] before, ViewEntry[] after, PageTotals? totals, int? offset)
+    {
+        var remaining = before.ToDictionary(entry => entry.Key, entry => entry.Presences);
+        List<RowChange> rows = [];
+        foreach (var (key, presences) in after)
+        {
+            remaining.Remove(key, out var shown);
+            if (new RowChange(key, shown, presences) is { IsEmpty: false } row)
+                rows.Add(row);
+        }
+
+        var order = Array.ConvertAll(after, entry => entry.Key);
+        return new ViewChange
+        {
+            IsReset = totals is not null,
+            Rows = [.. rows, .. remaining.Select(entry => new RowChange(entry.Key, entry.Value, After: default))],
+            Order = totals is null && before.Select(entry => entry.Key).SequenceEqual(order) ? null : order,
+            Offset = offset,
+            Total = totals?.Total,
+            Groups = totals?.Groups,
+        };
+    }
+
+    private ViewersByRange RangesOf(Viewer viewer) => viewer.AppliedHiddenKeys!.IsEmpty ? _withoutHiddenKeys : _withHiddenKeys;
+
+    private void Update(Viewer[] viewers, SortIndex index, Func<Viewer, HiddenKeys> hiddenKeysOf, ViewDeliveries deliveries)
+    {
+        // Viewers of the same page share its array of rows, so each difference is computed once.
+        var reader = new PageReader(index.Select(filter));
+        Dictionary<(ViewEntry[] Before, ViewEntry[] After, PageTotals? Totals, int? Offset), ViewChange> changes = [];
+        foreach (var viewer in viewers)
+        {
+            var hidden = hiddenKeysOf(viewer);
+            var isNew = !_shown.TryGetValue(viewer, out var shown);
+            var page = reader.Read(viewer.Query, hidden, isNew ? null : shown.Page);
+            ViewEntry[] before = isNew ? [] : shown.Page.Rows;
+            PageTotals? totals = isNew ? counter.Count(index, filter, hidden) : null;
+            int? offset = viewer.Query.AnchorRow is not null && (isNew || page.Offset != shown.Page.Offset) ? page.Offset : null;
+            if (!changes.TryGetValue((before, page.Rows, totals, offset), out var change))
+                changes[(before, page.Rows, totals, offset)] = change = deliveries.Intern(Between(before, page.Rows, totals, offset));
+            deliveries.Add(viewer, change);
+
+            if (page.Range != shown.Page.Range || hidden != viewer.AppliedHiddenKeys)
+            {
+                Remove(viewer);
+                viewer.AppliedHiddenKeys = hidden;
+                RangesOf(viewer).Add(page.Range, viewer);
+            }
+
+            _shown[viewer] = (page, totals ?? shown.Totals);
+        }
+    }
+}

@@ -1,0 +1,78 @@
+using System.Text;
+using System.Text.Json;
+
+namespace PresenceTracker.Views;
+
+/// <summary>The meta fields by which a topic is sorted and grouped. The default value sorts by key, without groups.</summary>
+internal readonly record struct IndexDefinition(string? SortBy, string? GroupBy, Collation Collation)
+{
+    public const int GroupLengthMax = 128;
+
+    public bool ReadsMetas => SortBy is not null || GroupBy is not null;
+
+    /// <returns>Null if there are no presences.</returns>
+    public IndexRow? RowOf(KeyPresences presences)
+    {
+        IndexRow? row = null;
+        for (var index = 0; index < presences.Count; index++)
+            row = RowOf(presences[index]).Merge(row);
+        return row;
+    }
+
+    public IndexRow RowOf(Presence presence)
+    {
+        if (!ReadsMetas)
+            return new(presence.Key, Value: default, Group: null);
+
+        var json = new Utf8JsonReader(presence.Meta.Utf8.Span);
+        json.Read();
+        return new(
+            presence.Key,
+            SortBy is null ? default : SortValue.Of(Find(json, SortBy), Collation),
+            GroupBy is null ? null : GroupOf(Find(json, GroupBy))
+        );
+    }
+
+    private static string? GroupOf(Utf8JsonReader value)
+    {
+        var name = value.TokenType switch
+        {
+            JsonTokenType.String => value.GetString(),
+            JsonTokenType.Number or JsonTokenType.True or JsonTokenType.False => Encoding.UTF8.GetString(value.ValueSpan),
+            _ => null,
+        };
+
+        // Groups become member names in every viewer's frames, and JavaScript's MessagePack decoder rejects __proto__.
+        return name is { Length: > 0 and <= GroupLengthMax } and not "__proto__" ? name : null;
+    }
+
+    /// <returns>A reader at the field's value, or one without a token if the field is missing.</returns>
+    private static Utf8JsonReader Find(Utf8JsonReader parent, string path)
+    {
+        if (parent.TokenType != JsonTokenType.StartObject)
+            return default;
+
+        var member = parent;
+        if (TryMoveTo(ref member, path, ignoresCase: false))
+            return member;
+
+        // The C# property Name is serialized as "name".
+        member = parent;
+        if (TryMoveTo(ref member, path, ignoresCase: true))
+            return member;
+
+        return path.IndexOf('.') is > 0 and var dot ? Find(Find(parent, path[..dot]), path[(dot + 1)..]) : default;
+    }
+
+    private static bool TryMoveTo(ref Utf8JsonReader json, string name, bool ignoresCase)
+    {
+        while (json.Read() && json.TokenType == JsonTokenType.PropertyName)
+        {
+            if (ignoresCase ? name.Equals(json.GetString(), StringComparison.OrdinalIgnoreCase) : json.ValueTextEquals(name))
+                return json.Read();
+            json.Skip();
+        }
+
+        return false;
+    }
+}

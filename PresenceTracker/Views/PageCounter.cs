@@ -1,0 +1,81 @@
+namespace PresenceTracker.Views;
+
+/// <summary>
+/// Counts the matches and the groups of pages. A viewer's hidden keys get a small index of their own, whose ranges are subtracted from
+/// those of the topic. Not thread-safe.
+/// </summary>
+internal sealed class PageCounter(ViewSource source)
+{
+    public const int GroupsMax = 100;
+
+    // Indexing fewer keys again is cheaper than comparing two states of a busy topic.
+    private const int UpdatedKeysMin = 100;
+
+    private readonly Dictionary<HiddenKeys, SortIndex> _hiddenIndexes = [];
+    private readonly Dictionary<HiddenKeys, (TopicView State, TopicCount Count)> _topicCounts = [];
+
+    public PageTotals Count(SortIndex index, PageFilter filter, HiddenKeys hidden)
+    {
+        if (filter == default && index.Groups is null)
+            return new(CountTopic(index.State, hidden), Groups: null);
+
+        var hiddenIndex = hidden.IsEmpty ? null : _hiddenIndexes[hidden] = IndexOf(hidden, index);
+        if (index.Groups is not { } all)
+            return new(CountVisible(filter), Groups: null);
+
+        // The limit ignores the prefix, or a search would scan all groups. A group of hidden keys must not use up a place.
+        var listed = all.Where(group => CountVisible(new(group, Prefix: null)) > 0).Take(GroupsMax + 1).ToList();
+        if (listed.Count > GroupsMax)
+            source.OnTooManyGroups?.Invoke(index.State.Topic);
+
+        var counts = listed.Take(GroupsMax).Select(group => (Name: group, Keys: CountVisible(filter with { Group = group })));
+        return new(CountVisible(filter), new GroupCounts([.. counts.Where(count => count.Keys > 0)]));
+
+        int CountVisible(PageFilter range) => index.Select(range).Count - (hiddenIndex?.Select(range).Count ?? 0);
+    }
+
+    /// <summary>Discards the indexes and counts of all other hidden keys.</summary>
+    public void KeepOnly(IEnumerable<HiddenKeys> used)
+    {
+        foreach (var unused in _hiddenIndexes.Keys.Except(used))
+            _hiddenIndexes.Remove(unused);
+        foreach (var unused in _topicCounts.Keys.Except(used))
+            _topicCounts.Remove(unused);
+    }
+
+    // The size of the whole topic needs no index.
+    private int CountTopic(TopicView state, HiddenKeys hidden)
+    {
+        var count =
+            hidden.Count >= UpdatedKeysMin && _topicCounts.TryGetValue(hidden, out var known)
+                ? new VisibleCounter(known.State, state).Count(hidden, known.Count)
+                : hidden.CountVisible(state);
+        _topicCounts[hidden] = (state, count);
+        return count.Keys;
+    }
+
+    private SortIndex IndexOf(HiddenKeys hidden, SortIndex all) =>
+        _hiddenIndexes.GetValueOrDefault(hidden) switch
+        {
+            { } known when known.State == all.State => known,
+            { } known when hidden.Count >= UpdatedKeysMin => known.At(
+                all.State,
+                all.State.KeysChangedSince(known.State).Where(hidden.Contains)
+            ),
+            _ => all.Subset(hidden.PresentIn(all.State)),
+        };
+}
+
+/// <param name="Groups">Null if the page has no group field.</param>
+internal readonly record struct PageTotals(int Total, GroupCounts? Groups);
+
+/// <summary>The size of each group, in ordinal order. Compared by content.</summary>
+internal sealed record GroupCounts((string Name, int Keys)[] Items)
+{
+    public bool Equals(GroupCounts? other) => other is not null && Items.AsSpan().SequenceEqual(other.Items);
+
+    public override int GetHashCode() => Items.Aggregate(0, (hash, group) => HashCode.Combine(hash, group.Keys));
+
+    public IReadOnlyDictionary<string, int> ToDictionary() =>
+        Items.ToImmutableSortedDictionary(group => group.Name, group => group.Keys, StringComparer.Ordinal);
+}

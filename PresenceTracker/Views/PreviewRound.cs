@@ -1,0 +1,44 @@
+using System.Collections.Concurrent;
+
+namespace PresenceTracker.Views;
+
+/// <summary>The work that the viewers of previews share during one poll. Thread-safe.</summary>
+internal sealed class PreviewRound(ViewSource source)
+{
+    private readonly ConcurrentDictionary<
+        (TopicView State, IndexDefinition Index, int Size, HiddenKeys Hidden),
+        Lazy<Task<TopicPreview>>
+    > _previews = [];
+    private readonly ConcurrentDictionary<(TopicView Before, TopicView After), VisibleCounter> _counters = [];
+    private readonly ConcurrentDictionary<ViewChange, ViewChange> _changes = new(ViewChange.ByContent);
+
+    /// <param name="previous">The viewer's last result for the topic, if any.</param>
+    public async Task<PolledTopic> ReadAsync(TopicView state, ViewQuery query, HiddenKeys hidden, PolledTopic? previous)
+    {
+        var preview = _previews.GetOrAdd((state, query.Index, query.Preview, hidden), _ =>
+            new(() => TopicPreview.ReadAsync(source, state, query, hidden))
+        );
+        return new(state, hidden, Count(state, hidden, previous), await preview.Value.ConfigureAwait(false));
+    }
+
+    /// <summary>Returns the one instance of all changes with this content, so that they are encoded once.</summary>
+    public ViewChange Intern(ViewChange change) => _changes.GetOrAdd(change, change);
+
+    private TopicCount Count(TopicView state, HiddenKeys hidden, PolledTopic? previous)
+    {
+        if (hidden.IsEmpty || previous?.Hidden != hidden)
+            return hidden.CountVisible(state);
+
+        var counter = _counters.GetOrAdd((previous.State, state), static states => new(states.Before, states.After));
+        lock (counter)
+            return counter.Count(hidden, previous.Count);
+    }
+}
+
+/// <summary>What a viewer with these hidden keys sees of one state of a topic.</summary>
+internal sealed record PolledTopic(TopicView State, HiddenKeys Hidden, TopicCount Count, TopicPreview Preview)
+{
+    // Each read of an empty topic returns a new object.
+    public bool IsCurrent(TopicView state, HiddenKeys hidden) =>
+        hidden == Hidden && (state == State || state.KeyCount + State.KeyCount == 0);
+}

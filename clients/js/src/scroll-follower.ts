@@ -1,0 +1,172 @@
+import type { AnyMeta, PageFilter, PageRange, PresenceUser, SubscriptionStatus } from "./types.js";
+
+// The rows that are loaded on each side of the visible ones.
+const OVERSCAN_ROWS = 15;
+const PAGE_LIMIT_MAX = 500;
+
+export interface ListOptions extends PageFilter {
+  /** The height of every row, as a positive number of CSS pixels. */
+  rowHeight: number;
+}
+
+export interface ListRow<TMeta extends object = AnyMeta> {
+  /** Identifies the row for rendering, as in React's `key`. */
+  id: string;
+
+  /** The position in the whole list, from zero. */
+  index: number;
+
+  /** The distance from the top of the list, in CSS pixels. */
+  top: number;
+
+  /** Undefined while the row is loading. Draw a placeholder. */
+  user: PresenceUser<TMeta> | undefined;
+}
+
+/** What a scrolling list should draw. */
+export interface ListContent<TMeta extends object = AnyMeta> {
+  /** The rows near the scroll position, from top to bottom. */
+  rows: readonly ListRow<TMeta>[];
+
+  /** The height of the whole list, in CSS pixels. */
+  height: number;
+}
+
+interface Rows<TMeta extends object = object> {
+  users: readonly PresenceUser<TMeta>[];
+  offset: number;
+}
+
+/** The range of a list that has not been measured yet. @internal */
+export const FIRST_RANGE: PageRange = { offset: 0, limit: 2 * OVERSCAN_ROWS };
+
+/** Positions the rows of a page, and adds placeholders for the rest of the requested range. @internal */
+export function layOut<TMeta extends object>(
+  { users, offset, total, status }: Rows<TMeta> & { total: number; status: SubscriptionStatus },
+  requested: PageRange,
+  rowHeight: number,
+): ListContent<TMeta> {
+  const loaded = users.map((_, row) => offset + row);
+  const awaited = Array.from({ length: status === "active" ? 0 : requested.limit }, (_, row) => (requested.offset ?? 0) + row);
+  const rows = [...new Set([...loaded, ...awaited.filter(index => index < total)])].sort((one, other) => one - other).map(index => {
+    const user = users[index - offset];
+    return { id: user ? `user ${user.key}` : `row ${index}`, index, top: index * rowHeight, user };
+  });
+
+  // The total can lag behind the rows.
+  return { rows, height: Math.max(total, users.length && offset + users.length) * rowHeight };
+}
+
+/** @internal */
+export function checkRowHeight(rowHeight: number): void {
+  if (!Number.isFinite(rowHeight) || rowHeight <= 0) {
+    throw new RangeError(`Invalid rowHeight '${rowHeight}' (${typeof rowHeight}). Expected a positive number of pixels.`);
+  }
+}
+
+/**
+ * Requests the range that a scrolling element shows, anchored to its first visible user, and scrolls along when those rows move.
+ * @internal
+ */
+export class ScrollFollower {
+  readonly #element: HTMLElement;
+  readonly #rowHeight: number;
+  readonly #onRange: (range: PageRange) => void;
+  readonly #listening = new AbortController();
+  readonly #resizeObserver: ResizeObserver | undefined;
+  #drawn: Rows = { users: [], offset: 0 };
+  #scrollTop = 0;
+  #requestId: string | undefined;
+  #focused: Element | null = null;
+
+  constructor(element: HTMLElement, rowHeight: number, onRange: (range: PageRange) => void) {
+    this.#element = element;
+    this.#rowHeight = rowHeight;
+    this.#onRange = onRange;
+
+    // The browser's own scroll anchoring would apply each shift a second time.
+    element.style.overflowAnchor = "none";
+    if (!element.hasAttribute("tabindex")) {
+      element.tabIndex = 0;
+    }
+
+    const options = { signal: this.#listening.signal };
+    element.addEventListener("scroll", () => this.#requestRange(), options);
+    element.addEventListener("focusin", event => (this.#focused = event.target as Element), options);
+    element.addEventListener("focusout", () => queueMicrotask(() => this.#keepFocus()), options);
+
+    // Test environments such as jsdom have no ResizeObserver.
+    this.#resizeObserver = typeof ResizeObserver === "undefined" ? undefined : new ResizeObserver(() => this.#requestRange());
+    this.#resizeObserver?.observe(element);
+  }
+
+  /** Call it when a page is in the DOM, before the browser paints. */
+  drawn({ users, offset }: Rows): void {
+    // If the list has become shorter, the browser has already scrolled up to its new end.
+    const { scrollTop, scrollHeight, clientHeight } = this.#element;
+    const before = this.#scrollTop > scrollHeight - clientHeight ? this.#scrollTop : scrollTop;
+    const shift = before > 0 ? this.#shiftOfVisibleRows(Math.floor(before / this.#rowHeight), { users, offset }) : 0;
+    if (shift !== 0) {
+      this.#element.scrollTo({ top: before + shift * this.#rowHeight, behavior: "instant" });
+    }
+
+    this.#drawn = { users, offset };
+    this.#keepFocus();
+    this.#requestRange();
+  }
+
+  /** Returns to the top, for another topic or filter. */
+  restart(): void {
+    if (this.#element.scrollTop > 0) {
+      this.#element.scrollTo({ top: 0, behavior: "instant" });
+    }
+
+    this.#requestId = undefined;
+    this.#requestRange();
+  }
+
+  stop(): void {
+    this.#listening.abort();
+    this.#resizeObserver?.disconnect();
+  }
+
+  get #visibleRows(): number {
+    return Math.ceil(this.#element.clientHeight / this.#rowHeight) + 1;
+  }
+
+  /** Uses the median, so that the list does not follow one user who was renamed. */
+  #shiftOfVisibleRows(topRow: number, next: Rows): number {
+    const positions = new Map(next.users.map(({ key }, row) => [key, next.offset + row]));
+    const shifts = this.#drawn.users.flatMap(({ key }, row) => {
+      const [before, after] = [this.#drawn.offset + row, positions.get(key)];
+      return after !== undefined && before >= topRow && before < topRow + this.#visibleRows ? after - before : [];
+    });
+    return shifts.sort((one, other) => one - other)[Math.floor(shifts.length / 2)] ?? 0;
+  }
+
+  #requestRange(): void {
+    // Safari reports a negative position while the list bounces.
+    this.#scrollTop = Math.max(0, this.#element.scrollTop);
+    const topRow = Math.floor(this.#scrollTop / this.#rowHeight);
+    const anchorRow = Math.min(topRow, OVERSCAN_ROWS);
+    const anchor = this.#scrollTop > 0 ? this.#drawn.users[topRow - this.#drawn.offset]?.key : undefined;
+    const limit = Math.min(this.#visibleRows + 2 * OVERSCAN_ROWS, PAGE_LIMIT_MAX);
+
+    // The server moves an anchored page by itself, so a new offset alone needs no query.
+    const requestId = JSON.stringify([anchor ?? topRow, anchorRow, limit]);
+    if (requestId !== this.#requestId) {
+      this.#requestId = requestId;
+      this.#onRange({ offset: topRow - anchorRow, limit, ...(anchor !== undefined && { anchor, anchorRow }) });
+    }
+  }
+
+  /** Moves the focus from a removed row to the list, so that the keyboard keeps scrolling it. */
+  #keepFocus(): void {
+    const page = this.#element.ownerDocument;
+    if (this.#focused?.isConnected === false && page.activeElement === page.body) {
+      this.#element.focus({ preventScroll: true });
+    }
+
+    this.#focused = this.#element.contains(page.activeElement) ? page.activeElement : null;
+  }
+}
