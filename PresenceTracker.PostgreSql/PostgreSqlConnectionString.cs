@@ -56,7 +56,7 @@ internal static partial class PostgreSqlConnectionString
             if (parameter.Split('=', 2) is not [var name, var value] || name.Contains('@', StringComparison.Ordinal))
                 throw Invalid("a parameter has no value, or special characters in the password are not percent-encoded");
 
-            Set(settings, Uri.UnescapeDataString(name), Uri.UnescapeDataString(value));
+            Set(settings, Uri.UnescapeDataString(name), Uri.UnescapeDataString(value), url.Groups["query"].ValueSpan.Contains('@'));
         }
     }
 
@@ -93,7 +93,7 @@ internal static partial class PostgreSqlConnectionString
         if (!settings.ContainsKey(keyword))
         {
             throw Invalid(
-                followsPassword ? "a keyword after the password is unknown, or the password needs quotes"
+                followsPassword ? "a keyword after the password is unknown, or the password needs quotes or percent-encoding"
                 : Name().IsMatch(name) ? $"the keyword '{name}' is unknown"
                 : "a keyword is unknown"
             );

@@ -27,7 +27,7 @@ internal static partial class SqliteConnectionString
                 : Uri.UnescapeDataString(url.Groups["path"].Value);
         }
 
-        if (path.Contains("://", StringComparison.Ordinal) || path.Any(char.IsControl))
+        if (ServerAddress().IsMatch(path) || path.Any(char.IsControl))
             throw Invalid("it is not the path of a file");
         if (path is "" or ":memory:" || settings.Mode is SqliteOpenMode.Memory or SqliteOpenMode.ReadOnly)
             throw Invalid("the store needs a file that it can write to");
@@ -40,6 +40,10 @@ internal static partial class SqliteConnectionString
 
     private static ArgumentException Invalid(string cause) =>
         new($"Invalid SQLite connection string: {cause}. Expected presence.db, sqlite:presence.db or Data Source=presence.db.");
+
+    // Errors name the path, so a mistyped URL with a password must not become one. A drive letter is followed by a separator.
+    [GeneratedRegex(@"://|:[^/\\].*@")]
+    private static partial Regex ServerAddress();
 
     [GeneratedRegex(@"^[\w ]+=")]
     private static partial Regex Keyword();

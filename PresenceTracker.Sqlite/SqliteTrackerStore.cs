@@ -16,6 +16,8 @@ public sealed class SqliteTrackerStore : ITrackerStore
     // The node of an offline row is 0, which has no heartbeat.
     private const string LastSeenColumns = "key, rank, max(at, coalesce(heartbeat, 0)), node <> 0";
 
+    // A call keeps its slot after a timeout, so that a hanging disk cannot block ever more threads.
+    private readonly SemaphoreSlim _threads = new(5);
     private readonly string _path;
     private readonly string _connectionString;
 
@@ -193,6 +195,7 @@ public sealed class SqliteTrackerStore : ITrackerStore
     // SQLite has no asynchronous I/O.
     private async Task<T> RunAsync<T>(Func<T> work, CancellationToken cancellationToken)
     {
+        await _threads.WaitAsync(cancellationToken).ConfigureAwait(false);
         try
         {
             return await Task.Run(work, cancellationToken).ConfigureAwait(false);
@@ -207,6 +210,10 @@ public sealed class SqliteTrackerStore : ITrackerStore
                 $"Failed to open the store {_path}. Check that it is a file, that its folder exists, and that both are writable.",
                 error
             );
+        }
+        finally
+        {
+            _threads.Release();
         }
     }
 

@@ -116,13 +116,16 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
         if (HasApiKey(context))
             return new(key, tracker.TopicsOf(key), await tracker.LastSeenAsync(key, context.RequestAborted));
 
-        var (found, hidden) = await RequestAsync(context, reads: true, async (requester, token) =>
+        var (topics, hidden) = await RequestAsync(context, reads: true, async (requester, token) =>
         {
             (await policy.CheckKeysAsync(requester, [key], token))?.Throw();
-            var topics = await ListableAsync(requester, tracker.TopicsOf(key), token);
-            return new KeyTopicList(key, topics, await tracker.LastSeenAsync(key, token));
+            return await ListableAsync(requester, tracker.TopicsOf(key), token);
         });
-        return hidden.Contains(key) ? new(key, [], LastSeen: null) : found;
+
+        // The duration of a lookup would show whether a hidden key was active recently.
+        return hidden.Contains(key)
+            ? new(key, [], LastSeen: null)
+            : new(key, topics, await tracker.LastSeenAsync(key, context.RequestAborted));
     }
 
     /// <summary>Returns those of the presences that the caller may see.</summary>

@@ -38,6 +38,8 @@ public sealed class ConnectionStringTests
     [InlineData("mysql://ann:hunter@db/chat", "postgres://")]
     [InlineData("ann:hunter@db/chat", "postgres://")]
     [InlineData("Data Source=a.db;Password=hunter", "encrypted")]
+    [InlineData("postgres//ann:hunter@db/chat", "not the path of a file")]
+    [InlineData("postgres://ann:x?hunter=1@db/chat", "percent-encoding")]
     [InlineData(":memory:", "needs a file")]
     [InlineData("", "is empty")]
     public void An_invalid_value_is_rejected_with_its_cause_and_without_its_password(string text, string cause)

@@ -12,6 +12,8 @@ internal sealed class FaultyStore(string file) : ITrackerStore
     /// <summary>False makes all stored times look too old to be loaded at startup.</summary>
     public bool HasRecentRows { get; set; } = true;
 
+    public Func<Task> BeforeBanWrite { get; set; } = () => Task.CompletedTask;
+
     private ITrackerStore Up => IsDown ? throw new IOException("The disk is full.") : File;
 
     public Task OpenAsync(string clusterName, CancellationToken cancellationToken) => Up.OpenAsync(clusterName, cancellationToken);
@@ -19,8 +21,11 @@ internal sealed class FaultyStore(string file) : ITrackerStore
     public Task<IReadOnlyList<StoredBan>> ReadBansAsync(long since, CancellationToken cancellationToken) =>
         Up.ReadBansAsync(since, cancellationToken);
 
-    public Task<IReadOnlyList<StoredBan>> MergeBansAsync(IReadOnlyList<StoredBan> bans, CancellationToken cancellationToken) =>
-        Up.MergeBansAsync(bans, cancellationToken);
+    public async Task<IReadOnlyList<StoredBan>> MergeBansAsync(IReadOnlyList<StoredBan> bans, CancellationToken cancellationToken)
+    {
+        await BeforeBanWrite();
+        return await Up.MergeBansAsync(bans, cancellationToken);
+    }
 
     public Task<IReadOnlyList<StoredLastSeen>> ReadLastSeenAsync(IReadOnlyList<string> keys, CancellationToken cancellationToken) =>
         Up.ReadLastSeenAsync(keys, cancellationToken);

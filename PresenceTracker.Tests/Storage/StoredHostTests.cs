@@ -92,6 +92,11 @@ public sealed class StoredHostTests(PostgresServer server, ITestOutputHelper out
                         ? http.DeleteAsync($"api/bans?key={key}")
                         : http.PutAsync($"api/bans?key={key}&seconds=9999&reason={reason}", null)
                 );
+
+                // A stalled disk leaves the call unacknowledged.
+                if (response.StatusCode == HttpStatusCode.ServiceUnavailable)
+                    continue;
+
                 Assert.True(response.IsSuccessStatusCode, await response.Content.ReadAsStringAsync());
                 allowed[key].RemoveRange(0, allowed[key].Count - 1);
                 onAcknowledged();

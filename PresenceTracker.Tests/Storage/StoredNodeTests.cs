@@ -120,6 +120,41 @@ public sealed class StoredNodeTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_hanging_write_delays_the_ban_call_but_not_presence()
+    {
+        var (store, entered, released) = (NewStore(), new TaskCompletionSource(), new TaskCompletionSource());
+        var tracker = await RestartAsync(store);
+        store.BeforeBanWrite = () =>
+        {
+            entered.TrySetResult();
+            return released.Task;
+        };
+
+        var ban = tracker.BanAsync("troll", Year);
+        await entered.Task.InTime();
+        await tracker.TrackAsync(Room, "ann", Tab).InTime();
+
+        Assert.NotNull(tracker.FindBan(Room, "troll"));
+        Assert.False(ban.IsCompletedSuccessfully);
+        released.SetResult();
+        await ban.InTime();
+        Assert.Single(await store.ReadBansAsync(0, default));
+    }
+
+    [Fact]
+    public async Task A_node_that_has_never_reached_its_store_enforces_a_new_ban()
+    {
+        var (store, enforced) = (NewStore(), new TaskCompletionSource<string>());
+        store.IsDown = true;
+        var tracker = Start(store);
+        tracker.BanChanged += (key, _) => enforced.TrySetResult(key);
+
+        await Assert.ThrowsAsync<NotStoredException>(() => tracker.BanAsync("troll", Year));
+
+        Assert.Equal("troll", await enforced.Task.InTime());
+    }
+
+    [Fact]
     public async Task Nodes_are_not_ready_until_one_of_them_can_read_the_bans()
     {
         var (first, second) = (NewStore(), NewStore());

@@ -12,8 +12,8 @@ internal sealed class BanEnforcer(Tracker tracker, NodeRuntime runtime, ILogger 
     {
         using var stopRegistration = runtime.WhenStopped(_ => runtime.Bans.Stop());
 
-        // An old store can hold a ban that the peers know to be lifted.
-        if (runtime.Store is not null)
+        // An old store can hold a ban that the peers know to be lifted. If the store is down, new bans must not wait for it.
+        if (runtime.Store is { } store && await store.FirstAttempt is null)
             await Task.WhenAny(runtime.Bans.Loaded.Task, runtime.Stopped);
         await foreach (var banKey in runtime.Bans.Changes())
         {

@@ -37,6 +37,9 @@ internal sealed class NodeStore(ITrackerStore store, INodeContext node, BanView 
 
     public int PendingCount => Bans.PendingCount + times.Backlog.Count;
 
+    /// <summary>Completes with null if the store was read at startup; otherwise with the failure.</summary>
+    public Task<Exception?> FirstAttempt => _firstAttempt.Task;
+
     /// <summary>Waits until the store has been read or has failed, and throws if it is invalid.</summary>
     public async Task WaitForFirstAttemptAsync(CancellationToken cancellationToken)
     {
@@ -106,12 +109,14 @@ internal sealed class NodeStore(ITrackerStore store, INodeContext node, BanView 
         {
             await ReadAsync(owner);
 
-            // Bans are written between the batches of a long backlog, because their callers are waiting.
+            // Bans are written first, and between the batches of a long backlog, because their callers are waiting.
             do
             {
                 banWrite = Interlocked.Exchange(ref _nextBanWrite, null);
                 await Bans.WriteAsync();
                 banWrite?.SetResult(null);
+                _loadingTimes ??= owner.LoadAsync(await LastSeen.ReadRecentAsync());
+                _firstAttempt.TrySetResult(null);
             } while (!await LastSeen.WriteAsync(isUrgent: lastSeenWrite is not null || _isStopping || health.IsFailing));
 
             lastSeenWrite?.SetResult(null);
@@ -142,14 +147,14 @@ internal sealed class NodeStore(ITrackerStore store, INodeContext node, BanView 
         await StoreCall.RunAsync(token => store.OpenAsync(owner.ClusterName, token));
         await Bans.LoadAsync();
         _hasReadBans = true;
-        _loadingTimes ??= owner.LoadAsync(await LastSeen.ReadRecentAsync());
         (_isOpen, _mayHaveExpiredRows, _maintainedAt) = (true, true, node.Clock.GetTimestamp());
-        _firstAttempt.TrySetResult(null);
     }
 
     private void OnStartupTimeout()
     {
-        if (!_hasReadBans && NoAnswer() is var error && _firstAttempt.TrySetResult(error))
+        if (_hasReadBans)
+            _firstAttempt.TrySetResult(null);
+        else if (NoAnswer() is var error && _firstAttempt.TrySetResult(error))
             ReportFailure(error);
     }
 
