@@ -19,6 +19,7 @@ internal sealed class SessionDriver
     // Only the thread that executes effects uses these. A broken connection cancels calls, but not rechecks, whose failure would revoke.
     private CancellationTokenSource? _rechecks;
     private CancellationTokenSource? _calls;
+    private int _runningWork;
     private bool _isExecuting;
 
     public SessionDriver(ClientSession session, TimeProvider time)
@@ -62,8 +63,19 @@ internal sealed class SessionDriver
 
     private SessionEffect? NextEffect()
     {
+        CancellationTokenSource? unused = null;
         lock (_gate)
-            return (_isExecuting = _effects.TryDequeue(out var effect)) ? effect : null;
+        {
+            if (_isExecuting = _effects.TryDequeue(out var effect))
+                return effect;
+
+            // Most connections are idle, so they do not keep token sources.
+            if (Volatile.Read(ref _runningWork) == 0)
+                (unused, _rechecks, _calls) = (_calls, null, null);
+        }
+
+        unused?.Dispose();
+        return null;
     }
 
     private void ExecuteAll(SessionCall? ownCall)
@@ -77,9 +89,9 @@ internal sealed class SessionDriver
                 if (effect is not SessionEffect.Work work)
                     Execute(effect);
                 else if (own is null && ownCall is not null && ReferenceEquals(work.Call, ownCall))
-                    own = (work, TokenOf(work));
+                    own = (work, BeginWork(work));
                 else
-                    RunOnThreadPool(work, TokenOf(work));
+                    RunOnThreadPool(work, BeginWork(work));
             }
             catch (Exception failure)
             {
@@ -142,10 +154,13 @@ internal sealed class SessionDriver
             await (linked?.CancelAsync() ?? Task.CompletedTask).ConfigureAwait(false);
     }
 
-    private CancellationToken TokenOf(SessionEffect.Work work) =>
-        work.Call?.ReplyTo is null || work is SessionEffect.LoadHiddenKeys
+    private CancellationToken BeginWork(SessionEffect.Work work)
+    {
+        Interlocked.Increment(ref _runningWork);
+        return work.Call?.ReplyTo is null || work is SessionEffect.LoadHiddenKeys
             ? (_rechecks ??= new()).Token
             : (_calls ??= CancellationTokenSource.CreateLinkedTokenSource(_session.Client.Aborted)).Token;
+    }
 
     private void RunOnThreadPool(SessionEffect.Work work, CancellationToken token)
     {
@@ -182,6 +197,7 @@ internal sealed class SessionDriver
                 : new SessionInput.HiddenKeysFailed(work.Epoch, Refusal.Of(failure) ?? Refusal.CheckFailed);
         }
 
+        Interlocked.Decrement(ref _runningWork);
         Apply(result, work.Call);
     }
 
