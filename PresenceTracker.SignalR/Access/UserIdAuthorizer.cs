@@ -23,9 +23,7 @@ internal sealed class UserIdAuthorizer(IAuthenticationSchemeProvider? schemes = 
 
         if (caller.User?.Identities.Any(identity => identity.IsAuthenticated) == true)
         {
-            return PresenceAccess.Refused(
-                $"The authenticated user has no id: the claim {nameof(ClaimTypes.NameIdentifier)} is missing, or UseUserId returned null."
-            );
+            return PresenceAccess.Refused($"The authenticated user has no id: the claim {nameof(ClaimTypes.NameIdentifier)} is missing.");
         }
 
         // If the application has users, an anonymous client must not be able to join under one of their ids.
