@@ -300,6 +300,7 @@ internal sealed class Slot(SlotId id, SessionCore core)
     {
         Attempt = null;
         _updates!.Defer(update);
+        StartTimerIfNeeded();
         core.Reply(_calls.Dequeue(), Grant);
         return true;
     }

@@ -2,6 +2,8 @@ using System.Net.WebSockets;
 using System.Runtime.InteropServices;
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Http;
+using PresenceTracker.SignalR.Sessions;
+using PresenceTracker.SignalR.Sessions.Core;
 using PresenceTracker.SignalR.Socket;
 
 namespace PresenceTracker.Tests.SignalR.Sockets;
@@ -56,7 +58,13 @@ internal sealed class MemoryWebSocket : WebSocket, IAsyncDisposable
     public void StopServer() => _session!.Stop();
 
     /// <summary>Kicks the client.</summary>
-    public void Kick() => _session!.Session.Close(PresenceTracker.SignalR.Sessions.SessionRegistry.Kicked("spam"));
+    public Task KickAsync()
+    {
+        _session!.Session.Close(SessionRegistry.Kicked("spam"));
+
+        // Another thread may be executing the session's effects. The rejection of a later call follows the close.
+        return Assert.ThrowsAnyAsync<PresenceException>(() => _session.Session.CallAsync(new(SlotKind.Requests), new UnsubscribeCall()));
+    }
 
     /// <summary>Queues a frame for the server to receive.</summary>
     public void Receive(string frame) => Assert.True(_received.Writer.TryWrite(Encoding.UTF8.GetBytes(frame)));

@@ -36,10 +36,10 @@ public sealed class SocketCloseTests
         Assert.Contains("phx_reply", (await socket.SentAsync()).Text, StringComparison.Ordinal);
         Assert.Contains("presence_state", (await socket.SentAsync()).Text, StringComparison.Ordinal);
         socket.Gate = new TaskCompletionSource().Task;
-        await app.Tracker.UntrackKeyAsync("room:1", "ann");
+        await app.Tracker.UntrackAsync("room:1", "ann", Owner.Of(Assert.Single(app.Tracker.List("room:1"))));
         await socket.Sending.InTime();
 
-        socket.Kick();
+        await socket.KickAsync().InTime();
         Assert.False(socket.Ended.IsCompleted);
         time.Advance(CloseTimeout);
 
