@@ -126,7 +126,7 @@ public sealed class PresenceHubClient : IAsyncDisposable
 
     /// <summary>
     /// Opens a view of selected users in a topic, with their metas, without waiting for the server. All keys views of a topic share their
-    /// subscriptions, so each row of a list can have its own.
+    /// subscriptions, so each row of a list can have its own. To learn only whether users are online, use <see cref="Friends"/>.
     /// </summary>
     /// <exception cref="ArgumentException">The topic or a key is null, empty, too long or otherwise invalid.</exception>
     /// <exception cref="ObjectDisposedException">The client has been disposed.</exception>

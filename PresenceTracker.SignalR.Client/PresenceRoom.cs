@@ -65,7 +65,7 @@ public sealed partial class PresenceRoom
     /// <param name="meta">Serialized to a JSON object. Null is an empty object.</param>
     /// <param name="countOnly">
     /// Receive only <see cref="Count"/> instead of the list. <see cref="Changed"/> is then raised with an empty array, by default at most
-    /// once per second. Use it for rooms with thousands of users. It requires permission to list the topic.
+    /// once per second. It requires permission to list the topic. Prefer <c>TrackAsync</c> with <c>PresenceHubClient.WatchCounts</c>.
     /// </param>
     /// <param name="cancellationToken">Stops waiting and leaves the topic.</param>
     /// <exception cref="HubException">
@@ -84,7 +84,7 @@ public sealed partial class PresenceRoom
     /// <summary>
     /// Joins the topic without receiving its list, so <see cref="Keys"/> and <see cref="Count"/> stay empty. Updates, messages and
     /// <see cref="LeaveAsync"/> work as after <see cref="JoinAsync"/>. Use it with a view, such as
-    /// <see cref="HubPageView"/>. A server before 0.4 still sends the list, which the client ignores.
+    /// <see cref="HubPageView"/>.
     /// </summary>
     /// <inheritdoc cref="JoinAsync"/>
     public Task TrackAsync(string? key = null, object? meta = null, CancellationToken cancellationToken = default) =>

@@ -16,6 +16,7 @@ public sealed partial class Tracker
 
     /// <summary>
     /// Returns how long ago a key was last present in any topic. Returns zero if the key is online, and null if there is no record of it.
+    /// Prefer <c>LastSeenAsync</c>, which also reads the store.
     /// </summary>
     /// <inheritdoc cref="LastSeen"/>
     public TimeSpan? GoneFor(string key) =>

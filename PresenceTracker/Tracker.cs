@@ -123,9 +123,11 @@ public sealed partial class Tracker
         _view.Topics(prefix, after, limit);
 
     /// <summary>Returns the topics in which a key is present, in ordinal order.</summary>
+    /// <remarks>To learn only whether a user is online, use <see cref="IsOnline(string)"/>.</remarks>
     public IReadOnlyList<string> TopicsOf(string key) => _view.TopicsOf(key);
 
     /// <summary>Returns whether a key is present in any topic.</summary>
+    /// <remarks>An invisible user counts as offline: see <see cref="GetInvisibleByKey"/>.</remarks>
     public bool IsOnline(string key) => _view.IsPresent(key);
 
     /// <summary>Returns, for each key, whether it is present in any topic.</summary>

@@ -8,6 +8,7 @@ public sealed partial class HubPresence
     /// user whose id is that key, on every node. Clients receive the reason. They can reconnect; use <see cref="BanAsync"/> to prevent
     /// that.
     /// </summary>
+    /// <remarks>Prefer <see cref="Tracker.DisconnectAsync"/>, which does the same.</remarks>
     /// <param name="reason">At most 256 bytes.</param>
     /// <returns>The number of presences that ended. Connections without a presence are closed but not counted.</returns>
     /// <exception cref="LimitExceededException">
@@ -24,7 +25,7 @@ public sealed partial class HubPresence
     /// <remarks>
     /// Without a <see cref="PresenceTrackerOptions.Store"/>, bans are held in memory and are lost if every node stops. A ban
     /// applies to a key, so it is only effective if your <see cref="IPresenceAuthorizer"/> ties keys to authenticated users, as the default
-    /// does.
+    /// does. Prefer <see cref="Tracker.BanAsync"/>, which has the same effect.
     /// </remarks>
     /// <param name="time">The duration; greater than zero.</param>
     /// <param name="reason">At most 256 bytes.</param>
@@ -42,12 +43,14 @@ public sealed partial class HubPresence
     ) => _tracker.BanAsync(key, time, reason ?? "", topic, cancellationToken);
 
     /// <summary>Lifts a ban early.</summary>
+    /// <remarks>Prefer <see cref="Tracker.UnbanAsync"/>, which does the same.</remarks>
     /// <param name="topic">The topic that was passed to <see cref="BanAsync"/>.</param>
     /// <exception cref="NotStoredException">The ban is lifted, but the store has not confirmed that.</exception>
     public Task UnbanAsync(string key, string? topic = null, CancellationToken cancellationToken = default) =>
         _tracker.UnbanAsync(key, topic, cancellationToken);
 
     /// <inheritdoc cref="Tracker.ReauthorizeAsync"/>
+    /// <remarks>Prefer <see cref="Tracker.ReauthorizeAsync"/>, which does the same.</remarks>
     public Task<HoldersResult> ReauthorizeAsync(string userId, CancellationToken cancellationToken = default) =>
         _tracker.ReauthorizeAsync(userId, cancellationToken);
 }

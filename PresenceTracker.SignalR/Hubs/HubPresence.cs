@@ -70,9 +70,10 @@ public sealed partial class HubPresence
 
     /// <summary>
     /// Sends the client the topic's counts, as <c>presence_count(topic, {keys, metas})</c>, instead of its presence list and changes: once
-    /// now, and then at most once per <see cref="PresenceHubOptions.CountInterval"/> when the count changes. Use it for large rooms, before
+    /// now, and then at most once per <see cref="PresenceHubOptions.CountInterval"/> when the count changes. Call it before
     /// or after joining. The connection's presence is not affected. <see cref="WatchAsync"/> switches back.
     /// </summary>
+    /// <remarks>Prefer a counts view, which counts many topics: pass <c>ViewQuery.ForCounts</c> to <c>WatchViewAsync</c>.</remarks>
     public Task WatchCountAsync(HubCallerContext connection, string topic) =>
         CallAsync(connection, () => Of(connection).JoinAsync(new(topic, Key: null, Meta.Empty, FeedKind.Count) { KeepsPresence = true }));
 
@@ -111,12 +112,14 @@ public sealed partial class HubPresence
     /// Like <see cref="SubscribeKeysAsync"/>, for a list that arrives in parts. Keys that the authorizer rejects appear offline instead of
     /// failing the call, and are reported in <c>presence_keys_rejected({key: {code, reason}})</c>.
     /// </summary>
+    /// <remarks>For chosen users of one topic with their metas, pass <c>ViewQuery.ForKeys</c> to <c>WatchViewAsync</c>.</remarks>
     /// <param name="offset">The number of keys in the earlier parts. 0 starts a new list.</param>
     /// <param name="total">The length of the whole list, at most <see cref="PresenceHubOptions.KeysMax"/>.</param>
     public Task WatchKeysAsync(HubCallerContext connection, IReadOnlyCollection<string> keys, int offset, int total) =>
         CallAsync(connection, () => Of(connection).Keys.WatchAsync(keys, offset, total));
 
     /// <summary>Returns whether each key is online in any topic.</summary>
+    /// <remarks>Prefer the client's friends list, which stays up to date. In server code, use <c>Tracker.IsOnline</c>.</remarks>
     public Task<IReadOnlyDictionary<string, bool>> IsOnlineAsync(HubCallerContext connection, IReadOnlyCollection<string> keys) =>
         CallAsync(connection, () => Of(connection).Keys.LookUpAsync(keys, _tracker.IsOnline));
 

@@ -29,7 +29,7 @@ export interface UsePresenceOptions<TMeta extends object = AnyMeta> {
     meta?: TMeta | undefined;
     /** Receive the list without being listed. */
     watchOnly?: boolean | undefined;
-    /** Receive only `count`, and leave `users` empty. Use it for rooms with thousands of users. */
+    /** Receive only `count`, and leave `users` empty. Prefer `useTrackPresence` with `usePresenceCounts`. */
     countOnly?: boolean | undefined;
 }
 export interface SubscriptionState {
@@ -78,7 +78,7 @@ export declare function usePresenceList<TMeta extends object = AnyMeta>(topic: s
 export declare function usePresenceKeys<TMeta extends object = AnyMeta>(topic: string, keys: readonly string[]): KeysSnapshot<TMeta>;
 /** Returns the sizes of several topics, without joining them. The array does not need to be memoized. */
 export declare function usePresenceCounts<TMeta extends object = AnyMeta>(topics: readonly string[], options?: CountsOptions): CountsSnapshot<TMeta>;
-/** Returns the number of users in a topic, without joining it or receiving its list. */
+/** Returns the number of users in a topic, without joining it or receiving its list. Prefer `usePresenceCounts`. */
 export declare function usePresenceCount(topic: string): Omit<TopicSnapshot, "users">;
 /**
  * Calls `onMessage` for each message with this name in the topic, including your own, while the component is mounted. It does not join the

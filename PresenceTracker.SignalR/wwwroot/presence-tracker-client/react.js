@@ -86,7 +86,7 @@ export function usePresenceCounts(topics, options = {}) {
     const names = useStableArray("topics", topics);
     return useView("usePresenceCounts", useMemo(() => ({ kind: "counts", names, preview }), [names, preview]));
 }
-/** Returns the number of users in a topic, without joining it or receiving its list. */
+/** Returns the number of users in a topic, without joining it or receiving its list. Prefer `usePresenceCounts`. */
 export function usePresenceCount(topic) {
     const store = useStore("usePresenceCount");
     useEffect(() => store.addTopic({ topic, mode: "watchCount" }), [store, topic]);

@@ -139,8 +139,8 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
   /**
    * Joins the topic. Waits for a connection if there is none, and then for the first list or count.
    * @param key Omit it to use the id of the authenticated user.
-   * @param countOnly Receive only `count`, by default at most once per second, instead of the list. Use it for rooms with thousands of
-   * users. It requires permission to list the topic.
+   * @param countOnly Receive only `count`, by default at most once per second, instead of the list. Prefer `track` with
+   * `client.watchCounts`. It requires permission to list the topic.
    * @returns The ref of the presence. Rejects with a `RefusedError` if the server rejects the join.
    */
   async join(key?: string | null, meta?: TMeta, { countOnly = false } = {}): Promise<string> {

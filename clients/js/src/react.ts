@@ -55,7 +55,7 @@ export interface UsePresenceOptions<TMeta extends object = AnyMeta> {
   /** Receive the list without being listed. */
   watchOnly?: boolean | undefined;
 
-  /** Receive only `count`, and leave `users` empty. Use it for rooms with thousands of users. */
+  /** Receive only `count`, and leave `users` empty. Prefer `useTrackPresence` with `usePresenceCounts`. */
   countOnly?: boolean | undefined;
 }
 
@@ -184,7 +184,7 @@ export function usePresenceCounts<TMeta extends object = AnyMeta>(
   return useView("usePresenceCounts", useMemo(() => ({ kind: "counts", names, preview }), [names, preview])) as CountsSnapshot<TMeta>;
 }
 
-/** Returns the number of users in a topic, without joining it or receiving its list. */
+/** Returns the number of users in a topic, without joining it or receiving its list. Prefer `usePresenceCounts`. */
 export function usePresenceCount(topic: string): Omit<TopicSnapshot, "users"> {
   const store = useStore("usePresenceCount");
   useEffect(() => store.addTopic({ topic, mode: "watchCount" }), [store, topic]);
