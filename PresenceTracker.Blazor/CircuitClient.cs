@@ -55,7 +55,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
             var session = _session = new ClientSession(_sessions, NewId(), this, _policy.Policy);
             session.Start();
             if (IsDisposed || !IsConnected)
-                session.Driver.Apply(IsDisposed ? new SessionInput.Disconnected() : new SessionInput.SocketLost());
+                session.Driver.Apply(IsDisposed ? core => core.Disconnect() : core => core.SetConnected(false));
             return session;
         }
     }
@@ -64,7 +64,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
     public SessionCall NewSubscribeCall(SubscriptionSpec spec, string? userId) => new PageCall(spec, this, userId);
 
     public void Revoke(Func<SubscriptionSpec, bool> matches, Refusal reason) =>
-        _session?.Driver.Apply(new SessionInput.Revoked(matches, reason));
+        _session?.Driver.Apply(core => core.Revoke(matches, reason));
 
     public void SetConnected(bool isConnected, TimeSpan silence = default)
     {
@@ -73,7 +73,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
             (IsConnected, Silence) = (isConnected, silence);
             if (isConnected)
                 _session?.Reauthorize();
-            _session?.Driver.Apply(isConnected ? new SessionInput.SocketReturned() : new SessionInput.SocketLost());
+            _session?.SetConnected(isConnected);
         }
     }
 
@@ -111,7 +111,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
     {
         using var session = Interlocked.Exchange(ref _session, null)!;
         SessionClosed?.Invoke(reason);
-        session.Driver.Apply(new SessionInput.Revoked(_ => true, reason));
+        session.Driver.Apply(core => core.Revoke(_ => true, reason));
         return Task.CompletedTask;
     }
 

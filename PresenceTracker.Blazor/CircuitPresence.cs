@@ -24,14 +24,13 @@ namespace PresenceTracker.Blazor;
 /// </remarks>
 public sealed partial class CircuitPresence
 {
-    private readonly Tracker _tracker;
     private readonly PagesLoading _pages;
     private readonly ILogger _logger;
     private readonly string _guestKey = $"guest-{RandomNumberGenerator.GetHexString(10, lowercase: true)}";
     private readonly ConcurrentDictionary<string, CircuitTopic> _topics = new(concurrencyLevel: 1, capacity: 3, StringComparer.Ordinal);
 
     internal CircuitPresence(Tracker tracker, PagesLoading pages, CircuitClient client, ILogger logger) =>
-        (_tracker, _pages, Client, _logger) = (tracker, pages, client, logger);
+        (Tracker, _pages, Client, _logger) = (tracker, pages, client, logger);
 
     /// <summary>
     /// Raised when the page's user is removed from a topic, for example by a kick or a ban on any node, or is not allowed to join it. The
@@ -40,11 +39,13 @@ public sealed partial class CircuitPresence
     /// </summary>
     public event Action<string, string>? Removed;
 
+    internal Tracker Tracker { get; }
+
     internal CircuitClient Client { get; }
 
     internal TopicQueues Queues { get; } = new();
 
-    internal BackgroundTasks Background => _tracker.Background;
+    internal BackgroundTasks Background => Tracker.Background;
 
     /// <summary>
     /// Returns the default key: the authenticated user's ID (see <c>PresenceHubOptions.UseUserId</c>) or, for an anonymous visitor, a name
@@ -73,7 +74,7 @@ public sealed partial class CircuitPresence
 
     /// <summary>Joins the topic, and serializes <c>meta</c> to JSON as the user's metadata.</summary>
     /// <inheritdoc cref="JoinAsync(string, string?, Meta?)"/>
-    public Task JoinAsync<TMeta>(string topic, string? key, TMeta meta) => JoinAsync(topic, key, _tracker.CreateMeta(meta));
+    public Task JoinAsync<TMeta>(string topic, string? key, TMeta meta) => JoinAsync(topic, key, Tracker.CreateMeta(meta));
 
     /// <summary>Leaves the topic immediately, unless a <see cref="PresenceList"/> component on the same page has also joined it.</summary>
     public Task LeaveAsync(string topic) => RemoveHolderAsync(this, topic);
@@ -83,16 +84,16 @@ public sealed partial class CircuitPresence
     internal Task AddHolderAsync(object holder, string topic, string? key, Meta? requestedMeta)
     {
         ArgumentNullException.ThrowIfNull(topic);
-        _tracker.Settings.CheckTopic(topic);
+        Tracker.Settings.CheckTopic(topic);
         if (requestedMeta is not null)
-            _tracker.Settings.CheckMeta(requestedMeta);
+            Tracker.Settings.CheckMeta(requestedMeta);
         return Queues.RunAsync(topic, async () =>
         {
             if (string.IsNullOrEmpty(key))
                 key = await GetKeyAsync().ConfigureAwait(false);
             else
                 await Client.ReadUserAsync().ConfigureAwait(false);
-            _tracker.Settings.CheckKey(key);
+            Tracker.Settings.CheckKey(key);
             var joined = _topics.GetValueOrDefault(topic);
             if (joined is not null && joined.Key != key)
             {
@@ -136,7 +137,7 @@ public sealed partial class CircuitPresence
 
     /// <summary>The reason to display when a page loses access to a topic. For a ban, it is the moderator's text, as for a kick.</summary>
     internal string TextOf(Refusal revoked, string topic, string? key) =>
-        revoked.Code == PresenceErrorCode.Banned && key is not null && _tracker.FindBan(topic, key) is { } ban
+        revoked.Code == PresenceErrorCode.Banned && key is not null && Tracker.FindBan(topic, key) is { } ban
             ? ban.Reason ?? ""
             : revoked.Message;
 

@@ -23,7 +23,7 @@ internal sealed partial class CircuitViewConnection : IViewClient
 
     // The ids of the open views, and whether each has shown data.
     private readonly ConcurrentDictionary<string, bool> _hasDataById = new(concurrencyLevel: 1, capacity: 3);
-    private Refusal? _closeReason;
+    private volatile Refusal? _closeReason;
 
     /// <param name="raise">Passes a hub event, with its name and arguments, to the client.</param>
     public CircuitViewConnection(CircuitClient page, TopicFeeds feeds, Action<string, JsonElement[]> raise, ILogger logger)
@@ -37,14 +37,12 @@ internal sealed partial class CircuitViewConnection : IViewClient
 
     public Task<Exception?> Closed => _closed.Task;
 
-    private Refusal? CloseReason => Volatile.Read(ref _closeReason);
-
     /// <exception cref="HubException">The call was rejected.</exception>
     public async Task<JsonElement> InvokeAsync(string method, object?[] arguments)
     {
         try
         {
-            CloseReason?.Throw();
+            _closeReason?.Throw();
             var id = (string)arguments[0]!;
             _hasDataById.TryAdd(id, false);
             var call = (method, arguments) switch
@@ -58,7 +56,7 @@ internal sealed partial class CircuitViewConnection : IViewClient
         }
         catch (Exception failure)
         {
-            var refusal = CloseReason ?? Refusal.Of(failure);
+            var refusal = _closeReason ?? Refusal.Of(failure);
             if (refusal is null)
                 LogViewFailed(failure);
             refusal ??= Refusal.Internal;
@@ -68,7 +66,7 @@ internal sealed partial class CircuitViewConnection : IViewClient
 
     public ValueTask SendAsync(FeedMessage message)
     {
-        if (CloseReason is not null)
+        if (_closeReason is not null)
             return default;
 
         _hasDataById[message.ViewId!] = true;

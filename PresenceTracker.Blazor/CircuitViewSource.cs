@@ -9,34 +9,41 @@ using PresenceTracker.SignalR.Client;
 namespace PresenceTracker.Blazor;
 
 /// <summary>Implements <see cref="PresenceView"/> and <see cref="TrackPresence"/> on the server.</summary>
-internal sealed class CircuitViewSource(CircuitPresence circuit, Tracker tracker) : PresenceViewSource
+internal sealed class CircuitViewSource(CircuitPresence circuit, Tracker tracker) : PresenceViewSource, IAsyncDisposable
 {
     // Null until the authentication state is known.
     private bool? _hasUserId;
+    private bool _isDisposed;
 
     private bool IsWatchOnly => View.WatchOnly || (_hasUserId == false && string.IsNullOrEmpty(View.Key));
 
-    protected override async Task OnParametersSetAsync() => _hasUserId = (await circuit.Client.ReadUserAsync()).UserId is not null;
+    // Only for TrackPresence, which has no list that joins.
+    private ComponentPresence Presence => field ??= new(circuit, () => InvokeAsync(StateHasChanged)) { RetriesRejections = true };
+
+    public ValueTask DisposeAsync()
+    {
+        _isDisposed = true;
+        return new(Presence.MoveToAsync(topic: null));
+    }
+
+    protected override async Task OnParametersSetAsync()
+    {
+        _hasUserId = (await circuit.Client.ReadUserAsync()).UserId is not null;
+        var joins = View.Render is null && !IsWatchOnly && !_isDisposed;
+        await Presence.MoveToAsync(joins ? View.Topic : null, View.Key, View.Meta, RendererInfo.IsInteractive);
+    }
 
     protected override void BuildRenderTree(RenderTreeBuilder builder)
     {
-        if (_hasUserId is null)
+        builder.AddContent(0, ComponentErrors.Alert(Presence.RemovalReason));
+        if (_hasUserId is null || View.Render is null)
             return;
 
-        if (View.Render is not null)
-        {
-            builder.OpenComponent<CascadingValue<CircuitViewSource>>(0);
-            builder.AddComponentParameter(1, nameof(CascadingValue<>.Value), this);
-            builder.AddComponentParameter(2, nameof(CascadingValue<>.IsFixed), true);
-            builder.AddComponentParameter(3, nameof(CascadingValue<>.ChildContent), (RenderFragment)BuildList);
-            builder.CloseComponent();
-        }
-        else if (!IsWatchOnly)
-        {
-            builder.OpenComponent<CircuitJoin>(4);
-            builder.AddComponentParameter(5, nameof(CircuitJoin.Parameters), View);
-            builder.CloseComponent();
-        }
+        builder.OpenComponent<CascadingValue<CircuitViewSource>>(1);
+        builder.AddComponentParameter(2, nameof(CascadingValue<>.Value), this);
+        builder.AddComponentParameter(3, nameof(CascadingValue<>.IsFixed), true);
+        builder.AddComponentParameter(4, nameof(CascadingValue<>.ChildContent), (RenderFragment)BuildList);
+        builder.CloseComponent();
     }
 
     private void BuildList(RenderTreeBuilder builder)

@@ -1,5 +1,3 @@
-using PresenceTracker.Protocol.Presences;
-
 namespace PresenceTracker.Blazor;
 
 /// <summary>Keeps the page in a topic for one component. Several components can share the page's presence there.</summary>
@@ -18,9 +16,9 @@ internal sealed class ComponentPresence(CircuitPresence page, Func<Task> onRemov
 
     /// <summary>Joins the topic, and then leaves the previous one, so that friends do not see the user go offline in between.</summary>
     /// <param name="topic">Null to only leave.</param>
-    public async Task MoveToAsync(string? topic, string? key = null, Meta? meta = null)
+    public async Task MoveToAsync(string? topic, string? key = null, object? meta = null, bool isInteractive = true)
     {
-        var previous = _topic;
+        var (previous, serialized) = (_topic, topic is null || meta is null || !isInteractive ? null : page.Tracker.CreateMeta(meta));
         _topic = topic;
         try
         {
@@ -38,6 +36,9 @@ internal sealed class ComponentPresence(CircuitPresence page, Func<Task> onRemov
                 await page.RemoveHolderAsync(this, previous);
         }
 
-        Task JoinAsync() => topic is not null && topic == _topic ? page.AddHolderAsync(this, topic, key, meta) : Task.CompletedTask;
+        Task JoinAsync() =>
+            topic is null || topic != _topic ? Task.CompletedTask
+            : isInteractive ? page.AddHolderAsync(this, topic, key, serialized)
+            : page.ExpectJoinAsync(topic, key);
     }
 }

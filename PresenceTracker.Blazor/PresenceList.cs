@@ -5,9 +5,7 @@ using Microsoft.AspNetCore.Components.Web;
 using PresenceTracker.Blazor.Client;
 using PresenceTracker.Errors;
 using PresenceTracker.Protocol.Presences;
-using PresenceTracker.SignalR.Errors;
 using PresenceTracker.SignalR.Feeds;
-using PresenceTracker.SignalR.Sessions;
 using PresenceTracker.SignalR.Sessions.Core;
 
 namespace PresenceTracker.Blazor;
@@ -33,7 +31,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     private static readonly TimeSpan RenderIntervalPerKey = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan RetryDelayMin = TimeSpan.FromSeconds(1);
 
-    private CancellationTokenSource? _end;
+    private CancellationTokenSource _end = new();
     private HiddenKeysSource? _hiddenKeys;
     private (string Topic, string? Key)? _watched;
     private string? _listRefusal;
@@ -70,19 +68,16 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     private CircuitViewSource? EnclosingPresenceView { get; set; }
 
     [Inject]
-    private Tracker Tracker { get; set; } = null!;
-
-    [Inject]
     private TopicFeeds Feeds { get; set; } = null!;
 
     [Inject]
     private CircuitPresence Circuit { get; set; } = null!;
 
-    private ComponentPresence Presence => field ??= new(Circuit, () => InvokeAsync(ShowRemovalChangeAsync));
+    private ComponentPresence Presence => field ??= new(Circuit, () => InvokeAsync(() => RenderAsync(Presence.RemovalReason is null)));
 
     public async ValueTask DisposeAsync()
     {
-        StopLiveUpdates();
+        _end.Cancel();
         _watched = null;
         await Presence.MoveToAsync(topic: null);
     }
@@ -90,27 +85,16 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     protected override async Task OnParametersSetAsync()
     {
         CheckParameters();
-        var watched = (
-            Topic,
-            WatchOnly ? null
-            : string.IsNullOrEmpty(Key) ? await Circuit.GetKeyAsync()
-            : Key
-        );
+        var key = WatchOnly ? null : Key ?? "";
+        var watched = (Topic, key is "" ? await Circuit.GetKeyAsync() : key);
         if (_watched != watched)
             await WatchAsync(watched);
         else if (_room is not null)
             _room = ListVisible(Topic);
 
-        // The parameters changed or the component was disposed during the await.
-        if (_watched != watched)
-            return;
-
-        if (WatchOnly)
-            await Presence.MoveToAsync(topic: null);
-        else if (RendererInfo.IsInteractive)
-            await Presence.MoveToAsync(Topic, Key, Meta is null ? null : Tracker.CreateMeta(Meta));
-        else
-            await Circuit.ExpectJoinAsync(Topic, Key);
+        // The parameters can change, or the component be disposed, during the await.
+        if (_watched == watched)
+            await Presence.MoveToAsync(WatchOnly ? null : Topic, Key, Meta, RendererInfo.IsInteractive);
     }
 
     protected override void BuildRenderTree(RenderTreeBuilder builder)
@@ -126,91 +110,79 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
         }
     }
 
+    /// <summary>Asks the page's session for the right to show the topic.</summary>
     private async Task WatchAsync((string Topic, string? Key) watched)
     {
-        StopLiveUpdates();
-        (_watched, _room, _listRefusal) = (watched, null, null);
-        var end = (_end = new CancellationTokenSource()).Token;
-        var refusal = await SubscribeAsync(watched.Topic, watched.Key, end, revoked => InvokeAsync(() =>
-            {
-                if (end.IsCancellationRequested)
-                    return;
-
-                StopLiveUpdates();
-                (_room, _listRefusal) = (null, Circuit.TextOf(revoked, watched.Topic, watched.Key));
-                RetryIfTemporary(revoked, watched);
-                StateHasChanged();
-            }));
-        if (end.IsCancellationRequested)
-            return;
-
-        _listRefusal = refusal?.Message;
-        if (refusal is not null)
-        {
-            RetryIfTemporary(refusal, watched);
-            return;
-        }
-
-        _room = ListVisible(watched.Topic);
-        if (RendererInfo.IsInteractive)
-            Circuit.Background.Observe(nameof(PresenceList), ShowLiveUpdatesAsync(watched.Topic, end));
-    }
-
-    /// <summary>Asks the page's session for the right to show the topic, until <paramref name="end"/> is canceled.</summary>
-    /// <returns>Null if it is granted.</returns>
-    private async Task<Refusal?> SubscribeAsync(string topic, string? key, CancellationToken end, Func<Refusal, Task> revoke)
-    {
-        var (page, userId) = (Circuit.Client, Circuit.Client.Caller.UserId);
+        var (topic, key) = (_watched = watched).Value;
+        var (end, page, userId) = (ClearList(refusal: null), Circuit.Client, Circuit.Client.Caller.UserId);
         await page.ReadUserAsync();
         var (session, slot) = (page.GetOrStartSession(), new SlotId(SlotKind.Reader, $"{Guid.NewGuid():n}"));
         var spec = new SubscriptionSpec(topic)
         {
             Key = key,
             List = new FeedSource(),
-            ReportEnded = revoke,
+            ReportEnded = reason => InvokeAsync(() => Observe(ShowRefusalAsync(reason.Code, Circuit.TextOf(reason, topic, key), end))),
         };
         var subscribing = session.CallAsync(slot, page.NewSubscribeCall(spec, userId));
-        end.Register(() => session.Driver.Apply(new SessionInput.Called(slot, new UnsubscribeCall())));
+        end.Register(() => session.Driver.Apply(core => core.Call(slot, new UnsubscribeCall())));
         try
         {
             await subscribing;
-            _hiddenKeys = end.IsCancellationRequested ? _hiddenKeys : session.HiddenKeys;
-            return null;
+            if (end.IsCancellationRequested)
+                return;
+
+            _hiddenKeys = session.HiddenKeys;
+            _room = ListVisible(topic);
+            if (RendererInfo.IsInteractive)
+                Observe(ShowLiveUpdatesAsync(topic, end));
         }
         catch (PresenceException rejected)
         {
-            return Refusal.Of(rejected);
+            Observe(ShowRefusalAsync(rejected.Code, rejected.Message, end));
         }
     }
 
-    private TopicView ListVisible(string topic) => _hiddenKeys!.Current.Filter(Tracker.List(topic));
-
-    private void RetryIfTemporary(Refusal refusal, (string Topic, string? Key) watched)
+    /// <returns>Canceled when the list is cleared again, or the component is disposed.</returns>
+    private CancellationToken ClearList(string? refusal)
     {
-        if (refusal.Code == PresenceErrorCode.Unavailable && RendererInfo.IsInteractive)
-            Circuit.Background.Observe(nameof(PresenceList), RetryAsync((_end ??= new CancellationTokenSource()).Token));
-
-        async Task RetryAsync(CancellationToken end)
-        {
-            // Jittered, because an authorizer that fails does so for many pages at once.
-            await Task.Delay(RetryDelayMin * (1 + (2 * Random.Shared.NextDouble())), CancellationToken.None);
-            if (!end.IsCancellationRequested)
-            {
-                await WatchAsync(watched);
-                StateHasChanged();
-            }
-        }
+        _end.Cancel();
+        (_end, _room, _listRefusal) = (new(), null, refusal);
+        return _end.Token;
     }
+
+    private async Task ShowRefusalAsync(PresenceErrorCode code, string text, CancellationToken end)
+    {
+        if (end.IsCancellationRequested)
+            return;
+
+        end = ClearList(text);
+        StateHasChanged();
+        if (code != PresenceErrorCode.Unavailable || !RendererInfo.IsInteractive)
+            return;
+
+        // Jittered, because an authorizer that fails does so for many pages at once.
+        await Task.Delay(RetryDelayMin * (1 + (2 * Random.Shared.NextDouble())), CancellationToken.None);
+        if (!end.IsCancellationRequested)
+            await RenderAsync(watchAgain: true);
+    }
+
+    private async Task RenderAsync(bool watchAgain)
+    {
+        if (watchAgain && _room is null && _watched is { } watched)
+            await WatchAsync(watched);
+        StateHasChanged();
+    }
+
+    private TopicView ListVisible(string topic) => _hiddenKeys!.Current.Filter(Circuit.Tracker.List(topic));
+
+    private void Observe(Task task) => Circuit.Background.Observe(nameof(PresenceList), task);
 
     private static void BuildDefaultList(RenderTreeBuilder builder, TopicView room)
     {
         builder.OpenElement(5, "ul");
         builder.AddAttribute(6, "class", "presence-list");
-        foreach (
-            var key in DisplayedKeys.GetValue(room, static room =>
-                [.. room.Keys.Order(StringComparer.OrdinalIgnoreCase).Take(DisplayedKeysMax)]
-            )
-        )
+        var keys = DisplayedKeys.GetValue(room, all => [.. all.Keys.Order(StringComparer.OrdinalIgnoreCase).Take(DisplayedKeysMax)]);
+        foreach (var key in keys)
         {
             builder.OpenElement(7, "li");
             builder.SetKey(key);
@@ -249,20 +221,26 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     {
         try
         {
-            await using var subscriber = new PageSubscriber(await AcquireFeedAsync(topic, end));
+            await using var subscriber = new PageSubscriber(await Feeds.AcquireAsync(topic));
             subscriber.Start();
             var hiddenKeys = _hiddenKeys!;
             var changes = hiddenKeys.MergeWith(subscriber.States.ReadAllAsync(end), hiddenKeys.Current, end);
-            await ShowChangesAsync(topic, end);
+            TryShowChanges(topic, end);
             await foreach (var _ in changes)
             {
-                if (await ShowChangesAsync(topic, end) is { } shown)
-                    await Task.Delay(RenderIntervalOf(shown), end);
+                if (TryShowChanges(topic, end))
+                    await Task.Delay(RenderIntervalOf(_room!), end);
             }
         }
         catch (OperationCanceledException) when (end.IsCancellationRequested)
         {
             // The component has switched to another topic, or was disposed.
+        }
+        catch (ShardUnavailableException crashed) when (!crashed.IsForGood && !end.IsCancellationRequested)
+        {
+            // Retry while the shard restarts. After repeated crashes it stays down.
+            await Task.Yield();
+            Observe(ShowLiveUpdatesAsync(topic, end));
         }
         catch (PresenceException)
         {
@@ -274,35 +252,14 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
         }
     }
 
-    private async Task<TopicFeed> AcquireFeedAsync(string topic, CancellationToken end)
+    private bool TryShowChanges(string topic, CancellationToken end)
     {
-        while (true)
-        {
-            try
-            {
-                end.ThrowIfCancellationRequested();
-                return await Feeds.AcquireAsync(topic);
-            }
-            catch (ShardUnavailableException crashed) when (!crashed.IsForGood)
-            {
-                // Retry while the shard restarts. After repeated crashes it stays down, which ends this loop.
-            }
-        }
-    }
+        if (end.IsCancellationRequested || ListVisible(topic) is not { } room || IsDisplayed(room))
+            return false;
 
-    /// <returns>The rendered list; null if nothing has changed for this user.</returns>
-    private async Task<TopicView?> ShowChangesAsync(string topic, CancellationToken end)
-    {
-        TopicView? shown = null;
-        await InvokeAsync(() =>
-        {
-            if (!end.IsCancellationRequested && ListVisible(topic) is var room && !IsDisplayed(room))
-            {
-                shown = _room = room;
-                StateHasChanged();
-            }
-        });
-        return shown;
+        _room = room;
+        StateHasChanged();
+        return true;
     }
 
     // Even an identical render sends the browser a message, which would reveal that a user who must appear offline to this page is active.
@@ -312,20 +269,6 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
             room.MetaCount == _room!.MetaCount
             && (room.MetaCount == 0 || (!_hiddenKeys!.Current.IsEmpty && TopicDiff.Between(_room, room).Events.IsEmpty))
         );
-
-    private async Task ShowRemovalChangeAsync()
-    {
-        if (Presence.RemovalReason is null && _room is null && _watched is { } watched)
-            await WatchAsync(watched);
-        StateHasChanged();
-    }
-
-    private void StopLiveUpdates()
-    {
-        _end?.Cancel();
-        _end?.Dispose();
-        _end = null;
-    }
 
     private static TimeSpan RenderIntervalOf(TopicView room) =>
         TimeSpan.FromTicks(Math.Clamp((room.KeyCount * RenderIntervalPerKey).Ticks, RenderIntervalMin.Ticks, RenderIntervalMax.Ticks));

@@ -37,13 +37,16 @@ public static class PresenceServerSideBlazorBuilderExtensions
             builder.Services.AddSingleton(handler, typeof(ShutdownAwareConnectionHandler<>));
 
         SessionRegistry.AddTo(builder.Services);
-        builder.Services.TryAddSingleton(services =>
-            CircuitPolicy.WithoutAccessChecks(
+        builder.Services.TryAddSingleton(services => new CircuitPolicy(
+            new(
                 services.GetRequiredService<Tracker>(),
                 services.GetRequiredService<IPresenceAuthorizer>(),
                 services.GetRequiredService<IOptions<PresenceHubOptions>>()
             )
-        );
+            {
+                TrustsTopics = true,
+            }
+        ));
         builder.Services.TryAddScoped<CircuitClient>();
         builder.Services.Replace(ServiceDescriptor.Singleton(new PresenceViewSource.Registration(typeof(CircuitViewSource))));
         builder.Services.Replace(

@@ -25,19 +25,22 @@ internal sealed class AccessPolicy(
 
     public static readonly Refusal Anonymous = new(PresenceErrorCode.Unauthenticated, "This request requires authentication.");
 
+    /// <summary>Set if the application's code chooses the topics and keys. The authorizer then only decides on visibility.</summary>
+    public bool TrustsTopics { get; init; }
+
     /// <summary>Whether the application has registered an authorizer.</summary>
     public bool HasAuthorizer => authorizer is not UserIdAuthorizer;
 
     /// <summary>Whether the application has an authentication scheme, so that a token can change the outcome.</summary>
     public async ValueTask<bool> CanAuthenticateAsync() => schemes is not null && (await schemes.GetAllSchemesAsync()).Any();
 
-    public async ValueTask<Refusal?> CheckJoinAsync(Requester requester, string topic, string key, CancellationToken cancellationToken) =>
+    public async ValueTask<Refusal?> CheckJoinAsync(Requester requester, string topic, string key, CancellationToken token) =>
         CheckRules(requester, topic, key)
-        ?? await AskAsync(requester, authorizer.MayJoinAsync(requester.Caller, topic, key, cancellationToken), cancellationToken);
+        ?? (TrustsTopics ? null : await AskAsync(requester, authorizer.MayJoinAsync(requester.Caller, topic, key, token), token));
 
-    public async ValueTask<Refusal?> CheckListAsync(Requester requester, string topic, CancellationToken cancellationToken) =>
+    public async ValueTask<Refusal?> CheckListAsync(Requester requester, string topic, CancellationToken token) =>
         CheckRules(requester, topic, key: null)
-        ?? await AskAsync(requester, authorizer.MayListAsync(requester.Caller, topic, cancellationToken), cancellationToken);
+        ?? (TrustsTopics ? null : await AskAsync(requester, authorizer.MayListAsync(requester.Caller, topic, token), token));
 
     /// <summary>Returns the topics that the client may not list. Throws if it may not read anything at all.</summary>
     public async Task<ImmutableDictionary<string, Refusal>> FindUnlistableAsync(

@@ -135,10 +135,10 @@ internal sealed class ClusterEventStream(EventSubscription events, StreamClient 
     // The answer is cached as part of the reply, so that no recheck can miss the topic.
     private async Task<bool> AuthorizeAsync(ClientSession session, string topic)
     {
-        var request = new SessionRequest(
+        var request = new RequestCall(
             Topic: null,
             async (_, token) => await session.Policy.CheckListAsync(session.Requester, topic, token),
-            SessionRequest.KeepResult
+            Reads: true
         );
         return await session.CallAsync(new(SlotKind.Requests), request, refusal => accessCache.Add(topic, refusal is null)) is true;
     }

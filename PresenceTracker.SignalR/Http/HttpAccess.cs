@@ -172,11 +172,7 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
     {
         using var session = new StreamClient(sessions, policy, CallerOf(context), credentials: default, context.RequestAborted).Session;
         session.Identify();
-        var request = new SessionRequest(
-            Topic: null,
-            async (_, token) => await check(session.Requester, token),
-            reads ? SessionRequest.KeepResult : null
-        );
+        var request = new RequestCall(Topic: null, async (_, token) => await check(session.Requester, token), reads);
         var result = (T)(await session.CallAsync(new(SlotKind.Requests), request))!;
         return (result, reads ? session.HiddenKeys.Current : HiddenKeys.None);
     }

@@ -42,7 +42,7 @@ internal static class RequestBody
     /// <exception cref="LimitExceededException">The body exceeds the limit.</exception>
     public static async Task<byte[]> ReadAsync(PipeReader reader, HttpContext context, int bytesMax, string limit, string option)
     {
-        using var upload = Uploads.Begin(context);
+        using var upload = new Upload(context);
         return await upload.ReadAsync(reader, bytesMax) ?? throw Exceeded(limit, $"more than {bytesMax} bytes", bytesMax, option);
     }
 

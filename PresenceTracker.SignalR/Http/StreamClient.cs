@@ -39,7 +39,7 @@ internal sealed class StreamClient : ISessionClient
     /// <exception cref="PresenceRefusedException">The failure is not temporary.</exception>
     public async Task<EventStreamRetry?> TrySubscribeAsync(string? topic, FeedSource source)
     {
-        var spec = new SubscriptionSpec(topic) { List = source, ReportEnded = RevokeAsync };
+        var spec = new SubscriptionSpec(topic) { List = source };
         try
         {
             if (Credentials.IsBackend)
@@ -60,12 +60,6 @@ internal sealed class StreamClient : ISessionClient
     /// <returns>Null if there is no room.</returns>
     public IDisposable? TryReserve(TopicDiff diff) =>
         SharedDiff.Of(diff) is var shared && Session.Outbox.TryReserveForDiff(shared) ? new Reservation(Session.Outbox, shared) : null;
-
-    private Task RevokeAsync(Refusal reason)
-    {
-        Session.Close(reason);
-        return Task.CompletedTask;
-    }
 
     private sealed class Reservation(Outbox outbox, SharedDiff diff) : IDisposable
     {

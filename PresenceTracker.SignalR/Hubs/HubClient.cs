@@ -1,4 +1,3 @@
-using System.Text.Json;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.SignalR;
@@ -135,13 +134,17 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
             Session.Close(Outbox.TooSlow);
     }
 
-    public async Task<bool> ReportEndedAsync(SubscriptionKind kind, string? topic, Refusal reason)
+    public async Task<bool> ReportEndedAsync(SubscriptionSpec spec, Refusal reason)
     {
         // A moderator who removes a presence without a disconnect wants the connection to stay open.
         if (!WantsNotices && reason.Code != PresenceErrorCode.Disconnected)
             return false;
 
-        await NotifyAsync("presence_ended", topic, PresencePayload.Notice(reason, JsonNamingPolicy.CamelCase.ConvertName($"{kind}")));
+        var kind =
+            spec.Topic is null ? "keys"
+            : spec.JoinedWith is null ? "messages"
+            : "presence";
+        await NotifyAsync("presence_ended", spec.Topic, PresencePayload.Notice(reason, kind));
         return true;
     }
 

@@ -46,7 +46,7 @@ internal sealed class HubConnections(
         HubSocket.Watch(connection, presences);
 
         // SignalR reports a disconnect only after the running hub methods have returned, which can take minutes.
-        connection.ConnectionAborted.UnsafeRegister(static lost => ((ConnectionPresences)lost!).SocketLost(), presences);
+        connection.ConnectionAborted.UnsafeRegister(static lost => ((ConnectionPresences)lost!).Session.SetConnected(false), presences);
     }
 
     public Task RemoveAsync(HubConnectionContext connection) =>

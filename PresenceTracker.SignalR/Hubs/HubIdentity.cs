@@ -93,7 +93,7 @@ internal sealed class HubIdentity
             await _client.Presences.IdentityChangedAsync();
         }
 
-        Session.ThrowIfClosed();
+        Session.CloseReason?.Throw();
         return (Credentials.ExpiresAt - Session.Registry.Time.GetUtcNow())?.TotalSeconds;
     }
 
@@ -112,7 +112,7 @@ internal sealed class HubIdentity
             || (token.UserId is not null && token.UserId != _initialCaller.UserId)
         )
             Session.Close(OtherUser);
-        Session.ThrowIfClosed();
+        Session.CloseReason?.Throw();
 
         // Without a user id, nothing shows that the token belongs to the same user.
         if (token.UserId is null)

@@ -24,14 +24,16 @@ internal static class HubSocket
             {
                 // Stop watching the old socket first, because a late notification of its close must not affect the new one.
                 watch?.Dispose();
-                presences.SocketReturned();
+                presences.Session.SetConnected(true);
                 watch = WatchSocket();
                 return Task.CompletedTask;
             });
         }
 
         IDisposable? WatchSocket() =>
-            connection.Features.Get<IHttpContextFeature>()?.HttpContext?.RequestAborted.Register(presences.SocketLost);
+            connection
+                .Features.Get<IHttpContextFeature>()
+                ?.HttpContext?.RequestAborted.Register(() => presences.Session.SetConnected(false));
     }
 #pragma warning restore CA2252
 }

@@ -83,7 +83,7 @@ internal sealed class UserTrackingFilter<THub>(
     private static Task RemoveRejectedAsync(HubClient client)
     {
         var rejected = new Refusal(PresenceErrorCode.Disconnected, "The hub has rejected the connection.");
-        client.Session.Driver.Apply(new SessionInput.Revoked(_ => true, rejected, IncludesServerTracking: true));
+        client.Session.Driver.Apply(core => core.Revoke(_ => true, rejected, includesServerTracking: true));
         return client.Session.WhenSettledAsync();
     }
 

@@ -75,8 +75,6 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
 
     public bool IsBannedFrom(string topic, string? key) => Driver.Core.BanOf(topic, key) is not null;
 
-    public void ThrowIfClosed() => CloseReason?.Throw();
-
     /// <summary>Registers the session. From now on it can be closed.</summary>
     public void Start()
     {
@@ -87,19 +85,23 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
     /// <summary>Call it after the client's principal or token has changed. Every subscription is checked again.</summary>
     public void Identify()
     {
-        Driver.Apply(new SessionInput.Identified(Client.Caller.UserId));
+        var userId = Client.Caller.UserId;
+        Driver.Apply(core => core.Identify(userId));
         _expiry.Schedule();
         Registry.CloseIfSignedOut(this);
     }
 
-    /// <summary>Reloads the hidden keys, checks every subscription again, and revokes those that fail.</summary>
-    public void Reauthorize() => Driver.Apply(new SessionInput.AccessChanged());
+    /// <inheritdoc cref="SessionCore.RaiseEpoch"/>
+    public void Reauthorize() => Driver.Apply(static core => core.RaiseEpoch());
 
-    /// <inheritdoc cref="SessionInput.AwaitSettled"/>
+    /// <inheritdoc cref="SessionCore.SetConnected"/>
+    public void SetConnected(bool isConnected) => Driver.Apply(core => core.SetConnected(isConnected));
+
+    /// <inheritdoc cref="SessionCore.AwaitSettled"/>
     public Task WhenSettledAsync()
     {
         var reply = new PendingReply();
-        Driver.Apply(new SessionInput.AwaitSettled(reply));
+        Driver.Apply(core => core.AwaitSettled(reply));
         return reply.Task;
     }
 
@@ -111,15 +113,15 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
     {
         var reply = new PendingReply(onSuccess);
         call.ReplyTo = reply;
-        Driver.Apply(new SessionInput.Called(slot, call), call);
+        Driver.Apply(core => core.Call(slot, call), ownCall: call);
         return reply.Task;
     }
 
-    /// <summary>Stops all delivery, rejects further calls and closes the connection. The first reason counts.</summary>
-    public void Close(Refusal reason) => Driver.Apply(new SessionInput.CloseRequested(reason));
+    /// <inheritdoc cref="SessionCore.Close"/>
+    public void Close(Refusal reason) => Driver.Apply(core => core.Close(reason));
 
-    /// <summary>The connection has ended. Stops the feeds and starts the leave grace.</summary>
-    public void Dispose() => Driver.Apply(new SessionInput.Disconnected());
+    /// <inheritdoc cref="SessionCore.Disconnect"/>
+    public void Dispose() => Driver.Apply(static core => core.Disconnect());
 
     public void Drop(Refusal reason)
     {
@@ -147,7 +149,7 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
     public void OnDisconnected(string[] names)
     {
         Outbox.Close();
-        _expiry.Dispose();
+        _expiry.Schedule();
         _logins?.Dispose();
         Registry.Remove(this, names);
     }
@@ -172,16 +174,12 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
     public Task ReportUpdateRejectedAsync(string topic, Refusal reason)
     {
         Registry.Metrics.Refused(reason.Code);
-        return ((IPresenceClient)Client).ReportUpdateRejectedAsync(topic, reason);
+        return Client.ReportUpdateRejectedAsync(topic, reason);
     }
 
     public async Task ReportEndedAsync(SessionEffect.ReportEnded ended)
     {
         var (_, spec, reason, keepsPresence) = ended;
-        var kind =
-            spec.Topic is null ? SubscriptionKind.Keys
-            : spec.JoinedWith is null ? SubscriptionKind.Messages
-            : SubscriptionKind.Presence;
 
         // The tracker closes the connection of a banned key that is present. Doing the same gives one outcome, whichever is first.
         var kick = reason.Code == PresenceErrorCode.Banned && spec.Key is { } key ? Tracker.FindBan(spec.Topic!, key) : null;
@@ -193,11 +191,7 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
             await report(reason);
         else if (kick is not null)
             Close(SessionRegistry.Kicked(kick.Reason ?? ""));
-        else if (
-            CloseReason is null
-            && (!spec.IsServerTracked || spec.Reads)
-            && !await ((IPresenceClient)Client).ReportEndedAsync(kind, spec.Topic, reason)
-        )
+        else if (CloseReason is null && (!spec.IsServerTracked || spec.Reads) && !await Client.ReportEndedAsync(spec, reason))
             Close(reason);
 
         if (CloseReason is null)

@@ -7,9 +7,7 @@ namespace PresenceTracker.SignalR.Sessions;
 /// <summary>Turns a connection's friends list and its lookups of keys into calls of its session. Thread-safe.</summary>
 internal sealed class ConnectionKeys(ClientSession session, IFeedClient client)
 {
-    private static readonly SlotId Friends = new(SlotKind.Friends);
-
-    private volatile Upload? _upload;
+    private volatile Parts? _parts;
 
     /// <summary>
     /// Looks up a value for each key, if the client may watch them. A key that must appear offline gets the default value.
@@ -22,10 +20,11 @@ internal sealed class ConnectionKeys(ClientSession session, IFeedClient client)
     {
         CheckLimits(keys, keys?.Count ?? 0);
         string[] distinct = [.. keys!.Distinct()];
-        var request = new SessionRequest(
+        var request = new RequestCall(
             Topic: null,
             async (_, token) => await AuthorizeAllAsync(keys!, token),
-            async (_, token) =>
+            Reads: true,
+            async token =>
             {
                 await session.Tracker.Ready.WaitAsync(token);
                 var found = await read(session.HiddenKeys.Current.Filter(distinct), token);
@@ -52,8 +51,8 @@ internal sealed class ConnectionKeys(ClientSession session, IFeedClient client)
     public Task WatchAsync(IReadOnlyCollection<string> keys, int offset, int total)
     {
         CheckLimits(keys, total);
-        var upload = offset == 0 ? new Upload([], total) : _upload;
-        if (upload is null || upload.Keys.Count != offset || upload.Total != total || keys.Count > total - offset)
+        var parts = offset == 0 ? new Parts([], total) : _parts;
+        if (parts is null || parts.Keys.Count != offset || parts.Total != total || keys.Count > total - offset)
         {
             var invalid = $"Invalid part: {keys.Count} keys at offset {offset} of {total}.";
             throw Refusal.Invalid($"{invalid} Send the parts in order from offset 0, with the same total.").ToException();
@@ -61,8 +60,8 @@ internal sealed class ConnectionKeys(ClientSession session, IFeedClient client)
 
         foreach (var key in keys)
             session.Tracker.Settings.CheckKey(key);
-        var received = upload.Keys.AddRange(keys);
-        _upload = received.Count < total ? new Upload(received, total) : null;
+        var received = parts.Keys.AddRange(keys);
+        _parts = received.Count < total ? new Parts(received, total) : null;
         if (received.Count < total)
             return Task.CompletedTask;
 
@@ -86,16 +85,9 @@ internal sealed class ConnectionKeys(ClientSession session, IFeedClient client)
 
     private async Task SubscribeAsync(string[] keys, Func<Attempt, CancellationToken, Task<ImmutableDictionary<string, Refusal>>> authorize)
     {
-        var spec = new SubscriptionSpec(Topic: null)
-        {
-            List = new FeedSource((attempt, _) => OpenAsync(keys, attempt)) { Authorize = authorize },
-        };
-        if (
-            await session.CallAsync(Friends, keys.Length == 0 ? new UnsubscribeCall() : new SubscribeCall(spec)) is Grant
-            {
-                List: Feed feed
-            }
-        )
+        var source = new FeedSource((attempt, _) => OpenAsync(keys, attempt)) { Authorize = authorize };
+        SessionCall call = keys.Length == 0 ? new UnsubscribeCall() : new SubscribeCall(new(Topic: null) { List = source });
+        if (await session.CallAsync(new(SlotKind.Friends), call) is Grant { List: Feed feed })
             await feed.RejectedKeysSent;
     }
 
@@ -111,7 +103,7 @@ internal sealed class ConnectionKeys(ClientSession session, IFeedClient client)
         return new Feed(feed, source, attempt.Call is null || !rejected.IsEmpty ? rejected : null);
     }
 
-    private sealed record Upload(ImmutableList<string> Keys, int Total);
+    private sealed record Parts(ImmutableList<string> Keys, int Total);
 
     /// <param name="rejected">The keys to report before the state; null for no report.</param>
     private sealed class Feed(KeyFeed? keys, PresenceSource source, ImmutableDictionary<string, Refusal>? rejected) : ITopicFollower

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+using PresenceTracker.Diagnostics;
 using PresenceTracker.Messages;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Phoenix;
@@ -30,11 +32,13 @@ internal sealed class ConnectionPresences(
     private Tracker Tracker => Session.Tracker;
 
     /// <inheritdoc cref="JoinCall" path="/summary"/>
-    public async Task<Grant> JoinAsync(JoinRequest request)
+    public async Task<Grant> JoinAsync(JoinCall request)
     {
         Validate(request.Topic, request.Key, request.Meta);
-        using var activity = request.Key is null ? null : PresenceActivities.Join(request.Topic);
-        return (Grant)(await CallAsync(request.Topic, new JoinCall(request, NewList) { Origin = request.Origin }))!;
+        using var activity = request.Key is null ? null : PresenceActivities.Source.StartActivity("presence.join", ActivityKind.Server);
+        activity?.SetTag("presence.topic", request.Topic);
+        var list = new FeedSource((attempt, _) => OpenListAsync(attempt, attempt.Change.Next!.JoinedWith!.Value));
+        return (Grant)(await CallAsync(request.Topic, request with { List = request.Feed == FeedKind.None ? null : list }))!;
     }
 
     /// <param name="key">Null for the id of the authenticated user.</param>
@@ -53,10 +57,10 @@ internal sealed class ConnectionPresences(
     }
 
     /// <inheritdoc cref="TrackCall" path="/summary"/>
-    public Task TrackAsync(string topic, string key, Meta meta, FeedKind addedFeed)
+    public Task TrackAsync(string topic, string key, Meta meta, bool addsList)
     {
         Validate(topic, key, meta);
-        return CallAsync(topic, new TrackCall(key, meta, NewList(addedFeed)));
+        return CallAsync(topic, new TrackCall(key, meta, addsList ? new((attempt, _) => OpenListAsync(attempt, FeedKind.Members)) : null));
     }
 
     /// <summary>Lists the connection under its user id, if it has one, and subscribes the application's callbacks.</summary>
@@ -95,12 +99,12 @@ internal sealed class ConnectionPresences(
     public async Task<PresencePayload> ListAsync(string topic)
     {
         Session.Limits.TakeCall();
-        return (PresencePayload)(await CallAsync(topic, new SessionRequest(topic, AuthorizeAsync, ReadAsync)))!;
+        return (PresencePayload)(await CallAsync(topic, new RequestCall(topic, AuthorizeAsync, Reads: true, ReadAsync)))!;
 
         async Task<object?> AuthorizeAsync(Grant? _, CancellationToken token) =>
             await Session.Policy.CheckListAsync(Session.Requester, topic, token) is { } refusal ? throw refusal.ToException() : null;
 
-        async Task<object?> ReadAsync(object? _, CancellationToken token)
+        async Task<object?> ReadAsync(CancellationToken token)
         {
             await Tracker.Ready.WaitAsync(token);
             var view = Session.HiddenKeys.Current.Filter(Tracker.List(topic));
@@ -145,20 +149,12 @@ internal sealed class ConnectionPresences(
         await Session.WhenSettledAsync().WaitAsync(Client.Aborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <summary>Starts the leave grace because the socket has broken. With stateful reconnect, the connection can still resume.</summary>
-    public void SocketLost() => Session.Driver.Apply(new SessionInput.SocketLost());
-
-    /// <inheritdoc cref="ResumeCall"/>
-    public void SocketReturned() => Session.Driver.Apply(new SessionInput.SocketReturned());
-
     /// <summary>The connection has ended. Nothing is written to it after the task has completed.</summary>
     public Task CloseAsync()
     {
         Session.Dispose();
         return Session.WhenSettledAsync();
     }
-
-    private FeedSource? NewList(FeedKind kind) => kind == FeedKind.None ? null : new((attempt, _) => OpenListAsync(attempt, kind));
 
     // The limits come before the authorizer, so that a client cannot overload the application.
     private void Validate(string topic, string? key, Meta meta)

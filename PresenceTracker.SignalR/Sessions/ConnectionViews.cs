@@ -42,16 +42,12 @@ internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, I
             return await session.Policy.FindUnlistableAsync(session.Requester, query.Topics, token);
 
         var previous = attempt.Before?.Spec.Topic == query.Topic ? attempt.Answer : AuthorizerAnswer.Empty;
-        return await session.Policy.CheckListAsync(session.Requester, query.Topic, token) switch
-        {
-            null => AuthorizerAnswer.Empty.Omitted,
-            { Scope: GrantScope.WatchedKeysOnly } when query.Kind == ViewKind.Keys => await session.RejectedKeys.FindAsync(
-                query.Keys,
-                previous.Omitted,
-                token
-            ),
-            var refusal => throw refusal.ToException(),
-        };
+        if (await session.Policy.CheckListAsync(session.Requester, query.Topic, token) is not { } refusal)
+            return AuthorizerAnswer.Empty.Omitted;
+
+        return refusal.Scope == GrantScope.WatchedKeysOnly && query.Kind == ViewKind.Keys
+            ? await session.RejectedKeys.FindAsync(query.Keys, previous.Omitted, token)
+            : throw refusal.ToException();
     }
 
     // This runs before the previous view ends, so scrolling keeps the topic's feed and sort index.
@@ -100,7 +96,7 @@ internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, I
                 );
 
             long Sum(Func<ViewQuery, long> measure) =>
-                measure(Query) + SumOfOthers(slot, other => other?.List is FeedSource { Query: { } view } ? measure(view) : 0);
+                measure(Query) + SumOfOthers(slot, other => other?.List?.Query is { } view ? measure(view) : 0);
         }
     }
 }

@@ -14,20 +14,4 @@ internal interface IPresenceClient : ISessionClient, IFeedClient
     /// <summary>Creates the result of a call, when the node has the memory to send it.</summary>
     /// <param name="bytes">An estimate of its size.</param>
     ValueTask<PresencePayload> CreateResultAsync(string topic, long bytes, Func<PresencePayload> encode) => new(encode());
-
-    /// <summary>Reports that the server has ended a subscription.</summary>
-    /// <param name="topic">Null for <see cref="SubscriptionKind.Keys"/>.</param>
-    /// <returns>False if the protocol cannot say so, and the connection must close.</returns>
-    Task<bool> ReportEndedAsync(SubscriptionKind kind, string? topic, Refusal reason);
-
-    /// <inheritdoc cref="SessionEffect.ReportUpdateRejected"/>
-    Task ReportUpdateRejectedAsync(string topic, Refusal reason) => Task.CompletedTask;
-}
-
-internal enum SubscriptionKind
-{
-    /// <summary>A join, a watch or a count, together with the topic's messages.</summary>
-    Presence,
-    Messages,
-    Keys,
 }

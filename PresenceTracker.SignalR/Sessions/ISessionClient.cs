@@ -26,6 +26,13 @@ internal interface ISessionClient
     /// <summary>Forgets an expired token that arrived on the open connection, if the connection is to stay open.</summary>
     void DropExpiredToken() { }
 
+    /// <summary>Reports that the server has ended a subscription.</summary>
+    /// <returns>False if the protocol cannot say so, and the connection must close.</returns>
+    Task<bool> ReportEndedAsync(SubscriptionSpec spec, Refusal reason) => Task.FromResult(false);
+
+    /// <inheritdoc cref="SessionEffect.ReportUpdateRejected"/>
+    Task ReportUpdateRejectedAsync(string topic, Refusal reason) => Task.CompletedTask;
+
     /// <summary>Stops all delivery before it returns its task, then reports the reason to the client and closes the connection.</summary>
     Task CloseAsync(Refusal reason);
 

@@ -26,7 +26,7 @@ internal sealed class MessageSend(
             session.Limits.TakeMessage(json.Length);
         session.Tracker.Settings.CheckTopic(topic);
         session.Tracker.Settings.CheckMessage(name, sender: null, json.Length);
-        await (Task)(await session.CallAsync(slot, new SessionRequest(topic, AuthorizeAsync), PublishAsync))!;
+        await (Task)(await session.CallAsync(slot, new RequestCall(topic, AuthorizeAsync), PublishAsync))!;
     }
 
     /// <returns>The message; null if it is withheld because its sender is invisible.</returns>

@@ -19,16 +19,3 @@ internal sealed class PendingReply(Func<object?, object?>? onSuccess = null)
             SetException(error);
     }
 }
-
-/// <summary>A <see cref="RequestCall"/> with the code that the driver runs for it. Both functions can run more than once.</summary>
-/// <param name="Authorize">Receives the slot's subscription, and throws to reject the request.</param>
-/// <param name="Read">Receives the result of <paramref name="Authorize"/>, and runs when the hidden keys are current.</param>
-internal sealed record SessionRequest(
-    string? Topic,
-    Func<Grant?, CancellationToken, Task<object?>> Authorize,
-    Func<object?, CancellationToken, Task<object?>>? Read = null
-) : RequestCall(Topic, Reads: Read is not null)
-{
-    /// <summary>A <see cref="Read"/> for a caller that reads by itself, after the reply.</summary>
-    public static Task<object?> KeepResult(object? result, CancellationToken _) => Task.FromResult(result);
-}

@@ -51,14 +51,8 @@ internal sealed class RejectedKeyFinder(ClientSession session)
         // In random order, so that every key is retried eventually.
         foreach (var key in keys.Where(previous.ContainsKey).Shuffle())
         {
-            if (
-                (
-                    TryTake(ref _retryCalls, session.Registry.Options.CallsBurst)
-                        ? await CheckAsync([key], cancellationToken)
-                        : previous[key]
-                ) is
-                { } reason
-            )
+            var mayRetry = TryTake(ref _retryCalls, session.Registry.Options.CallsBurst);
+            if ((mayRetry ? await CheckAsync([key], cancellationToken) : previous[key]) is { } reason)
                 rejected[key] = reason;
         }
 

@@ -1,7 +1,7 @@
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>Puts the questions of a session to the <see cref="AccessPolicy"/>. It holds no state.</summary>
-internal readonly struct SessionAuthorizer(ClientSession session)
+internal sealed class SessionAuthorizer(ClientSession session)
 {
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(5);
 
@@ -13,7 +13,7 @@ internal readonly struct SessionAuthorizer(ClientSession session)
     {
         var (spec, checks, _) = attempt.Change;
         var (answer, reply) = (attempt.Answer, attempt.Call?.ReplyTo as PendingReply);
-        if (attempt.Call is SessionRequest request)
+        if (attempt.Call is RequestCall request)
             return new AuthorizerAnswer { Result = await request.Authorize(attempt.Before, token) };
 
         if (checks.HasFlag(Checks.Rate) && !reply!.IsCounted)
@@ -25,7 +25,7 @@ internal readonly struct SessionAuthorizer(ClientSession session)
         // Nothing else would report the failure of a recheck or of a Blazor page's join.
         var isUnattended = reply is null || session.Kind == ClientKind.Blazor;
         if ((checks & (Checks.Join | Checks.ServerJoin | Checks.List)) != 0)
-            answer = await (isUnattended ? CheckRightsOrFailAsync(attempt, token) : CheckRightsAsync(attempt, token));
+            answer = await (isUnattended ? FailClosedAsync(CheckAsync, LogFailure, token) : CheckAsync(token));
         if ((checks & (Checks.Meta | Checks.Visibility)) == 0)
             return answer;
 
@@ -39,39 +39,28 @@ internal readonly struct SessionAuthorizer(ClientSession session)
 
         // A sign-out removes the claims that hid the presence, and must not show it.
         var staysInvisible = previous.IsInvisible && current.UserId is null && session.Requester.UserIds.Length > 0;
-        return answer with
-        {
-            IsInvisible = await IsInvisibleAsync(caller, spec.Topic!, spec.Key!, token) || staysInvisible,
-            JoinedBy = joinedBy,
-        };
+        var isInvisible = await IsInvisibleAsync(caller, spec.Topic!, spec.Key!, token) || staysInvisible;
+        return answer with { IsInvisible = isInvisible, JoinedBy = joinedBy };
+
+        ValueTask<AuthorizerAnswer> CheckAsync(CancellationToken end) => CheckRightsAsync(attempt, end);
+        void LogFailure(Exception failure) => session.Registry.LogCheckFailed(failure, LogText.Escape(spec!.Topic ?? ""));
     }
 
     public ValueTask<bool> IsInvisibleAsync(PresenceCaller caller, string topic, string key, CancellationToken token) =>
         FailClosedAsync(
-            (session, timeout) => session.Policy.IsInvisibleAsync(caller, topic, key, timeout),
-            (log, failure) => log.LogIsInvisibleFailed(failure, LogText.Escape(topic)),
+            end => session.Policy.IsInvisibleAsync(caller, topic, key, end),
+            failure => session.Registry.LogIsInvisibleFailed(failure, LogText.Escape(topic)),
             token
         );
 
     public ValueTask<HiddenKeys> GetHiddenKeysAsync(CancellationToken token) =>
-        FailClosedAsync(
-            static (session, timeout) => session.Policy.GetHiddenKeysAsync(session.Client.Caller, timeout),
-            static (log, failure) => log.LogHiddenKeysFailed(failure),
-            token
-        );
-
-    private ValueTask<AuthorizerAnswer> CheckRightsOrFailAsync(Attempt attempt, CancellationToken token) =>
-        FailClosedAsync(
-            (session, timeout) => session.Authorizer.CheckRightsAsync(attempt, timeout),
-            (log, failure) => log.LogCheckFailed(failure, LogText.Escape(attempt.Change.Next!.Topic ?? "")),
-            token
-        );
+        FailClosedAsync(end => session.Policy.GetHiddenKeysAsync(session.Client.Caller, end), session.Registry.LogHiddenKeysFailed, token);
 
     private async ValueTask<AuthorizerAnswer> CheckRightsAsync(Attempt attempt, CancellationToken token)
     {
         var (spec, checks, answer) = (attempt.Change.Next!, attempt.Change.Checks, attempt.Answer);
         var (policy, requester, topic) = (session.Policy, session.Requester, spec.Topic!);
-        if (spec.List is FeedSource { Authorize: not null } source)
+        if (spec.List is { Authorize: not null } source)
             return await CheckFeedAsync(source, attempt, token);
 
         var join = checks.HasFlag(Checks.ServerJoin)
@@ -97,7 +86,7 @@ internal readonly struct SessionAuthorizer(ClientSession session)
             (join ?? read).Throw();
 
         // A silent channel can only begin to receive by joining again.
-        if (attempt.Call is null && read is null && answer.ReadRefusal is not null && spec.PublishOnlyKey is not null)
+        if (attempt.Call is null && read is null && answer.ReadRefusal is not null && spec.Messages?.PublishOnlyKey is not null)
             throw new PresenceRefusedException("You may now read this topic. Join it again.", PresenceErrorCode.Unavailable);
         return answer with { ReadRefusal = read };
     }
@@ -108,7 +97,7 @@ internal readonly struct SessionAuthorizer(ClientSession session)
         if (attempt.Call is null && (spec.IsServerTracked || attempt.Answer.ReadRefusal is null))
             return spec is { IsServerTracked: true, Owner: not null };
 
-        return spec.PublishOnlyKey is { } key
+        return spec.Messages?.PublishOnlyKey is { } key
             && (join ?? await session.Policy.CheckJoinAsync(session.Requester, spec.Topic!, key, token))?.Scope == GrantScope.PublishOnly;
     }
 
@@ -150,21 +139,17 @@ internal readonly struct SessionAuthorizer(ClientSession session)
     }
 
     /// <summary>If the authorizer throws or takes too long, logs that, and throws an error that clients retry.</summary>
-    private async ValueTask<T> FailClosedAsync<T>(
-        Func<ClientSession, CancellationToken, ValueTask<T>> ask,
-        Action<SessionRegistry, Exception> log,
-        CancellationToken token
-    )
+    private async ValueTask<T> FailClosedAsync<T>(Func<CancellationToken, ValueTask<T>> ask, Action<Exception> log, CancellationToken token)
     {
         using var timeout = new CancellationTokenSource(CheckTimeout, session.Registry.Time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(token, timeout.Token);
         try
         {
-            return await ask(session, end.Token);
+            return await ask(end.Token);
         }
         catch (Exception failure) when (failure is not PresenceException && !token.IsCancellationRequested)
         {
-            log(session.Registry, failure);
+            log(failure);
             throw Refusal.CheckFailed.ToException();
         }
     }

@@ -6,30 +6,19 @@ namespace PresenceTracker.SignalR.Sessions;
 /// Runs a <see cref="SessionCore"/>: applies inputs one at a time, and executes the effects in order outside its lock. Diffs and messages
 /// do not pass through it. Thread-safe.
 /// </summary>
-internal sealed class SessionDriver
+internal sealed class SessionDriver(ClientSession session, TimeProvider time)
 {
     private readonly Lock _gate = new();
-    private readonly Queue<SessionEffect> _effects = new();
-    private readonly ClientSession _session;
-    private readonly TimeProvider _time;
 
     // A recheck sees the ambient state that the connection began with, and never that of the moderator.
     private readonly ExecutionContext? _context = ExecutionContext.Capture();
 
-    // Only the thread that executes effects uses these. A broken connection cancels calls, but not rechecks, whose failure would revoke.
-    private CancellationTokenSource? _rechecks;
-    private CancellationTokenSource? _calls;
-    private int _runningWork;
+    // Only the thread that executes effects uses it.
+    private CancellationTokenSource? _epoch;
     private bool _isExecuting;
 
-    public SessionDriver(ClientSession session, TimeProvider time)
-    {
-        (_session, _time) = (session, time);
-        Core = new SessionCore(session.Registry, session.Client is IPresenceClient ? new(session.Id) : null, _effects);
-    }
-
     /// <summary>Without the lock, read only single values.</summary>
-    public SessionCore Core { get; }
+    public SessionCore Core { get; } = new(session.Registry, session.Client is IPresenceClient ? new(session.Id) : null);
 
     public Grant? GrantOf(SlotId id)
     {
@@ -38,44 +27,33 @@ internal sealed class SessionDriver
     }
 
     /// <summary>For the tracker's threads: applies the input now, and executes its effects on the thread pool.</summary>
-    public void Post(SessionInput input)
+    public void Post(Action<SessionCore> input)
     {
-        if (Handle(input))
+        if (Handle(input, slot: null))
             ThreadPool.UnsafeQueueUserWorkItem(static driver => driver.ExecuteAll(ownCall: null), this, preferLocal: false);
     }
 
     /// <param name="ownCall">The call that this thread works for. Only its application code runs on this thread.</param>
-    public void Apply(SessionInput input, SessionCall? ownCall = null)
+    public void Apply(Action<SessionCore> input, Slot? slot = null, SessionCall? ownCall = null)
     {
-        if (Handle(input))
+        if (Handle(input, slot))
             ExecuteAll(ownCall);
     }
 
     /// <returns>Whether the caller must execute the effects.</returns>
-    private bool Handle(SessionInput input)
+    private bool Handle(Action<SessionCore> input, Slot? slot)
     {
         lock (_gate)
         {
-            Core.Handle(input, _time.GetElapsedTime(0));
-            return !_isExecuting && (_isExecuting = _effects.Count > 0);
+            Core.Handle(input, time.GetElapsedTime(0), slot);
+            return !_isExecuting && (_isExecuting = Core.Effects.Count > 0);
         }
     }
 
     private SessionEffect? NextEffect()
     {
-        CancellationTokenSource? unused = null;
         lock (_gate)
-        {
-            if (_isExecuting = _effects.TryDequeue(out var effect))
-                return effect;
-
-            // Most connections are idle, so they do not keep token sources.
-            if (Volatile.Read(ref _runningWork) == 0)
-                (unused, _rechecks, _calls) = (_calls, null, null);
-        }
-
-        unused?.Dispose();
-        return null;
+            return (_isExecuting = Core.Effects.TryDequeue(out var effect)) ? effect : null;
     }
 
     private void ExecuteAll(SessionCall? ownCall)
@@ -89,13 +67,13 @@ internal sealed class SessionDriver
                 if (effect is not SessionEffect.Work work)
                     Execute(effect);
                 else if (own is null && ownCall is not null && ReferenceEquals(work.Call, ownCall))
-                    own = (work, BeginWork(work));
+                    own = (work, (_epoch ??= new()).Token);
                 else
-                    RunOnThreadPool(work, BeginWork(work));
+                    RunOnThreadPool(work, (_epoch ??= new()).Token);
             }
             catch (Exception failure)
             {
-                _session.OnSendFailed(failure);
+                session.OnSendFailed(failure);
             }
         }
 
@@ -108,7 +86,8 @@ internal sealed class SessionDriver
         switch (effect)
         {
             case SessionEffect.Write(var attempt):
-                Observe(WriteAsync(attempt));
+                var writing = session.Registry.Connections.WriteAsync(session, attempt);
+                Observe(ReportAsync(writing, attempt, attempt.Slot.OnWritten, ownCall: null));
                 break;
             case SessionEffect.Reply(var to, var result, var error):
                 ((PendingReply)to).Complete(result, error);
@@ -123,43 +102,27 @@ internal sealed class SessionDriver
                 admission.Dispose();
                 break;
             case SessionEffect.SetHiddenKeys(var keys):
-                _session.HiddenKeys.Set(keys);
+                session.HiddenKeys.Set(keys);
                 break;
             case SessionEffect.StartTimer(var slot, var delay):
                 Observe(FireAsync(slot, delay));
                 break;
             case SessionEffect.StartLeaveGrace(var owner):
-                _session.Tracker.ConnectionTimedOut(owner.ConnectionId, _session.Client.Silence);
+                session.Tracker.ConnectionTimedOut(owner.ConnectionId, session.Client.Silence);
                 break;
             case SessionEffect.CancelWork:
-                Observe(_rechecks?.CancelAsync() ?? Task.CompletedTask);
-                Observe(CancelAndUnlinkAsync(_calls));
-                (_rechecks, _calls) = (null, null);
+                Observe(Interlocked.Exchange(ref _epoch, null)?.CancelAsync() ?? Task.CompletedTask);
                 break;
             case SessionEffect.Register(var name):
-                _session.Registry.AddUser(name, _session);
+                session.Registry.AddUser(name, session);
                 break;
             case SessionEffect.Unregister(var names):
-                _session.OnDisconnected(names);
+                session.OnDisconnected(names);
                 break;
             case SessionEffect.Close(var reason):
-                Observe(_session.CloseClientAsync(reason));
+                Observe(session.CloseClientAsync(reason));
                 break;
         }
-    }
-
-    private static async Task CancelAndUnlinkAsync(CancellationTokenSource? linked)
-    {
-        using (linked)
-            await (linked?.CancelAsync() ?? Task.CompletedTask).ConfigureAwait(false);
-    }
-
-    private CancellationToken BeginWork(SessionEffect.Work work)
-    {
-        Interlocked.Increment(ref _runningWork);
-        return work.Call?.ReplyTo is null || work is SessionEffect.LoadHiddenKeys
-            ? (_rechecks ??= new()).Token
-            : (_calls ??= CancellationTokenSource.CreateLinkedTokenSource(_session.Client.Aborted)).Token;
     }
 
     private void RunOnThreadPool(SessionEffect.Work work, CancellationToken token)
@@ -174,70 +137,56 @@ internal sealed class SessionDriver
         }
     }
 
-    private async Task RunAsync(SessionEffect.Work work, CancellationToken token)
+    private async Task RunAsync(SessionEffect.Work work, CancellationToken epoch)
     {
-        SessionInput result;
-        var (authorizer, waits) = (_session.Authorizer, _session.Waits);
+        // A broken connection cancels calls, but not rechecks, whose failure would revoke.
+        var (authorizer, waits, call) = (session.Authorizer, session.Waits, work.Call);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(epoch, call?.ReplyTo is null ? default : session.Client.Aborted);
+        if (work is SessionEffect.Authorize(var attempt))
+            await ReportAsync(waits.On(authorizer.AskAsync(attempt, end.Token)), attempt, attempt.Slot.OnAnswered, call);
+        else if (work is SessionEffect.Prepare prepare)
+            await ReportAsync(PrepareAsync(prepare, end.Token), prepare.Attempt, prepare.Attempt.Slot.OnPrepared, call);
+        else if (await CatchAsync(waits.On(authorizer.GetHiddenKeysAsync(epoch))) is var (keys, error))
+            Apply(core => core.OnHiddenKeysLoaded(((SessionEffect.LoadHiddenKeys)work).Epoch, keys, error), slot: null, call);
+    }
+
+    private async Task ReportAsync<T>(ValueTask<T> step, Attempt attempt, Action<Attempt, T> onResult, SessionCall? ownCall)
+    {
+        var (result, error) = await CatchAsync(step).ConfigureAwait(continueOnCapturedContext: ownCall is not null);
+        Apply(error is null ? _ => onResult(attempt, result) : _ => attempt.Slot.OnFailed(attempt, error), attempt.Slot, ownCall);
+    }
+
+    private static async ValueTask<(T Result, Exception? Error)> CatchAsync<T>(ValueTask<T> step)
+    {
         try
         {
-            result = work switch
-            {
-                SessionEffect.Authorize(var attempt) => new SessionInput.Answered(
-                    attempt,
-                    await waits.On(authorizer.AskAsync(attempt, token))
-                ),
-                SessionEffect.Prepare prepare => new SessionInput.Prepared(prepare.Attempt, await PrepareAsync(prepare, token)),
-                _ => new SessionInput.HiddenKeysLoaded(work.Epoch, await waits.On(authorizer.GetHiddenKeysAsync(token))),
-            };
+            return (await step.ConfigureAwait(false), null);
         }
-        catch (Exception failure)
+        catch (Exception error)
         {
-            result = work is SessionEffect.AttemptWork { Attempt: var attempt }
-                ? new SessionInput.Failed(attempt, failure)
-                : new SessionInput.HiddenKeysFailed(work.Epoch, Refusal.Of(failure) ?? Refusal.CheckFailed);
+            return (default!, error);
         }
-
-        Interlocked.Decrement(ref _runningWork);
-        Apply(result, work.Call);
     }
 
     // Feeds open before the presence is tracked: a client that cannot subscribe is never listed, and its first state contains itself.
-    private async Task<Preparation> PrepareAsync(SessionEffect.Prepare prepare, CancellationToken token)
+    private async ValueTask<Preparation> PrepareAsync(SessionEffect.Prepare prepare, CancellationToken token)
     {
         var attempt = prepare.Attempt;
         ITopicFollower? list = null;
         ITopicFollower? messages = null;
         try
         {
-            list = prepare.List is FeedSource listSource ? await listSource.Open(attempt, token) : null;
-            messages = prepare.Messages is FeedSource messageSource ? await messageSource.Open(attempt, token) : null;
-            var result = attempt.Call is SessionRequest request ? await request.Read!(attempt.Answer.Result, token) : null;
-            var admitting = attempt.NeedsAdmission ? _session.Registry.Connections.AdmitAsync(_session, attempt, token) : default;
-            return new(list, messages, await _session.Waits.On(admitting), result);
+            list = prepare.List is null ? null : await prepare.List.Open(attempt, token);
+            messages = prepare.Messages is null ? null : await prepare.Messages.Open(attempt, token);
+            var result = attempt.Call is RequestCall { Read: { } read } ? await read(token) : attempt.Answer.Result;
+            var admitting = attempt.NeedsAdmission ? session.Registry.Connections.AdmitAsync(session, attempt, token) : default;
+            return new(list, messages, await session.Waits.On(admitting), result);
         }
         catch
         {
             await Task.WhenAll((list ?? NoFeed.Instance).EndAsync(), (messages ?? NoFeed.Instance).EndAsync());
             throw;
         }
-    }
-
-    private async Task WriteAsync(Attempt attempt)
-    {
-        SessionInput result;
-        try
-        {
-            result = new SessionInput.Written(
-                attempt,
-                await _session.Registry.Connections.WriteAsync(_session, attempt).ConfigureAwait(false)
-            );
-        }
-        catch (Exception failure)
-        {
-            result = new SessionInput.Failed(attempt, failure);
-        }
-
-        Apply(result);
     }
 
     private async Task CleanUpAsync(SessionEffect.Cleanup cleanup)
@@ -248,9 +197,9 @@ internal sealed class SessionDriver
             var cleaning = cleanup switch
             {
                 SessionEffect.StopFeed stop => stop.Feed.EndAsync(),
-                SessionEffect.Untrack(_, var spec) => _session.Registry.Connections.UntrackAsync(_session, spec),
-                SessionEffect.ReportUpdateRejected(var slot, var reason) => _session.ReportUpdateRejectedAsync(slot.Id.Name, reason),
-                _ => _session.ReportEndedAsync((SessionEffect.ReportEnded)cleanup),
+                SessionEffect.Untrack(_, var spec) => session.Registry.Connections.UntrackAsync(session, spec),
+                SessionEffect.ReportUpdateRejected(var slot, var reason) => session.ReportUpdateRejectedAsync(slot.Id.Name, reason),
+                _ => session.ReportEndedAsync((SessionEffect.ReportEnded)cleanup),
             };
             await cleaning.ConfigureAwait(false);
         }
@@ -258,17 +207,17 @@ internal sealed class SessionDriver
         {
             error = failure;
             if (failure is not PresenceException)
-                _session.OnSendFailed(failure);
+                session.OnSendFailed(failure);
         }
 
-        Apply(new SessionInput.CleanedUp(cleanup.Slot, error));
+        Apply(_ => cleanup.Slot.Content.OnCleanedUp(error), cleanup.Slot);
     }
 
     private async Task FireAsync(Slot slot, TimeSpan delay)
     {
-        await Task.Delay(delay, _time).ConfigureAwait(false);
-        Apply(new SessionInput.TimerFired(slot));
+        await Task.Delay(delay, time).ConfigureAwait(false);
+        Apply(_ => slot.OnTimer(), slot);
     }
 
-    private void Observe(Task task) => _session.Registry.Background.Observe(nameof(ClientSession), task);
+    private void Observe(Task task) => session.Registry.Background.Observe(nameof(ClientSession), task);
 }

@@ -3,8 +3,16 @@ namespace PresenceTracker.SignalR.Sessions;
 /// <summary>
 /// Closes a session when its token expires, or when a socket that must authenticate has not done so in time. Thread-safe.
 /// </summary>
-internal sealed class SessionExpiry(ClientSession session) : IDisposable
+internal sealed class SessionExpiry(ClientSession session)
 {
+    // A connection, and the largest frame that it can be receiving.
+    private const int UnauthenticatedBytes = 64 * 1024;
+
+    private static readonly Refusal TooManyUnauthenticated = new(
+        PresenceErrorCode.Overloaded,
+        "Unauthenticated connections reached their memory limit, so the oldest was closed (option: NodeQueueBytesMax)."
+    );
+
     // A Supabase client connects first and authenticates later.
     private static readonly TimeSpan AuthenticateWithin = TimeSpan.FromSeconds(30);
 
@@ -20,10 +28,10 @@ internal sealed class SessionExpiry(ClientSession session) : IDisposable
 
     private TimeSpan? TimeLeft => session.Client.Credentials.ExpiresAt - session.Registry.Time.GetUtcNow();
 
-    /// <summary>Call it when the session starts, and after each new token.</summary>
+    /// <summary>Call it when the session starts, after each new token, and when the connection has ended.</summary>
     public void Schedule()
     {
-        session.Registry.Unauthenticated.Set(session, MustAuthenticate);
+        session.Registry.Unauthenticated.Set(Evict, session.CloseReason is null && MustAuthenticate ? UnauthenticatedBytes : 0);
         lock (_gate)
         {
             _timer?.Dispose();
@@ -32,21 +40,11 @@ internal sealed class SessionExpiry(ClientSession session) : IDisposable
 
             var due = TimeSpan.FromMilliseconds(Math.Ceiling(Math.Clamp(left.TotalMilliseconds, 0, TimerMax.TotalMilliseconds)));
             using var unlinked = ExecutionContext.SuppressFlow();
-            _timer = session.Registry.Time.CreateTimer(
-                static expiry => ((SessionExpiry)expiry!).OnTimer(),
-                this,
-                due,
-                Timeout.InfiniteTimeSpan
-            );
+            _timer = session.Registry.Time.CreateTimer(_ => OnTimer(), state: null, due, Timeout.InfiniteTimeSpan);
         }
     }
 
-    public void Dispose()
-    {
-        session.Registry.Unauthenticated.Set(session, isWaiting: false);
-        lock (_gate)
-            _timer?.Dispose();
-    }
+    private void Evict() => session.Close(TooManyUnauthenticated);
 
     private void OnTimer()
     {

@@ -34,9 +34,9 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
         (Options, _logger, Time) = (options.Value, logger, time ?? TimeProvider.System);
         Tracker = tracker;
         Budget = new SendBudget(Options.NodeQueueBytesMax, () => All.Select(session => session.Outbox), Time);
-        Uploads = new Uploads(Options.NodeQueueBytesMax / 2);
+        Uploads = new EvictingPool(Options.NodeQueueBytesMax / 2);
         PolledFrames = new BytePool(Options.NodeQueueBytesMax / 4);
-        Unauthenticated = new UnauthenticatedSessions(Options.NodeQueueBytesMax);
+        Unauthenticated = new EvictingPool(Options.NodeQueueBytesMax);
         Senders = new HttpSenders(Options, Time);
         Messages = new MessageFeeds(tracker, Budget, Options);
         Metrics = new SessionMetrics(tracker.Self.Address, this);
@@ -46,7 +46,7 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
             open.Start();
 
         tracker.Events.ConnectionPresenceEnded += (id, topic) =>
-            OfOwner(id)?.Driver.Post(new SessionInput.Called(SlotId.OfTopic(topic), new NoteUntrackedCall()));
+            OfOwner(id)?.Driver.Post(core => core.Call(SlotId.OfTopic(topic), new NoteUntrackedCall()));
         tracker.Events.ConnectionPresenceRemoved += OnPresenceRemoved;
         tracker.ConnectionRemoved += OnConnectionRemoved;
         SignOuts = signOuts;
@@ -70,12 +70,14 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
 
     public SendBudget Budget { get; }
 
-    public Uploads Uploads { get; }
+    /// <summary>The request bodies that the node buffers.</summary>
+    public EvictingPool Uploads { get; }
 
     /// <summary>The small frames that long-polling sessions buffer in both directions, as the operating system does for a socket.</summary>
     public BytePool PolledFrames { get; }
 
-    public UnauthenticatedSessions Unauthenticated { get; }
+    /// <summary>The sockets that must authenticate and have not yet.</summary>
+    public EvictingPool Unauthenticated { get; }
 
     public HttpSenders Senders { get; }
 
@@ -189,7 +191,7 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
     private void OnPresenceRemoved(string connectionId, PresenceId removed, string text)
     {
         var reason = Kicked(text.Length > 0 ? text : "The server removed this presence.");
-        OfOwner(connectionId)?.Driver.Post(new SessionInput.Revoked(IsRemoved, reason));
+        OfOwner(connectionId)?.Driver.Post(core => core.Revoke(IsRemoved, reason));
 
         // The callbacks of an application's hub do not depend on the presence.
         bool IsRemoved(SubscriptionSpec spec) =>
@@ -201,7 +203,7 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
         if (_sessions.TryGetValue(connectionId, out var session))
             session.Close(Kicked(reason));
         else
-            OfOwner(connectionId)?.Driver.Apply(new SessionInput.Revoked(spec => spec.Owner?.ConnectionId == connectionId, Kicked(reason)));
+            OfOwner(connectionId)?.Driver.Apply(core => core.Revoke(spec => spec.Owner?.ConnectionId == connectionId, Kicked(reason)));
     }
 
     private ClientSession? OfOwner(string connectionId) =>

@@ -106,14 +106,14 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
         if (!socket.Posts.Wait(0))
             return new(PresenceErrorCode.RateLimited, "The long-polling session has too many requests in progress.");
 
-        using var upload = Uploads.Begin(context);
+        using var upload = new Upload(context);
         try
         {
             return await ReadFramesAsync(socket, context, upload);
         }
         catch (Exception ended) when (ended is OperationCanceledException or PresenceException && upload.Evicted.IsCancellationRequested)
         {
-            return Uploads.TooMany;
+            return Upload.TooMany;
         }
         catch (Exception failure) when (RequestBody.IsBroken(failure))
         {
@@ -125,7 +125,7 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
         }
     }
 
-    private static async Task<Refusal?> ReadFramesAsync(LongPollSocket socket, HttpContext context, Uploads.Upload upload)
+    private static async Task<Refusal?> ReadFramesAsync(LongPollSocket socket, HttpContext context, Upload upload)
     {
         if (await upload.ReadAsync(context.Request.BodyReader, BodyBytesMax) is not { } body)
         {

@@ -11,27 +11,21 @@ internal sealed partial class SocketSession
         {
             await JoinCoreAsync(frame, previousChannel, signIn);
         }
-        catch (Exception refused) when (previousChannel is not null && refused is not LimitExceededException { IsTemporary: true })
+        catch (Exception refused) when (previousChannel is not null)
         {
             // As in Phoenix, a rejected join also ends the previous one, because the client considers itself in neither. A join that is
             // only rate limited does not: the client retries, and others must not see it leave.
-            await EndAsync(previousChannel);
-            throw;
-        }
-        catch (LimitExceededException) when (previousChannel is not null)
-        {
-            previousChannel.RefusedJoinRef = frame.JoinRef;
+            if (refused is LimitExceededException { IsTemporary: true })
+                previousChannel.RefusedJoinRef = frame.JoinRef;
+            else
+                await EndAsync(previousChannel);
             throw;
         }
     }
 
     private async Task JoinCoreAsync(SocketFrame frame, SocketChannel? previousChannel, Task signIn)
     {
-        if (frame.Error is not null)
-        {
-            throw frame.Error.ToException();
-        }
-
+        frame.Error?.Throw();
         if (previousChannel is null && _channels.Count >= Session.Registry.Options.TopicsMax)
         {
             throw new PresenceRefusedException("too many channels joined", PresenceErrorCode.LimitExceeded);
@@ -51,14 +45,8 @@ internal sealed partial class SocketSession
             HasClientJoinRef = frame.JoinRef is not null,
         };
         var source = SourceOf(channel, frame with { Payload = default });
-        var grant = await _presences.JoinAsync(
-            new(join.Room, join.Meta is null ? null : join.Key, join.Meta ?? Meta.Empty, FeedKind.None)
-            {
-                Channel = source,
-                NeedsListAccess = join.IsSupabase,
-                PublishOnlyKey = join.IsSupabase ? KeyOf(channel) : join.Key,
-            }
-        );
+        var key = join.Meta is null ? null : join.Key;
+        var grant = await _presences.JoinAsync(new(join.Room, key, join.Meta ?? Meta.Empty, FeedKind.None) { Channel = source });
 
         // The reply waits until the other nodes send the topic's messages here, so that the client misses none after it. An unresponsive
         // node delays that for a second, during which the connection handles its other frames.
@@ -79,7 +67,11 @@ internal sealed partial class SocketSession
                 var list = await _presences.OpenListAsync(attempt, channel.Join.WantsPresence ? FeedKind.Members : FeedKind.None);
                 return new ChannelFeed(this, channel, join, list, mayRead: attempt.Answer.ReadRefusal is null);
             }
-        );
+        )
+        {
+            NeedsListAccess = channel.IsSupabase,
+            PublishOnlyKey = channel.IsSupabase ? KeyOf(channel) : channel.Join.Key,
+        };
 
     /// <summary>Sends a delayed reply to the channel's join now. It must precede every other frame of the channel.</summary>
     private static Task ConfirmJoinAsync(SocketChannel? channel) => channel?.PendingReply?.Value ?? Task.CompletedTask;

@@ -34,9 +34,9 @@ internal sealed partial class SocketSession
             _connection.Drop();
     }
 
-    public async Task<bool> ReportEndedAsync(SubscriptionKind kind, string? topic, Refusal reason)
+    public async Task<bool> ReportEndedAsync(SubscriptionSpec spec, Refusal reason)
     {
-        if (ChannelOf(topic!) is not { } channel)
+        if (ChannelOf(spec.Topic!) is not { } channel)
             return true;
 
         Forget(channel);

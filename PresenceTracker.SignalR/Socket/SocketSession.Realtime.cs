@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Socket;
 
@@ -35,8 +34,8 @@ internal sealed partial class SocketSession
                 await _connection.SendAsync(SocketFrames.SystemError(_connection.Version, channel.JoinRef, channel.Topic, unsupported));
                 break;
             case "presence" when EqualsIgnoreCase(SocketJoin.TextIn(frame.Payload, "event"), "track"):
-                var addedFeed = channel.Join.WantsPresence ? FeedKind.None : FeedKind.Members;
-                await _presences.TrackAsync(channel.Room, KeyOf(channel), SocketJoin.MetaIn(frame.Payload, "payload"), addedFeed);
+                var meta = SocketJoin.MetaIn(frame.Payload, "payload");
+                await _presences.TrackAsync(channel.Room, KeyOf(channel), meta, addsList: !channel.Join.WantsPresence);
                 await ReplyAsync(frame);
                 break;
             case "presence" when EqualsIgnoreCase(SocketJoin.TextIn(frame.Payload, "event"), "untrack"):
@@ -57,14 +56,7 @@ internal sealed partial class SocketSession
         try
         {
             var own = channel.Join.WantsOwnBroadcasts ? null : channel.Messages.Listener;
-            await new MessageSend(
-                Session,
-                channel.Room,
-                name,
-                FlatBroadcast.ContentOf(frame.Payload),
-                KeyOf(channel),
-                except: own
-            ).RunAsync();
+            await new MessageSend(Session, channel.Room, name, FlatBroadcast.ContentOf(frame.Payload), KeyOf(channel), own).RunAsync();
             await (channel.Join.WantsAcks ? ReplyAsync(frame) : Task.CompletedTask);
         }
         catch (PresenceException refused) when (refused.Code == PresenceErrorCode.RateLimited)

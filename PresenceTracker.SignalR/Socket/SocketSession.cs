@@ -99,7 +99,7 @@ internal sealed partial class SocketSession : IPresenceClient
             // A message or a leave still takes effect if the client has closed the connection right after it.
             if (_frames.WhenAll() is { IsCompleted: false } pending)
             {
-                _presences.SocketLost();
+                Session.SetConnected(false);
                 await pending;
             }
 
@@ -248,7 +248,9 @@ internal sealed partial class SocketSession : IPresenceClient
                 // The frame belongs to an earlier join, so ignore it.
                 break;
             case Leave:
-                await LeaveAsync(frame, channel);
+                await EndAsync(channel);
+                await ReplyAsync(frame);
+                await SendClosedAsync(channel);
                 break;
             case var _ when channel.IsSupabase:
                 await HandleRealtimeAsync(frame, channel);
@@ -264,7 +266,7 @@ internal sealed partial class SocketSession : IPresenceClient
                 await ReplyAsync(frame, @ref);
 
                 // From now on the channel needs the right to list the topic.
-                Session.Driver.Apply(new SessionInput.RecheckRequested(SlotId.OfTopic(channel.Room)));
+                Session.Driver.Apply(core => core.Recheck(SlotId.OfTopic(channel.Room)));
                 break;
             case var name when ChannelMessages.IsReserved(name):
                 throw new PresenceRefusedException("unmatched event", PresenceErrorCode.InvalidRequest);
@@ -274,13 +276,6 @@ internal sealed partial class SocketSession : IPresenceClient
                 await ReplyAsync(frame);
                 break;
         }
-    }
-
-    private async Task LeaveAsync(SocketFrame frame, SocketChannel channel)
-    {
-        await EndAsync(channel);
-        await ReplyAsync(frame);
-        await SendClosedAsync(channel);
     }
 
     // Some clients join and leave without a ref, and still wait for a reply.

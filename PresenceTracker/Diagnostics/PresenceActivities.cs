@@ -6,7 +6,7 @@ namespace PresenceTracker.Diagnostics;
 /// <summary>Traces the tracker's operations under the activity source <c>PresenceTracker</c>. Has no cost without listeners.</summary>
 internal static class PresenceActivities
 {
-    private static readonly ActivitySource Source = new("PresenceTracker");
+    public static readonly ActivitySource Source = new("PresenceTracker");
 
     /// <summary>Starts the activity for a call; <see cref="EndAsync"/> ends it.</summary>
     /// <returns>Null if there are no listeners.</returns>

@@ -54,7 +54,6 @@ internal enum AttemptPhase
 
     /// <summary>Opens its feeds, and waits for the limits on presences.</summary>
     Preparing,
-    Prepared,
 
     /// <summary>Waits for the tracker. This is the only phase that cannot be abandoned.</summary>
     Writing,

@@ -28,13 +28,12 @@ internal sealed class HiddenKeysState(SessionCore core)
     }
 
     /// <summary>Hides the new keys at once. The previous ones stay hidden until <see cref="Reveal"/>.</summary>
-    public void OnLoaded(HiddenKeys keys)
+    public void OnLoaded(HiddenKeys? keys)
     {
         (_loaded, _loadingSince) = (keys, null);
-        Apply(_applied.IsEmpty ? keys : HiddenKeys.Of([.. _applied, .. keys]));
+        if (keys is not null)
+            Apply(_applied.IsEmpty ? keys : HiddenKeys.Of([.. _applied, .. keys]));
     }
-
-    public void OnFailed() => _loadingSince = null;
 
     /// <summary>Call it after all rechecks. Before, a client that signs out would see a key in a topic that it is about to lose.</summary>
     public void Reveal()

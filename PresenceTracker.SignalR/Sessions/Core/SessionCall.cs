@@ -41,8 +41,16 @@ internal sealed record UnsubscribeCall(bool WithGrace = false) : SessionCall
 }
 
 /// <summary>A single read or message. It needs a current answer, but leaves the slot as it is.</summary>
+/// <remarks>Only the driver calls the two functions, and each of them can run more than once.</remarks>
+/// <param name="Authorize">Receives the slot's subscription, and returns the result, or throws to reject the request.</param>
 /// <param name="Reads">Whether it reads presences, and therefore needs the hidden keys.</param>
-internal record RequestCall(string? Topic, bool Reads) : SessionCall
+/// <param name="Read">Runs when the hidden keys are current, and replaces the result.</param>
+internal sealed record RequestCall(
+    string? Topic,
+    Func<Grant?, CancellationToken, Task<object?>> Authorize,
+    bool Reads = false,
+    Func<CancellationToken, Task<object?>>? Read = null
+) : SessionCall
 {
     public override Change Plan(Slot slot) => new(slot.Grant?.Spec, Checks.Request);
 }

@@ -8,8 +8,7 @@ namespace PresenceTracker.SignalR.Sessions.Core;
 /// </summary>
 /// <remarks>A token, a ban or a reauthorization raises the epoch. Nothing is tracked or started on an answer of an earlier epoch.</remarks>
 /// <param name="owner">The owner of the connection's presences; null if it has none, or one for each topic.</param>
-/// <param name="effects">Receives the effects of each input.</param>
-internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? owner, Queue<SessionEffect> effects)
+internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? owner)
 {
     public const int ConcurrentChecksMax = 16;
 
@@ -67,16 +66,126 @@ internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? ow
 
     public IReadOnlyDictionary<SlotId, Slot> Slots => _slots;
 
-    public void Handle(SessionInput input, TimeSpan now)
+    /// <summary>What the driver has yet to execute.</summary>
+    public Queue<SessionEffect> Effects { get; } = new();
+
+    /// <param name="input">Calls one of the methods from <see cref="Call"/> to <see cref="Disconnect"/>, or one of the slot's.</param>
+    /// <param name="slot">The slot that receives the result of an effect.</param>
+    public void Handle(Action<SessionCore> input, TimeSpan now, Slot? slot = null)
     {
         Now = now;
-        if (Apply(input) is { } slot)
+        input(this);
+        if (slot is not null)
             Advance(slot);
         StartChecks();
         Settle();
     }
 
-    public void Emit(SessionEffect effect) => effects.Enqueue(effect);
+    public void Call(SlotId id, SessionCall call)
+    {
+        if (call.ReplyTo is not null && ++_pendingCalls > PendingCallsMax)
+        {
+            Reply(call, result: null, TooManyCalls.ToException());
+            return;
+        }
+
+        if (!_slots.TryGetValue(id, out var slot))
+            _slots[id] = slot = new Slot(id, this);
+        slot.Enqueue(call);
+        Advance(slot);
+    }
+
+    /// <summary>The connection has opened, or has a new token.</summary>
+    public void Identify(string? userId)
+    {
+        if (userId is not null && UserIds.Length == UsersMax && !UserIds.Contains(userId))
+            Close(TooManyUsers);
+        if (userId is not null && CloseReason is null)
+        {
+            (UserIds, TokenEpoch) = (UserIds.Contains(userId) ? UserIds : [.. UserIds, userId], Epoch + 1);
+            Register(userId);
+        }
+
+        RaiseEpoch();
+    }
+
+    /// <summary>Reloads the hidden keys, checks every subscription again, and revokes those that fail.</summary>
+    public void RaiseEpoch()
+    {
+        if (CloseReason is not null)
+            return;
+
+        DiscardAnswers();
+        foreach (var slot in _slots.Values)
+            slot.Invalidate();
+
+        if (HiddenKeys.IsOverdue)
+            OnHiddenKeysLoaded(Epoch, keys: null);
+        else
+            HiddenKeys.OnEpochRaised();
+        AdvanceAll();
+    }
+
+    public void Recheck(SlotId id) => AdvanceAll(slot => (slot.Id == id ? slot : null)?.Invalidate());
+
+    /// <summary>Ends the subscriptions that match, for example after an operator has removed their presence.</summary>
+    /// <param name="includesServerTracking">If false, a presence that the server has tracked only loses its feeds.</param>
+    public void Revoke(Func<SubscriptionSpec, bool> matches, Refusal reason, bool includesServerTracking = false) =>
+        AdvanceAll(slot => slot.RevokeIf(matches, reason, includesServerTracking));
+
+    /// <summary>Requests a reply when every subscription has been checked in the current epoch or, after a disconnect, has ended.</summary>
+    public void AwaitSettled(object replyTo) => (_settledWaiters, _isSettled) = ([.. _settledWaiters, replyTo], false);
+
+    /// <param name="keys">Null if the load has failed.</param>
+    public void OnHiddenKeysLoaded(int epoch, HiddenKeys? keys, Exception? error = null)
+    {
+        if (epoch != Epoch)
+            return;
+
+        HiddenKeys.OnLoaded(keys);
+        _isSettled = false;
+        var reason = error is PresenceException known ? Refusal.Of(known) : Refusal.CheckFailed;
+        AdvanceAll(keys is null ? slot => slot.OnHiddenKeysFailed(reason) : null);
+    }
+
+    /// <summary>A broken socket starts the leave grace. With stateful reconnect, the connection can resume on another one.</summary>
+    public void SetConnected(bool isConnected)
+    {
+        if (!isConnected && !IsDisconnected)
+        {
+            HasLostSocket = true;
+            var owners = _slots.Values.Select(slot => slot.Grant?.Spec.Owner).Append(owner);
+            foreach (var lost in owners.OfType<Owner.ConnectionOwner>().Distinct())
+                Emit(new SessionEffect.StartLeaveGrace(lost));
+        }
+        else if (isConnected && HasLostSocket && CloseReason is null)
+        {
+            HasLostSocket = false;
+            AdvanceAll(static slot => slot.Enqueue(new ResumeCall()));
+        }
+    }
+
+    /// <summary>Stops all delivery, rejects further calls and closes the connection. The first reason counts.</summary>
+    public void Close(Refusal reason)
+    {
+        if (CloseReason is null && !IsDisconnected)
+            Emit(new SessionEffect.Close(reason));
+        CloseReason ??= reason;
+        DiscardAnswers();
+        AdvanceAll();
+    }
+
+    /// <summary>The connection has ended for good. Stops the feeds and starts the leave grace.</summary>
+    public void Disconnect()
+    {
+        if (!IsDisconnected)
+            Emit(new SessionEffect.Unregister(_names));
+        SetConnected(false);
+        IsDisconnected = true;
+        Close(Refusal.ConnectionClosed);
+    }
+
+    public void Emit(SessionEffect effect) => Effects.Enqueue(effect);
 
     public Refusal? BanOf(string? topic, string? key) => rules.BanOf(UserIds, topic, key);
 
@@ -104,147 +213,19 @@ internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? ow
         Emit(new SessionEffect.Register(name));
     }
 
-    /// <returns>The slot that may be able to continue.</returns>
-    private Slot? Apply(SessionInput input)
-    {
-        switch (input)
-        {
-            case SessionInput.Called(var id, var call):
-                return Enqueue(id, call);
-            case SessionInput.Answered(var attempt, var answer):
-                attempt.Slot.OnAnswered(attempt, answer);
-                return attempt.Slot;
-            case SessionInput.Prepared(var attempt, var preparation):
-                attempt.Slot.OnPrepared(attempt, preparation);
-                return attempt.Slot;
-            case SessionInput.Written(var attempt, var @ref):
-                attempt.Slot.OnWritten(attempt, @ref);
-                return attempt.Slot;
-            case SessionInput.Failed(var attempt, var error):
-                attempt.Slot.OnFailed(attempt, error);
-                return attempt.Slot;
-            case SessionInput.CleanedUp(var slot, var error):
-                slot.OnCleanedUp(error);
-                return slot;
-            case SessionInput.TimerFired(var slot):
-                slot.OnTimer();
-                return slot;
-            case SessionInput.RecheckRequested(var id) when _slots.TryGetValue(id, out var slot):
-                slot.Invalidate();
-                return slot;
-            case SessionInput.Revoked(var matches, var reason, var includesServerTracking):
-                ForEachSlot(slot => slot.RevokeIf(matches, reason, includesServerTracking));
-                break;
-            case SessionInput.AwaitSettled(var replyTo):
-                (_settledWaiters, _isSettled) = ([.. _settledWaiters, replyTo], false);
-                break;
-            case SessionInput.SocketLost when !IsDisconnected:
-                LoseSocket();
-                break;
-            case SessionInput.Disconnected when !IsDisconnected:
-                IsDisconnected = true;
-                Emit(new SessionEffect.Unregister(_names));
-                LoseSocket();
-                Close(CloseReason ?? Refusal.ConnectionClosed);
-                break;
-            case var _ when CloseReason is null:
-                ApplyWhileOpen(input);
-                break;
-        }
-
-        return null;
-    }
-
-    private void ApplyWhileOpen(SessionInput input)
-    {
-        switch (input)
-        {
-            case SessionInput.Identified({ } userId) when UserIds.Length == UsersMax && !UserIds.Contains(userId):
-                Close(TooManyUsers);
-                break;
-            case SessionInput.Identified({ } userId):
-                (UserIds, TokenEpoch) = (UserIds.Contains(userId) ? UserIds : [.. UserIds, userId], Epoch + 1);
-                Register(userId);
-                RaiseEpoch();
-                break;
-            case SessionInput.Identified or SessionInput.AccessChanged:
-                RaiseEpoch();
-                break;
-            case SessionInput.HiddenKeysLoaded(var epoch, var keys) when epoch == Epoch:
-                HiddenKeys.OnLoaded(keys);
-                _isSettled = false;
-                ForEachSlot(static _ => { });
-                break;
-            case SessionInput.HiddenKeysFailed(var epoch, var reason) when epoch == Epoch:
-                FailHiddenKeys(reason);
-                break;
-            case SessionInput.SocketReturned when HasLostSocket:
-                HasLostSocket = false;
-                ForEachSlot(static slot => slot.Enqueue(new ResumeCall()));
-                break;
-            case SessionInput.CloseRequested(var reason):
-                Close(reason);
-                break;
-        }
-    }
-
-    private Slot? Enqueue(SlotId id, SessionCall call)
-    {
-        if (call.ReplyTo is not null && ++_pendingCalls > PendingCallsMax)
-        {
-            Reply(call, result: null, TooManyCalls.ToException());
-            return null;
-        }
-
-        if (!_slots.TryGetValue(id, out var slot))
-            _slots[id] = slot = new Slot(id, this);
-        slot.Enqueue(call);
-        return slot;
-    }
-
-    private void RaiseEpoch()
+    private void DiscardAnswers()
     {
         (Epoch, _isSettled) = (Epoch + 1, false);
         Emit(new SessionEffect.CancelWork());
         _queuedChecks.Clear();
-        foreach (var slot in _slots.Values)
-            slot.Invalidate();
-
-        if (HiddenKeys.IsOverdue)
-            FailHiddenKeys(Refusal.CheckFailed);
-        else
-            HiddenKeys.OnEpochRaised();
-        ForEachSlot(static _ => { });
-    }
-
-    private void FailHiddenKeys(Refusal reason)
-    {
-        HiddenKeys.OnFailed();
-        ForEachSlot(slot => slot.OnHiddenKeysFailed(reason));
-    }
-
-    private void LoseSocket()
-    {
-        HasLostSocket = true;
-        foreach (var lost in _slots.Values.Select(slot => slot.Grant?.Spec.Owner).Append(owner).OfType<Owner.ConnectionOwner>().Distinct())
-            Emit(new SessionEffect.StartLeaveGrace(lost));
-    }
-
-    private void Close(Refusal reason)
-    {
-        CloseReason = reason;
-        if (!IsDisconnected)
-            Emit(new SessionEffect.Close(reason));
-        Emit(new SessionEffect.CancelWork());
-        ForEachSlot(static _ => { });
     }
 
     /// <summary>Applies the action to each slot, and lets it continue.</summary>
-    private void ForEachSlot(Action<Slot> action)
+    private void AdvanceAll(Action<Slot>? action = null)
     {
         foreach (var slot in _slots.Values)
         {
-            action(slot);
+            action?.Invoke(slot);
             Advance(slot);
         }
     }

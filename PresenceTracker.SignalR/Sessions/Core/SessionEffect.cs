@@ -10,16 +10,14 @@ internal abstract record SessionEffect
 {
     /// <summary>An effect that runs application code, which can block. It can start late, and always ends with one input.</summary>
     /// <param name="Call">The call that waits for it, if any.</param>
-    public abstract record Work(int Epoch, SessionCall? Call) : SessionEffect;
+    public abstract record Work(SessionCall? Call) : SessionEffect;
 
-    public abstract record AttemptWork(Attempt Attempt) : Work(Attempt.Epoch, Attempt.Call);
+    public sealed record LoadHiddenKeys(int Epoch, SessionCall? Call) : Work(Call);
 
-    public sealed record LoadHiddenKeys(int Epoch, SessionCall? Call) : Work(Epoch, Call);
-
-    public sealed record Authorize(Attempt Attempt) : AttemptWork(Attempt);
+    public sealed record Authorize(Attempt Attempt) : Work(Attempt.Call);
 
     /// <summary>Opens these feeds, and admits the presence or reads the result of the attempt.</summary>
-    public sealed record Prepare(Attempt Attempt, IFeedSource? List, IFeedSource? Messages) : AttemptWork(Attempt);
+    public sealed record Prepare(Attempt Attempt, FeedSource? List, FeedSource? Messages) : Work(Attempt.Call);
 
     /// <summary>The results of all earlier <see cref="Work"/> will be discarded.</summary>
     public sealed record CancelWork : SessionEffect;
@@ -30,9 +28,7 @@ internal abstract record SessionEffect
 
     public sealed record StartFeed(ITopicFollower Feed) : SessionEffect;
 
-    /// <summary>
-    /// An effect that ends with <see cref="SessionInput.CleanedUp"/>. The slot's next feed, reply or notice waits for it.
-    /// </summary>
+    /// <summary>Ends with <see cref="SlotContent.OnCleanedUp"/>. The slot's next feed, reply or notice waits for it.</summary>
     public abstract record Cleanup(Slot Slot) : SessionEffect;
 
     /// <summary>Mutes the feed at once. It is done when no write for the feed is in progress.</summary>

@@ -32,7 +32,7 @@ internal sealed class Slot(SlotId id, SessionCore core)
 
     public bool IsEmpty => Grant is null && Attempt is null && _calls.Count == 0 && !Content.IsCleaningUp;
 
-    private SlotContent Content => field ??= new(this, core);
+    public SlotContent Content => field ??= new(this, core);
 
     private bool IsWriting => Attempt?.Phase == AttemptPhase.Writing;
 
@@ -92,7 +92,7 @@ internal sealed class Slot(SlotId id, SessionCore core)
     public void OnPrepared(Attempt attempt, Preparation preparation)
     {
         if (attempt == Attempt)
-            (attempt.Phase, attempt.Preparation) = (AttemptPhase.Prepared, preparation);
+            attempt.Preparation = preparation;
         else
             Content.Discard(preparation);
     }
@@ -140,8 +140,6 @@ internal sealed class Slot(SlotId id, SessionCore core)
             Revoke(Refusal.IsTemporary(error) ? reason with { Code = PresenceErrorCode.Unavailable } : reason);
         }
     }
-
-    public void OnCleanedUp(Exception? error) => Content.OnCleanedUp(error);
 
     public void OnTimer()
     {
@@ -218,7 +216,7 @@ internal sealed class Slot(SlotId id, SessionCore core)
 
     private bool TryContinue(Attempt attempt)
     {
-        if (attempt.Phase == AttemptPhase.Prepared)
+        if (attempt is { Phase: AttemptPhase.Preparing, Preparation: not null })
             return Apply(attempt);
         if (attempt.Phase != AttemptPhase.Allowed)
             return false;
@@ -312,7 +310,8 @@ internal sealed class Slot(SlotId id, SessionCore core)
             return false;
 
         var ban = core.BanOf(spec.Topic, spec.Key);
-        var partialBan = grant.List is null ? null : FindBan(spec.List!.Topics, grant.Answer);
+        var sent = grant.List is null ? [] : spec.List!.Topics.Where(topic => !grant.Answer.Omitted.ContainsKey(topic));
+        var partialBan = sent.Select(topic => core.BanOf(topic, key: null)).FirstOrDefault(found => found is not null);
         if (ban is null && partialBan is not null && spec.List!.CanOmitTopics)
         {
             // The recheck opens the feed again, without the topic.
@@ -325,17 +324,6 @@ internal sealed class Slot(SlotId id, SessionCore core)
         }
 
         return (ban ?? partialBan) is not null;
-    }
-
-    private Refusal? FindBan(IEnumerable<string> topics, AuthorizerAnswer answer)
-    {
-        foreach (var topic in topics)
-        {
-            if (!answer.Omitted.ContainsKey(topic) && core.BanOf(topic, key: null) is { } ban)
-                return ban;
-        }
-
-        return null;
     }
 
     private IEnumerable<string> BannedTopics() =>

@@ -17,10 +17,10 @@ internal sealed record SubscriptionSpec(string? Topic)
     public Meta Meta { get; init; } = Meta.Empty;
 
     /// <summary>The presences that the client receives. A different object restarts the feed.</summary>
-    public IFeedSource? List { get; init; }
+    public FeedSource? List { get; init; }
 
     /// <summary>The messages that the client receives. A different object restarts the feed.</summary>
-    public IFeedSource? Messages { get; init; }
+    public FeedSource? Messages { get; init; }
 
     /// <summary>What the client chose to receive when it joined or watched the topic; null if it has done neither.</summary>
     public FeedKind? JoinedWith { get; init; }
@@ -33,14 +33,6 @@ internal sealed record SubscriptionSpec(string? Topic)
 
     /// <summary>Whether the client has listened since its join. The rate limit counts the first listen as part of the join.</summary>
     public bool HasListened { get; init; }
-
-    /// <summary>Whether a join does not replace the right to list. A Supabase channel reads the topic before it tracks.</summary>
-    public bool NeedsListAccess { get; init; }
-
-    /// <summary>
-    /// For a protocol that cannot join without a list: if this key may only publish, the join succeeds with silent feeds.
-    /// </summary>
-    public string? PublishOnlyKey { get; init; }
 
     /// <summary>Whether other code has untracked the presence. A resumed connection must not restore it.</summary>
     public bool IsUntracked { get; init; }
@@ -58,7 +50,7 @@ internal sealed record SubscriptionSpec(string? Topic)
             { Key: null } => Checks.List,
             { IsServerTracked: true } when Owner is null || !Reads => Checks.ServerJoin,
             { IsServerTracked: true } => Checks.ServerJoin | (HasClientJoined ? Checks.Join | Checks.Read : Checks.List),
-            { NeedsListAccess: true } => Checks.Join | Checks.List,
+            { Messages.NeedsListAccess: true } => Checks.Join | Checks.List,
             _ => Checks.Join | (Reads ? Checks.Read : Checks.None),
         };
 
@@ -72,16 +64,6 @@ internal sealed record SubscriptionSpec(string? Topic)
             JoinedWith = FeedKind.None,
             HasClientJoined = false,
         };
-}
-
-/// <summary>Describes a feed. The driver opens it.</summary>
-internal interface IFeedSource
-{
-    /// <summary>The topics of a feed that covers several.</summary>
-    IEnumerable<string> Topics { get; }
-
-    /// <summary>Whether it can continue without some of its <see cref="Topics"/>.</summary>
-    bool CanOmitTopics { get; }
 }
 
 /// <summary>The questions to ask before a change takes effect.</summary>

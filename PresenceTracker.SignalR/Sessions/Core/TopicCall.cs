@@ -30,13 +30,36 @@ internal abstract record TopicCall : SessionCall
     protected bool IsReadOnly(SubscriptionSpec spec) => spec.IsServerTracked && Origin == CallOrigin.Client;
 }
 
-/// <summary>Replaces what the connection has in the topic. A presence under the same key continues.</summary>
-/// <param name="NewList">Describes a feed of this kind; returns null for <see cref="FeedKind.None"/>.</param>
-internal sealed record JoinCall(JoinRequest Request, Func<FeedKind, IFeedSource?> NewList) : TopicCall
+/// <summary>The party that makes a call for a connection.</summary>
+internal enum CallOrigin
 {
+    /// <summary>The client, through a built-in endpoint. It cannot change a presence that the server has tracked.</summary>
+    Client,
+
+    /// <summary>The application's hub, on behalf of the client.</summary>
+    Application,
+
+    /// <summary>The application, to track the connection without the client's knowledge.</summary>
+    ServerTracking,
+}
+
+/// <summary>A join or a watch. Replaces what the connection has in the topic. A presence under the same key continues.</summary>
+/// <param name="Key">The key to be present under; null for no presence.</param>
+/// <param name="Feed">What the client receives from the topic; null keeps its current feed.</param>
+internal sealed record JoinCall(string Topic, string? Key, Meta Meta, FeedKind? Feed) : TopicCall
+{
+    /// <summary>The feed that sends <see cref="SubscriptionSpec.JoinedWith"/>.</summary>
+    public FeedSource? List { get; init; }
+
+    /// <summary>For a socket, the feed of the whole channel.</summary>
+    public FeedSource? Channel { get; init; }
+
+    /// <summary>Whether an existing presence stays as it is.</summary>
+    public bool KeepsPresence { get; init; }
+
     public override Change Plan(Slot slot)
     {
-        var (topic, key, meta, feed) = Request;
+        var (topic, key, meta, feed) = this;
         var before = slot.Grant?.Spec ?? new SubscriptionSpec(topic);
         CheckKey(before);
         CheckTopicCount(slot, static spec => spec?.JoinedWith is null ? 0 : 1);
@@ -49,12 +72,10 @@ internal sealed record JoinCall(JoinRequest Request, Func<FeedKind, IFeedSource?
         var next = before with
         {
             JoinedWith = feed ?? before.JoinedWith ?? FeedKind.None,
-            List = feed is { } kind ? NewList(kind) : before.List,
-            Messages = Request.Channel ?? before.Messages,
-            NeedsListAccess = Request.NeedsListAccess,
-            PublishOnlyKey = Request.PublishOnlyKey,
+            List = feed is null ? before.List : List,
+            Messages = Channel ?? before.Messages,
         };
-        if (Request.KeepsPresence || IsReadOnly(before))
+        if (KeepsPresence || IsReadOnly(before))
             return new(next, Checks.Rate | Checks.List);
 
         var isServerTracked = key is not null && (Origin == CallOrigin.ServerTracking || before.IsServerTracked);
@@ -80,13 +101,13 @@ internal sealed record JoinCall(JoinRequest Request, Func<FeedKind, IFeedSource?
     // A channel that joins again replaces its key. A hub connection has to leave first.
     private void CheckKey(SubscriptionSpec before)
     {
-        if (Request.Channel is not null || Request.Key is null || before.Key is null || before.Key == Request.Key)
+        if (Channel is not null || Key is null || before.Key is null || before.Key == Key)
             return;
 
         // The client may not be meant to know a key that the server chose.
         var current = before.IsServerTracked ? "another key" : before.Key;
         throw new PresenceRefusedException(
-            $"This connection has joined {Request.Topic} as {current}. Leave the topic before you join as {Request.Key}.",
+            $"This connection has joined {Topic} as {current}. Leave the topic before you join as {Key}.",
             PresenceErrorCode.AlreadyJoined
         );
     }
@@ -94,7 +115,7 @@ internal sealed record JoinCall(JoinRequest Request, Func<FeedKind, IFeedSource?
 
 /// <summary>Supabase's <c>track</c>: the first one in a channel is a join, and later ones are updates.</summary>
 /// <param name="List">The feed to add if the channel has none.</param>
-internal sealed record TrackCall(string Key, Meta Meta, IFeedSource? List) : TopicCall
+internal sealed record TrackCall(string Key, Meta Meta, FeedSource? List) : TopicCall
 {
     public override Change Plan(Slot slot)
     {
@@ -130,7 +151,7 @@ internal sealed record LeaveCall : TopicCall
 }
 
 /// <summary>Subscribes to the topic's messages, whether the connection has joined the topic or not.</summary>
-internal sealed record ListenCall(IFeedSource Messages) : TopicCall
+internal sealed record ListenCall(FeedSource Messages) : TopicCall
 {
     public override Change Plan(Slot slot)
     {
@@ -146,14 +167,8 @@ internal sealed record ListenCall(IFeedSource Messages) : TopicCall
             hasJoined && spec.IsServerTracked ? Checks.Join | Checks.Read
             : hasJoined && slot.Grant!.Answer.JoinGrantsRead ? Checks.None
             : Checks.List;
-        return new(
-            spec with
-            {
-                Messages = Messages,
-                HasListened = true,
-            },
-            rights == Checks.None && !spec.HasListened ? rights : rights | Checks.Rate
-        );
+        var isFree = rights == Checks.None && !spec.HasListened;
+        return new(spec with { Messages = Messages, HasListened = true }, isFree ? rights : rights | Checks.Rate);
     }
 }
 

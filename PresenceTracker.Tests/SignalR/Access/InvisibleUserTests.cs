@@ -72,9 +72,9 @@ public sealed class InvisibleUserTests : WebServerTest
         var presences = connections.Open(new FakePresenceClient(), _authorizer);
         await presences.JoinAsync(Topic, "ann", Meta.Empty);
 
-        presences.SocketLost();
+        presences.Session.SetConnected(false);
         await Expect.UntilAsync(() => Tracker.InvisibleTopics().Count == 0, "the leave grace to end");
-        presences.SocketReturned();
+        presences.Session.SetConnected(true);
 
         await UntilInvisibleAsync();
         Assert.Null(Tracker.LastSeen("ann"));

@@ -201,7 +201,7 @@ public sealed class HiddenKeysFeedTests : IAsyncLifetime
     private async Task<ConnectionPresences> WatchAsync(HidingAuthorizer authorizer, Func<FeedMessage, ValueTask> send)
     {
         var connection = _connections.Open(new FakePresenceClient(send), authorizer);
-        await connection.JoinAsync(new JoinRequest(Room, Key: null, Meta.Empty, FeedKind.Members));
+        await connection.JoinAsync(new JoinCall(Room, Key: null, Meta.Empty, FeedKind.Members));
         return connection;
     }
 

@@ -92,8 +92,6 @@ internal sealed class FakePresenceClient(Func<FeedMessage, ValueTask>? send = nu
 
     public ClientKind Kind => ClientKind.Hub;
 
-    public Task<bool> ReportEndedAsync(SubscriptionKind kind, string? topic, Refusal reason) => Task.FromResult(false);
-
     public Task CloseAsync(Refusal reason) => _aborted.CancelAsync();
 
     public void Abort() => _aborted.Cancel();

@@ -13,11 +13,11 @@ public sealed class ReturnedSocketTests
         using var connections = new FakeConnections(node.Tracker);
         var client = new FakePresenceClient();
         var presences = connections.Open(client);
-        presences.SocketLost();
+        presences.Session.SetConnected(false);
         Assert.False(connections.Sessions.IsOpen(client.ConnectionId));
 
         // Reconnect after the call has seen that the socket is lost, but before it records that.
-        client.OnCallerRead = presences.SocketReturned;
+        client.OnCallerRead = () => presences.Session.SetConnected(true);
         await AskAsync();
         Assert.Null(client.OnCallerRead);
 
@@ -40,8 +40,8 @@ public sealed class ReturnedSocketTests
         var joining = presences.JoinAsync("silent", "ann", Meta.Empty);
         await authorizer.Asked.InTime();
 
-        presences.SocketLost();
-        presences.SocketReturned();
+        presences.Session.SetConnected(false);
+        presences.Session.SetConnected(true);
 
         Assert.True(connections.Sessions.IsOpen(client.ConnectionId));
         authorizer.Answer.SetResult();

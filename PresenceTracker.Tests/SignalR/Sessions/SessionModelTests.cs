@@ -32,16 +32,13 @@ public sealed class SessionModelTests
     )]
     // A revocation closes the connection if another topic's call is waiting.
     [InlineData(
-        "attempt.Slot.OnFailed(attempt, error);",
-        "attempt.Slot.OnFailed(attempt, error); if (attempt.Call is null && _pendingCalls > 0) Close(Refusal.CheckFailed);",
+        "var isRejection =",
+        "if (attempt.Call is null && core.Slots.Values.Any(other => other._calls.Count > 0)) { core.Close(Refusal.CheckFailed); return; }"
+            + "var isRejection =",
         "The connection was closed without a request"
     )]
     // The timeout of an earlier load of the hidden keys counts.
-    [InlineData(
-        "HiddenKeysFailed(var epoch, var reason) when epoch == Epoch",
-        "HiddenKeysFailed(_, var reason)",
-        "An outdated load of hidden keys had an effect"
-    )]
+    [InlineData("if (epoch != Epoch)", "if (epoch != Epoch && keys is not null)", "An outdated load of hidden keys had an effect")]
     // A join that waits for a limit keeps its answer.
     [InlineData(
         "if (Attempt is not null && !IsWriting)",
@@ -86,6 +83,7 @@ public sealed class SessionModelTests
                 "System.Collections.Immutable",
                 "System.IO",
                 "System.Linq",
+                "System.Threading",
                 "System.Threading.Tasks",
             ]);
         sources.Add(string.Concat(usings.Select(name => $"global using {name};")));

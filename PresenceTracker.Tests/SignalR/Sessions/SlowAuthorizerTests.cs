@@ -2,6 +2,7 @@ using System.Security.Claims;
 using Microsoft.AspNetCore.Components.Authorization;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.SignalR.Sessions;
+using PresenceTracker.SignalR.Sessions.Core;
 using PresenceTracker.Tests.SignalR.Access;
 using PresenceTracker.Tests.SignalR.HiddenUsers;
 
@@ -166,6 +167,34 @@ public sealed class SlowAuthorizerTests : SessionTest
         // The wait for the limit is short, so a busy machine may need the second join.
         await ann.ReplyAsync(joining);
         await ann.SucceedsAsync(ann.JoinAsync(B));
+        await CauseActivityAsync(B, "last");
+        Assert.Equal("last-user", (await room.NextEventAsync()).Presence.Key);
+        Assert.Equal(["ann"], Tracker.ListInvisible(B).Keys);
+    }
+
+    /// <summary>Limits do not apply to a page, but with CloseOldest its joins wait for each other.</summary>
+    [Fact]
+    public async Task A_Blazor_user_who_turns_invisible_while_their_join_waits_for_admission_is_never_shown()
+    {
+        await StartAsync(options =>
+            (options.ConnectionsPerKeyMax, options.ConnectionsPerKeyPolicy) = (1, ConnectionsPerKeyPolicy.CloseOldest)
+        );
+        await using var room = await Tracker.SubscribeAsync(B);
+        var page = await OpenPageAsync("ann");
+        await page.Presence.JoinAsync(A);
+        var session = page.Presence.Client.GetOrStartSession();
+        var slot = session.Driver.Core.Slots[SlotId.OfTopic(A)];
+        var otherJoin = await session.Registry.Connections.AdmitAsync(session, new(slot, null, new(slot.Grant!.Spec), 0), default);
+        var visible = Database.Gates.Hold("invisible");
+        var joining = page.Presence.JoinAsync(B);
+        await visible.AskedAsync();
+        await Task.Run(visible.Release);
+
+        Database.Invisible = ["ann"];
+        await Tracker.ReauthorizeAndWaitAsync("ann");
+        otherJoin!.Dispose();
+
+        await joining.InTime();
         await CauseActivityAsync(B, "last");
         Assert.Equal("last-user", (await room.NextEventAsync()).Presence.Key);
         Assert.Equal(["ann"], Tracker.ListInvisible(B).Keys);

@@ -96,8 +96,6 @@ internal sealed class PausableViewClient : ViewClient, IPresenceClient, IViewCli
 
     public Task ReportViewClosedAsync(string id, Refusal reason) => Task.FromResult(this[id].ClosedWith = $"{reason.Code}");
 
-    public Task<bool> ReportEndedAsync(SubscriptionKind kind, string? topic, Refusal reason) => Task.FromResult(false);
-
     public Task CloseAsync(Refusal reason) => Task.CompletedTask;
 
     public void Abort() => Resume();

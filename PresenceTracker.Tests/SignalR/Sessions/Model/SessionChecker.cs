@@ -26,13 +26,11 @@ internal sealed class SessionChecker(SessionWorld world)
         return handle;
     }
 
-    public void OnInput(SessionInput input)
-    {
-        IsClosed |= input is SessionInput.CloseRequested or SessionInput.Disconnected;
-        _waiters += input is SessionInput.AwaitSettled ? 1 : 0;
-        if (input is SessionInput.Called { Call.ReplyTo: ModelCall call })
-            _calls.Add(call);
-    }
+    public void OnCloseRequested() => IsClosed = true;
+
+    public void OnAwaitSettled() => _waiters++;
+
+    public void OnCalled(ModelCall call) => _calls.Add(call);
 
     /// <param name="cause">The slot that the input concerned; null if it concerned the whole connection.</param>
     public void OnEffect(SessionEffect effect, SlotId? cause)

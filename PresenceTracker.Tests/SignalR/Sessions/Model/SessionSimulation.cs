@@ -40,7 +40,7 @@ internal sealed class SessionSimulation
 
     private void Run()
     {
-        Notify(new SessionInput.Identified("ann"));
+        Notify(core => core.Identify("ann"));
         foreach (var topic in _topics)
             Call(SlotId.OfTopic(topic), Join(topic, "ann", FeedKind.Members));
         var (completions, changes) = (Pick(10, 20, 40), Pick(1, 3));
@@ -59,7 +59,10 @@ internal sealed class SessionSimulation
         _driver.FailureRate = 0;
         var hanging = SlotId.OfTopic(_topics[0]);
         CompleteAll(effect =>
-            ((effect as SessionEffect.AttemptWork)?.Attempt.Slot ?? (effect as SessionEffect.Cleanup)?.Slot)?.Id != hanging
+            (
+                ((effect as SessionEffect.Authorize)?.Attempt ?? (effect as SessionEffect.Prepare)?.Attempt)?.Slot
+                ?? (effect as SessionEffect.Cleanup)?.Slot
+            )?.Id != hanging
         );
         _driver.Checker.CheckRepliesExcept(hanging);
         CompleteAll(_ => true);
@@ -68,7 +71,8 @@ internal sealed class SessionSimulation
         _world.Banned.Clear();
         CompleteAll(_ => true);
         _driver.Checker.CheckIdle(_driver.Core);
-        _driver.Apply(new SessionInput.Disconnected());
+        _driver.Checker.OnCloseRequested();
+        _driver.Apply(core => core.Disconnect());
         CompleteAll(_ => true);
         _driver.Checker.CheckDisconnected();
     }
@@ -100,22 +104,30 @@ internal sealed class SessionSimulation
                 Call(slot, new LeaveCall { Origin = Pick(CallOrigin.Client, CallOrigin.Application) });
                 break;
             case 6 or 7 when _isSocket:
-                Call(slot, Pick<SessionCall>(new TrackCall("ann", NewMeta(), new ModelSource()), new UntrackCall()));
+                Call(slot, Pick<SessionCall>(new TrackCall("ann", NewMeta(), new FeedSource()), new UntrackCall()));
                 break;
             case 6:
-                Call(slot, Pick<SessionCall>(new ListenCall(new ModelSource()), new UnlistenCall()));
+                Call(slot, Pick<SessionCall>(new ListenCall(new FeedSource()), new UnlistenCall()));
                 break;
             case 7:
                 Call(slot, Join(topic, "ann", feed: null) with { Origin = CallOrigin.ServerTracking });
                 break;
             case 8:
-                Call(slot, new RequestCall(topic, Reads: Pick(true, false)));
+                Call(slot, new RequestCall(topic, (_, _) => throw new NotSupportedException(), Reads: Pick(true, false)));
                 break;
             case 9:
-                Call(view, new SubscribeCall(new(topic) { List = new ModelSource() }));
+                Call(view, new SubscribeCall(new(topic) { List = new FeedSource() }));
                 break;
             case 10:
-                Call(view, new SubscribeCall(new(Topic: null) { List = new ModelSource(_topics) }));
+                Call(
+                    view,
+                    new SubscribeCall(
+                        new(Topic: null)
+                        {
+                            List = new FeedSource { Topics = _topics, Query = ViewQuery.ForCounts(_topics) },
+                        }
+                    )
+                );
                 break;
             default:
                 Call(view, new UnsubscribeCall());
@@ -141,61 +153,64 @@ internal sealed class SessionSimulation
                 break;
             case 6:
                 _world.Token++;
-                Notify(new SessionInput.Identified("ann"));
+                Notify(core => core.Identify("ann"));
                 return;
             case 7:
                 // The node knows a ban before it notifies the session.
                 if (!_world.Banned.Remove(topic) && _world.Banned.Add(topic))
-                    _driver.Later(() => Notify(new SessionInput.AccessChanged()));
+                    _driver.Later(() => Notify(core => core.RaiseEpoch()));
                 return;
             case 8 when _world.Presences.Remove((topic, "ann")):
                 RemovePresence(SlotId.OfTopic(topic));
                 return;
             case 9:
-                _driver.Apply(Pick<SessionInput>(new SessionInput.SocketLost(), new SessionInput.SocketReturned()));
+                _ = Pick(true, false) ? _driver.Apply(core => core.SetConnected(false)) : _driver.Apply(core => core.SetConnected(true));
                 return;
             case 10 when _random.Next(4) == 0:
-                _driver.Apply(Pick<SessionInput>(new SessionInput.CloseRequested(Kicked), new SessionInput.Disconnected()));
+                _driver.Checker.OnCloseRequested();
+                _ = Pick(true, false) ? _driver.Apply(core => core.Close(Kicked)) : _driver.Apply(core => core.Disconnect());
                 return;
         }
 
-        Notify(new SessionInput.AccessChanged());
+        Notify(core => core.RaiseEpoch());
     }
 
     /// <summary>The application has untracked the presence, or a moderator has removed it.</summary>
     private void RemovePresence(SlotId slot)
     {
-        _driver.Apply(new SessionInput.Called(slot, new NoteUntrackedCall()), slot);
+        _driver.Apply(core => core.Call(slot, new NoteUntrackedCall()), slot);
         if (Pick(true, false))
             return;
 
-        _driver.Apply(new SessionInput.Revoked(spec => spec.Topic == slot.Name && spec.Key == "ann", Kicked), slot);
+        _driver.Apply(core => core.Revoke(spec => spec.Topic == slot.Name && spec.Key == "ann", Kicked), slot);
         _driver.Checker.CheckMuted(feed => feed.Slot == slot);
     }
 
-    private void Notify(SessionInput input)
+    private void Notify(Action<SessionCore> input)
     {
         _world.Version++;
-        _driver.Apply(input);
+        _driver.Apply(input, name: $"Access changed (token {_world.Token})");
         _driver.Checker.CheckAfterAccessChange();
         if (Pick(true, false))
-            _driver.Apply(new SessionInput.AwaitSettled(new()));
+        {
+            _driver.Checker.OnAwaitSettled();
+            _driver.Apply(core => core.AwaitSettled(new()));
+        }
     }
 
     private JoinCall Join(string topic, string? key, FeedKind? feed) =>
-        new(
-            new(topic, key, NewMeta(), feed)
-            {
-                Channel = _isSocket ? new ModelSource() : null,
-                KeepsPresence = key is null && feed == FeedKind.Count,
-            },
-            kind => kind == FeedKind.None ? null : new ModelSource()
-        );
+        new(topic, key, NewMeta(), feed)
+        {
+            Channel = _isSocket ? new FeedSource() : null,
+            KeepsPresence = key is null && feed == FeedKind.Count,
+            List = feed == FeedKind.None ? null : new FeedSource(),
+        };
 
     private void Call(SlotId slot, SessionCall call)
     {
         call.ReplyTo = new ModelCall(slot, call);
-        _driver.Apply(new SessionInput.Called(slot, call), slot);
+        _driver.Checker.OnCalled((ModelCall)call.ReplyTo);
+        _driver.Apply(core => core.Call(slot, call), slot, name: call.GetType().Name);
     }
 
     private Meta NewMeta() => SessionWorld.MetaOf(_random.Next(4));

@@ -46,17 +46,15 @@ internal sealed class SessionWorld : ISessionRules
     public Refusal? RefusalOf(string topic) => BanOf([], topic, key: null) ?? (Forbidden.ContainsKey(topic) ? Denied : null);
 
     /// <summary>Answers only the questions that the attempt asks, from the present state.</summary>
-    public SessionInput Authorize(Attempt attempt)
+    /// <returns>The answer, or the exception that rejects the attempt.</returns>
+    public object Authorize(Attempt attempt)
     {
         var (spec, checks, _) = attempt.Change;
         var (answer, topic) = (attempt.Answer, (attempt.Call as RequestCall)?.Topic ?? spec!.Topic);
         if (topic is null)
         {
             var omitted = spec!.List!.Topics.Where(name => RefusalOf(name) is not null);
-            return new SessionInput.Answered(
-                attempt,
-                new() { Omitted = omitted.ToImmutableDictionary(name => name, name => RefusalOf(name)!) }
-            );
+            return new AuthorizerAnswer { Omitted = omitted.ToImmutableDictionary(name => name, name => RefusalOf(name)!) };
         }
 
         var refusal = (checks & (Checks.Join | Checks.List | Checks.Request)) != 0 ? RefusalOf(topic) : null;
@@ -68,19 +66,11 @@ internal sealed class SessionWorld : ISessionRules
             (answer, refusal) = (answer with { Meta = Stamp(spec!.Meta) }, refusal ?? (Rejects(spec.Meta) ? Denied : null));
         if (checks.HasFlag(Checks.Visibility))
             answer = answer with { IsInvisible = IsInvisible };
-        return refusal is null ? new SessionInput.Answered(attempt, answer) : new SessionInput.Failed(attempt, refusal.ToException());
+        return refusal is null ? answer : refusal.ToException();
     }
 }
 
 internal sealed record ModelPresence(Meta Meta, bool IsInvisible, bool IsServerTracked, bool IsInGrace);
-
-/// <param name="topics">Empty, except for a counts view.</param>
-internal sealed class ModelSource(params string[] topics) : IFeedSource
-{
-    public IEnumerable<string> Topics => topics;
-
-    public bool CanOmitTopics => topics.Length > 0;
-}
 
 /// <summary>A feed or an admission. The core must only pass it back, and never call it.</summary>
 internal sealed class ModelHandle(SlotId slot, string[] topics) : ITopicFollower, IDisposable

@@ -1,4 +1,4 @@
-using PresenceTracker.SignalR.Errors;
+using System.Runtime.CompilerServices;
 using PresenceTracker.SignalR.Sessions.Core;
 
 namespace PresenceTracker.Tests.SignalR.Sessions.Model;
@@ -8,13 +8,14 @@ namespace PresenceTracker.Tests.SignalR.Sessions.Model;
 /// </summary>
 internal sealed class SimulatedDriver
 {
-    private readonly Queue<SessionEffect> _effects = new();
+    private static readonly IOException Failure = new("The database is down.");
+
     private readonly List<(SessionEffect? Effect, Action Complete)> _pending = [];
     private readonly SessionWorld _world;
     private readonly Random _random;
 
     public SimulatedDriver(SessionWorld world, Random random) =>
-        (_world, _random, Checker, Core) = (world, random, new(world), new(world, new("connection"), _effects));
+        (_world, _random, Checker, Core) = (world, random, new(world), new(world, new("connection")));
 
     public SessionCore Core { get; }
 
@@ -28,14 +29,17 @@ internal sealed class SimulatedDriver
 
     /// <param name="cause">The slot that the input concerns, if it is only one.</param>
     /// <returns>The number of effects.</returns>
-    public int Apply(SessionInput input, SlotId? cause = null)
+    public int Apply(
+        Action<SessionCore> input,
+        SlotId? cause = null,
+        Slot? slot = null,
+        [CallerArgumentExpression(nameof(input))] string name = ""
+    )
     {
-        Checker.OnInput(input);
-        Core.Handle(input, _world.Now);
-        var count = _effects.Count;
-        var name = ((input as SessionInput.Called)?.Call ?? (object)input).GetType().Name;
-        Trace.Add($"{name} {cause?.Name} -> {string.Join(' ', _effects.Select(effect => effect.GetType().Name))}");
-        while (_effects.TryDequeue(out var effect))
+        Core.Handle(input, _world.Now, slot);
+        var count = Core.Effects.Count;
+        Trace.Add($"{name} {cause?.Name} -> {string.Join(' ', Core.Effects.Select(effect => effect.GetType().Name))}");
+        while (Core.Effects.TryDequeue(out var effect))
         {
             Checker.OnEffect(effect, cause);
             if (Start(effect) is { } complete)
@@ -78,16 +82,16 @@ internal sealed class SimulatedDriver
             case SessionEffect.LoadHiddenKeys load:
                 return LoadHiddenKeys(load.Epoch);
             case SessionEffect.Prepare prepare:
-                return () => Apply(Fails ? Failure(prepare.Attempt) : Prepare(prepare), prepare.Attempt.Slot.Id);
+                return () => Report<Preparation>(prepare.Attempt, Fails ? Failure : Prepare(prepare), prepare.Attempt.Slot.OnPrepared);
             case SessionEffect.Write(var attempt):
-                var written = Fails ? Failure(attempt) : Write(attempt);
-                return () => Apply(written, attempt.Slot.Id);
+                var written = Fails ? Failure : Write(attempt);
+                return () => Report<string>(attempt, written, attempt.Slot.OnWritten);
             case SessionEffect.Cleanup(var slot):
                 if (effect is SessionEffect.Untrack(_, var spec))
                     _world.Presences.Remove((spec.Topic!, spec.Key!));
-                return () => Apply(new SessionInput.CleanedUp(slot, Error: null), slot.Id);
+                return () => Apply(_ => slot.Content.OnCleanedUp(error: null), slot.Id, slot);
             case SessionEffect.StartTimer(var slot, _):
-                return () => Apply(new SessionInput.TimerFired(slot), slot.Id);
+                return () => Apply(_ => slot.OnTimer(), slot.Id, slot);
             case SessionEffect.StartLeaveGrace:
                 foreach (var (id, presence) in _world.Presences.ToList())
                     _world.Presences[id] = presence with { IsInGrace = true };
@@ -97,42 +101,46 @@ internal sealed class SimulatedDriver
         return null;
     }
 
-    private static SessionInput Failure(Attempt attempt) => new SessionInput.Failed(attempt, new IOException("The database is down."));
+    /// <param name="outcome">The result of a step, or its exception.</param>
+    private void Report<T>(Attempt attempt, object outcome, Action<Attempt, T> onResult) =>
+        Apply(
+            outcome is T result ? _ => onResult(attempt, result) : _ => attempt.Slot.OnFailed(attempt, (Exception)outcome),
+            attempt.Slot.Id,
+            attempt.Slot,
+            outcome.GetType().Name
+        );
 
     private Action Authorize(Attempt attempt)
     {
-        var (answer, version, slot) = (Fails ? Failure(attempt) : _world.Authorize(attempt), _world.Version, attempt.Slot.Id);
+        var (answer, version, slot) = (Fails ? Failure : _world.Authorize(attempt), _world.Version, attempt.Slot.Id);
         return () =>
         {
             var isCurrentRecheck = attempt.Call is null && version == _world.Version && attempt.Slot.Attempt == attempt;
-            Apply(answer, slot);
+            Report<AuthorizerAnswer>(attempt, answer, attempt.Slot.OnAnswered);
             if (isCurrentRecheck)
-                Checker.CheckMuted(feed =>
-                    feed.Slot == slot && (answer is SessionInput.Failed || feed.Topics.Any(_world.Forbidden.ContainsKey))
-                );
+                Checker.CheckMuted(feed => feed.Slot == slot && (answer is Exception || feed.Topics.Any(_world.Forbidden.ContainsKey)));
         };
     }
 
     private Action LoadHiddenKeys(int epoch)
     {
         var version = _world.Version;
-        SessionInput result = Fails
-            ? new SessionInput.HiddenKeysFailed(epoch, Refusal.CheckFailed)
-            : new SessionInput.HiddenKeysLoaded(epoch, HiddenKeys.Of(_world.Blocked));
+        var keys = Fails ? null : HiddenKeys.Of(_world.Blocked);
         return () =>
         {
-            SessionChecker.Require(Apply(result) == 0 || version == _world.Version, "An outdated load of hidden keys had an effect");
-            Checker.CheckMuted(_ => version == _world.Version && result is SessionInput.HiddenKeysFailed);
+            var effects = Apply(core => core.OnHiddenKeysLoaded(epoch, keys));
+            SessionChecker.Require(effects == 0 || version == _world.Version, "An outdated load of hidden keys had an effect");
+            Checker.CheckMuted(_ => version == _world.Version && keys is null);
         };
     }
 
-    private SessionInput Prepare(SessionEffect.Prepare prepare)
+    private Preparation Prepare(SessionEffect.Prepare prepare)
     {
         var (attempt, list, messages) = prepare;
         var admission = attempt.NeedsAdmission ? Checker.Acquire(attempt.Slot.Id, []) : null;
-        return new SessionInput.Prepared(attempt, new(Open(list), Open(messages), admission));
+        return new(Open(list), Open(messages), admission);
 
-        ModelHandle? Open(IFeedSource? source) =>
+        ModelHandle? Open(FeedSource? source) =>
             source is null
                 ? null
                 : Checker.Acquire(
@@ -141,7 +149,7 @@ internal sealed class SimulatedDriver
                 );
     }
 
-    private SessionInput Write(Attempt attempt)
+    private object Write(Attempt attempt)
     {
         var (spec, isTrack) = (attempt.Change.Next!, attempt.Change.Write == PresenceWrite.Track);
         var id = (spec.Topic!, spec.Key!);
@@ -153,7 +161,7 @@ internal sealed class SimulatedDriver
                 !isTrack && before!.IsInGrace
             );
         else if (attempt.Call is not null)
-            return new SessionInput.Failed(attempt, TopicCall.NotJoined(spec.Topic!));
-        return new SessionInput.Written(attempt, "ref");
+            return TopicCall.NotJoined(spec.Topic!);
+        return "ref";
     }
 }
