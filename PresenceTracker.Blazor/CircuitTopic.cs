@@ -90,6 +90,7 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
         }
         catch (PresenceRefusedException refused)
         {
+            _session.OnRefused(Refusal.Of(refused), topic, key);
             await RemoveAsync(Refusal.Of(refused)).ConfigureAwait(false);
         }
         catch (PresenceException failure)

@@ -2,12 +2,12 @@ using System.Collections.Concurrent;
 using System.Text.Json;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.Logging;
-using PresenceTracker.Diagnostics;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.SignalR.Client.Connections;
 using PresenceTracker.SignalR.Errors;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Sessions;
+using PresenceTracker.SignalR.Sessions.Inspection;
 
 namespace PresenceTracker.Blazor;
 
@@ -15,7 +15,7 @@ namespace PresenceTracker.Blazor;
 internal sealed partial class CircuitViewConnection : IViewClient
 {
     private readonly CircuitClient _page;
-    private readonly BackgroundTasks _background;
+    private readonly ClientSession _session;
     private readonly ConnectionViews _views;
     private readonly Action<string, JsonElement[]> _raise;
     private readonly ILogger _logger;
@@ -29,7 +29,7 @@ internal sealed partial class CircuitViewConnection : IViewClient
     public CircuitViewConnection(CircuitClient page, TopicFeeds feeds, Action<string, JsonElement[]> raise, ILogger logger)
     {
         var session = page.GetOrStartSession();
-        (_page, _background, _views, _raise, _logger) = (page, session.Registry.Background, new(session, feeds, this), raise, logger);
+        (_page, _session, _views, _raise, _logger) = (page, session, new(session, feeds, this), raise, logger);
         page.SessionClosed += Close;
         if (session.CloseReason is { } reason)
             Close(reason);
@@ -60,6 +60,7 @@ internal sealed partial class CircuitViewConnection : IViewClient
             if (refusal is null)
                 LogViewFailed(failure);
             refusal ??= Refusal.Internal;
+            _session.OnRefused(refusal, arguments is [_, JsonElement view] ? RejectionLog.TextIn(view, "topic") : null);
             throw new HubException(refusal.Message).WithCode(refusal.Code.ToString());
         }
     }
@@ -91,7 +92,7 @@ internal sealed partial class CircuitViewConnection : IViewClient
 
         _page.SessionClosed -= Close;
         var unwatching = Task.WhenAll(_hasDataById.Keys.Select(_views.UnwatchAsync));
-        _background.Observe(nameof(CircuitViewConnection), ReportClosedAsync(unwatching, reason));
+        _session.Registry.Background.Observe(nameof(CircuitViewConnection), ReportClosedAsync(unwatching, reason));
     }
 
     private static JsonElement NoticeOf(Refusal reason) => JsonElement.Parse(PresencePayload.Notice(reason).Utf8);

@@ -138,6 +138,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
         }
         catch (PresenceException rejected)
         {
+            session.OnRefused(new(rejected.Code, rejected.Message), topic, key);
             Observe(ShowRefusalAsync(rejected.Code, rejected.Message, end));
         }
     }

@@ -2,8 +2,6 @@ using System.Security.Claims;
 using System.Security.Cryptography;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.DependencyInjection.Extensions;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using PresenceTracker.SignalR.Hubs;
 
@@ -42,8 +40,6 @@ internal sealed class SignOuts
     public event Action<string>? Added;
 
     public long Timestamp => _time.GetTimestamp();
-
-    public static void AddTo(IServiceCollection services) => services.AddHostedService<Starter>().TryAddSingleton<SignOuts>();
 
     /// <returns>A hash, because the claim can be long or secret. Empty if the user has no such claim.</returns>
     public static string SignInIdOf(ClaimsPrincipal user) =>
@@ -97,17 +93,5 @@ internal sealed class SignOuts
         }
 
         Added?.Invoke(userId);
-    }
-
-    /// <summary>Makes a node record sign-outs before its first client arrives. The tracker must not start before the host.</summary>
-    private sealed class Starter(IServiceProvider services) : IHostedService
-    {
-        public Task StartAsync(CancellationToken cancellationToken)
-        {
-            services.GetService<IHostApplicationLifetime>()?.ApplicationStarted.Register(() => services.GetRequiredService<SignOuts>());
-            return Task.CompletedTask;
-        }
-
-        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 }

@@ -20,4 +20,7 @@ public sealed class PresenceApiOptions
     /// 16,384.
     /// </summary>
     public int EventStreamsMax { get; set; } = 16_384;
+
+    /// <summary>Set by a standalone server without credentials, on which every caller is an operator.</summary>
+    internal bool HasOpenAdminPage { get; set; }
 }

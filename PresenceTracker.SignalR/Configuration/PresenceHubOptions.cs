@@ -215,6 +215,9 @@ public sealed class PresenceHubOptions
     /// </remarks>
     internal TimeSpan OpenConnectionsTimeout { get; set; } = TimeSpan.FromSeconds(1);
 
+    /// <summary>How long an operator waits for each node's report about a user.</summary>
+    internal TimeSpan InspectionTimeout { get; set; } = TimeSpan.FromSeconds(2);
+
     internal bool HasUserIdSelector => _userIdSelector is not null;
 
     internal RequiredMetas RequiredMetas { get; } = new();

@@ -31,20 +31,24 @@ internal static class BanEndpoints
             .WithSummary("Lifts a key's ban from the given topic. If no topic is given, lifts the ban that covers all topics.");
     }
 
-    private static Ok<BanList> List(string? key, Tracker tracker, HttpContext context)
+    /// <summary>Returns the active bans of the keys that match.</summary>
+    public static IEnumerable<BanRow> Find(Func<string, bool> matches, Tracker tracker, HttpContext context)
     {
         var now = (context.RequestServices.GetService<TimeProvider>() ?? TimeProvider.System).GetUtcNow();
-        var bans = (
+        return (
             from presence in tracker.List(Tracker.BansTopic)
             where presence.Key.StartsWith(PresenceBan.KeyPrefix, StringComparison.Ordinal)
             let banned = presence.Key[PresenceBan.KeyPrefix.Length..]
-            where key is null || banned == key
+            where matches(banned)
             let ban = presence.Meta.As<PresenceBan>()
             where ban is not null && ban.Until > now
             select new BanRow(banned, ban!.Topic, ban.Until, ban.Reason)
-        )
-            .Distinct()
-            .ToList();
+        ).Distinct();
+    }
+
+    private static Ok<BanList> List(string? key, Tracker tracker, HttpContext context)
+    {
+        var bans = Find(banned => key is null || banned == key, tracker, context).ToList();
         return TypedResults.Ok(new BanList(bans.Count, [.. bans.Take(ListedMax)]));
     }
 

@@ -8,7 +8,7 @@ namespace Microsoft.AspNetCore.Builder;
 public static class PresenceApiEndpoints
 {
     /// <summary>
-    /// Maps <c>/api/topics</c>, <c>/api/presences</c>, <c>/api/keys</c>, <c>/api/events</c>, <c>/api/bans</c> and <c>/api/nodes</c>.
+    /// Maps the routes below <c>/api</c>: topics, presences, keys, events, bans, last-seen, connections and nodes.
     /// Requires <see cref="Microsoft.Extensions.DependencyInjection.PresenceApiServiceCollectionExtensions.AddPresenceApi"/>.
     /// </summary>
     /// <remarks>It also works in a route group and under a path base.</remarks>
@@ -42,6 +42,7 @@ public static class PresenceApiEndpoints
         withKey.MapBulk();
         withKey.MapOperators();
         withKey.MapBans();
+        withKey.MapUserConnections();
         withKey.MapForgetLastSeen();
         return group;
     }

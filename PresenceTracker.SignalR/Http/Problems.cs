@@ -59,9 +59,15 @@ internal sealed class ProblemsFilter(IServiceProvider services) : IEndpointFilte
         }
         catch (Exception failure) when (Problems.IsReportable(failure))
         {
+            var http = context.HttpContext;
             if (failure is PresenceException known)
-                services.GetRequiredService<SessionRegistry>().Metrics.Refused(known.Code);
-            return Problems.From(failure, context.HttpContext.Response);
+                services.GetRequiredService<SessionRegistry>().Rejections.Refused(http, Refusal.Of(known), Name("topic"), Name("key"));
+            return Problems.From(failure, http.Response);
         }
+
+        string? Name(string parameter) =>
+            context.HttpContext.Request.RouteValues[parameter] is string value && PathName.TryParse(value, null, out var name)
+                ? name.Value
+                : null;
     }
 }

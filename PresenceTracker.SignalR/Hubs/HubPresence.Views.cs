@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Microsoft.AspNetCore.SignalR;
 using PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Sessions.Inspection;
 
 namespace PresenceTracker.SignalR.Hubs;
 
@@ -14,14 +15,14 @@ public sealed partial class HubPresence
     /// <param name="key">Null for the id of the authenticated user.</param>
     /// <returns>The ref of the presence.</returns>
     public Task<string> JoinWithoutListAsync(HubCallerContext connection, string topic, string? key, Meta? meta = null) =>
-        CallAsync(connection, () =>
+        CallAsync(connection, (topic, key), () =>
             OfAnyProtocol(connection).JoinAsync(topic, key, meta ?? Meta.Empty, CallOrigin.Application, FeedKind.None)
         );
 
     /// <summary>Joins the topic without sending the client its presence list. The meta is serialized from an object.</summary>
     /// <inheritdoc cref="JoinWithoutListAsync(HubCallerContext, string, string?, Meta?)"/>
     public Task<string> JoinWithoutListAsync<TMeta>(HubCallerContext connection, string topic, string? key, TMeta meta) =>
-        CallAsync(connection, () =>
+        CallAsync(connection, (topic, key), () =>
             OfAnyProtocol(connection).JoinAsync(topic, key, _tracker.CreateMeta(meta), CallOrigin.Application, FeedKind.None)
         );
 
@@ -33,7 +34,7 @@ public sealed partial class HubPresence
     /// <param name="id">The name of the view on this connection: 1 to 64 characters.</param>
     /// <param name="query">The sort field, the group field and the culture default to those of <see cref="PresenceHubOptions"/>.</param>
     public Task WatchViewAsync(HubCallerContext connection, string id, ViewQuery query) =>
-        CallAsync(connection, () => Of(connection).Views.WatchAsync(id, query));
+        CallAsync(connection, (query?.Topic, null), () => Of(connection).Views.WatchAsync(id, query!));
 
     /// <inheritdoc cref="WatchViewAsync(HubCallerContext, string, ViewQuery)" path="/summary"/>
     /// <param name="id">The name of the view on this connection: 1 to 64 characters.</param>
@@ -48,12 +49,16 @@ public sealed partial class HubPresence
     /// the topic, whatever the offset is, and a preview shows users of each counted topic.
     /// </param>
     public Task WatchViewAsync(HubCallerContext connection, string id, JsonElement query, bool allowExtendedQueries) =>
-        CallAsync(connection, () => Of(connection).Views.WatchAsync(id, ViewQueryJson.Parse(query, allowExtendedQueries)));
+        CallAsync(connection, (RejectionLog.TextIn(query, "topic"), null), () =>
+            Of(connection).Views.WatchAsync(id, ViewQueryJson.Parse(query, allowExtendedQueries))
+        );
 
     /// <summary>Closes a view. Does nothing if the connection has no view with this id.</summary>
     public Task UnwatchViewAsync(HubCallerContext connection, string id) =>
-        CallAsync(connection, () => Of(connection).Views.UnwatchAsync(id));
+        CallAsync(connection, default, () => Of(connection).Views.UnwatchAsync(id));
 
-    internal Task<string> JoinWithoutListAsClientAsync(HubCallerContext connection, string topic, string? key, Meta meta) =>
-        CallAsync(connection, () => OfAnyProtocol(connection).JoinAsync(topic, key, meta, CallOrigin.Client, FeedKind.None));
+    internal Task<string> JoinWithoutListAsClientAsync(HubCallerContext connection, string topic, string? key, JsonElement? meta) =>
+        CallAsync(connection, (topic, key), () =>
+            OfAnyProtocol(connection).JoinAsync(topic, key, PresenceHub.MetaOf(meta), CallOrigin.Client, FeedKind.None)
+        );
 }

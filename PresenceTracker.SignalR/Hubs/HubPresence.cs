@@ -1,7 +1,9 @@
+using System.Text.Json;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Sessions.Inspection;
 
 namespace PresenceTracker.SignalR.Hubs;
 
@@ -23,10 +25,10 @@ public sealed partial class HubPresence
 {
     private readonly Tracker _tracker;
     private readonly HubConnections _connections;
-    private readonly SessionMetrics _metrics;
+    private readonly RejectionLog _rejections;
 
     internal HubPresence(Tracker tracker, HubConnections connections, SessionRegistry sessions) =>
-        (_tracker, _connections, _metrics) = (tracker, connections, sessions.Metrics);
+        (_tracker, _connections, _rejections) = (tracker, connections, sessions.Rejections);
 
     /// <summary>
     /// Adds the key to the topic's presence list, and sends the client that list and every later change. If the connection has already
@@ -35,12 +37,12 @@ public sealed partial class HubPresence
     /// <param name="key">Null for the id of the authenticated user.</param>
     /// <returns>The ref of the presence.</returns>
     public Task<string> JoinAsync(HubCallerContext connection, string topic, string? key, Meta? meta = null) =>
-        CallAsync(connection, () => Of(connection).JoinAsync(topic, key, meta ?? Meta.Empty, CallOrigin.Application));
+        CallAsync(connection, (topic, key), () => Of(connection).JoinAsync(topic, key, meta ?? Meta.Empty, CallOrigin.Application));
 
     /// <summary>Joins the topic with a meta that is serialized from an object.</summary>
     /// <inheritdoc cref="JoinAsync(HubCallerContext, string, string?, Meta?)"/>
     public Task<string> JoinAsync<TMeta>(HubCallerContext connection, string topic, string? key, TMeta meta) =>
-        CallAsync(connection, () => Of(connection).JoinAsync(topic, key, _tracker.CreateMeta(meta), CallOrigin.Application));
+        CallAsync(connection, (topic, key), () => Of(connection).JoinAsync(topic, key, _tracker.CreateMeta(meta), CallOrigin.Application));
 
     /// <summary>
     /// Adds the key to the topic's presence list, or replaces its meta, without sending anything to the client. Use it if your client has
@@ -53,14 +55,18 @@ public sealed partial class HubPresence
     /// <param name="key">Null for the id of the authenticated user.</param>
     /// <returns>The ref of the presence.</returns>
     public Task<string> TrackAsync(HubCallerContext connection, string topic, string? key = null, Meta? meta = null) =>
-        CallAsync(connection, () => OfAnyProtocol(connection).JoinAsync(topic, key, meta ?? Meta.Empty, CallOrigin.ServerTracking));
+        CallAsync(connection, (topic, key), () =>
+            OfAnyProtocol(connection).JoinAsync(topic, key, meta ?? Meta.Empty, CallOrigin.ServerTracking)
+        );
 
     /// <summary>
     /// Adds the key to the topic's presence list without sending anything to the client. The meta is serialized from an object.
     /// </summary>
     /// <inheritdoc cref="TrackAsync(HubCallerContext, string, string?, Meta?)"/>
     public Task<string> TrackAsync<TMeta>(HubCallerContext connection, string topic, string? key, TMeta meta) =>
-        CallAsync(connection, () => OfAnyProtocol(connection).JoinAsync(topic, key, _tracker.CreateMeta(meta), CallOrigin.ServerTracking));
+        CallAsync(connection, (topic, key), () =>
+            OfAnyProtocol(connection).JoinAsync(topic, key, _tracker.CreateMeta(meta), CallOrigin.ServerTracking)
+        );
 
     /// <summary>
     /// Sends the client the topic's presence list and every later change, without adding the client to the list. Ends its presence in the
@@ -75,7 +81,9 @@ public sealed partial class HubPresence
     /// </summary>
     /// <remarks>Prefer a counts view, which counts many topics: pass <c>ViewQuery.ForCounts</c> to <c>WatchViewAsync</c>.</remarks>
     public Task WatchCountAsync(HubCallerContext connection, string topic) =>
-        CallAsync(connection, () => Of(connection).JoinAsync(new(topic, Key: null, Meta.Empty, FeedKind.Count) { KeepsPresence = true }));
+        CallAsync(connection, (topic, null), () =>
+            Of(connection).JoinAsync(new(topic, Key: null, Meta.Empty, FeedKind.Count) { KeepsPresence = true })
+        );
 
     /// <summary>
     /// Replaces the meta of the connection's presence. An equal meta changes nothing. Of several updates within
@@ -83,30 +91,32 @@ public sealed partial class HubPresence
     /// </summary>
     /// <returns>The ref of the presence. It is new if a different meta was published.</returns>
     public Task<string> UpdateAsync(HubCallerContext connection, string topic, Meta meta) =>
-        CallAsync(connection, () => OfAnyProtocol(connection).UpdateAsync(topic, meta, CallOrigin.Application));
+        CallAsync(connection, (topic, null), () => OfAnyProtocol(connection).UpdateAsync(topic, meta, CallOrigin.Application));
 
     /// <inheritdoc cref="UpdateAsync(HubCallerContext, string, Meta)"/>
     public Task<string> UpdateAsync<TMeta>(HubCallerContext connection, string topic, TMeta meta) =>
-        CallAsync(connection, () => OfAnyProtocol(connection).UpdateAsync(topic, _tracker.CreateMeta(meta), CallOrigin.Application));
+        CallAsync(connection, (topic, null), () =>
+            OfAnyProtocol(connection).UpdateAsync(topic, _tracker.CreateMeta(meta), CallOrigin.Application)
+        );
 
     /// <summary>
     /// Ends the connection's presence in the topic immediately, and stops sending the client the topic's presence changes and messages.
     /// </summary>
     public Task LeaveAsync(HubCallerContext connection, string topic) =>
-        CallAsync(connection, () => OfAnyProtocol(connection).LeaveAsync(topic, CallOrigin.Application));
+        CallAsync(connection, (topic, null), () => OfAnyProtocol(connection).LeaveAsync(topic, CallOrigin.Application));
 
     /// <summary>
     /// Returns the topic's presence list in the format of <c>presence_state</c>. The connection does not need to have joined.
     /// </summary>
     public Task<object> ListAsync(HubCallerContext connection, string topic) =>
-        CallAsync(connection, async () => (object)await Of(connection).ListAsync(topic));
+        CallAsync(connection, (topic, null), async () => (object)await Of(connection).ListAsync(topic));
 
     /// <summary>
     /// Subscribes to a friends list. Sends <c>keys_state(keys)</c> with the keys that are online in any topic, and then
     /// <c>keys_diff({online, offline})</c>. Another call replaces the keys, and an empty list ends the subscription.
     /// </summary>
     public Task SubscribeKeysAsync(HubCallerContext connection, IReadOnlyCollection<string> keys) =>
-        CallAsync(connection, () => Of(connection).Keys.WatchAsync(keys));
+        CallAsync(connection, default, () => Of(connection).Keys.WatchAsync(keys));
 
     /// <summary>
     /// Like <see cref="SubscribeKeysAsync"/>, for a list that arrives in parts. Keys that the authorizer rejects appear offline instead of
@@ -116,18 +126,18 @@ public sealed partial class HubPresence
     /// <param name="offset">The number of keys in the earlier parts. 0 starts a new list.</param>
     /// <param name="total">The length of the whole list, at most <see cref="PresenceHubOptions.KeysMax"/>.</param>
     public Task WatchKeysAsync(HubCallerContext connection, IReadOnlyCollection<string> keys, int offset, int total) =>
-        CallAsync(connection, () => Of(connection).Keys.WatchAsync(keys, offset, total));
+        CallAsync(connection, default, () => Of(connection).Keys.WatchAsync(keys, offset, total));
 
     /// <summary>Returns whether each key is online in any topic.</summary>
     /// <remarks>Prefer the client's friends list, which stays up to date. In server code, use <c>Tracker.IsOnline</c>.</remarks>
     public Task<IReadOnlyDictionary<string, bool>> IsOnlineAsync(HubCallerContext connection, IReadOnlyCollection<string> keys) =>
-        CallAsync(connection, () => Of(connection).Keys.LookUpAsync(keys, _tracker.IsOnline));
+        CallAsync(connection, default, () => Of(connection).Keys.LookUpAsync(keys, _tracker.IsOnline));
 
     /// <summary>
     /// Returns the seconds since each key was last online: 0 if it is online, null if unknown. See <see cref="Tracker.LastSeen"/>.
     /// </summary>
     public Task<IReadOnlyDictionary<string, long?>> SecondsSinceSeenAsync(HubCallerContext connection, IReadOnlyCollection<string> keys) =>
-        CallAsync(connection, () => Of(connection).Keys.LookUpAsync<long?>(keys, _tracker.SecondsSinceSeenAsync));
+        CallAsync(connection, default, () => Of(connection).Keys.LookUpAsync<long?>(keys, _tracker.SecondsSinceSeenAsync));
 
     /// <summary>
     /// Sends a message to the topic's listeners on every node, subject to the authorizer and the message rate limits. The sender is the
@@ -136,18 +146,18 @@ public sealed partial class HubPresence
     /// <param name="name">The message's name, such as <c>typing</c>.</param>
     /// <param name="payload">Any value that can be serialized to JSON.</param>
     public Task SendAsync<TPayload>(HubCallerContext connection, string topic, string name, TPayload payload) =>
-        CallAsync(connection, () => Of(connection).SendAsync(topic, name, payload));
+        CallAsync(connection, (topic, null), () => Of(connection).SendAsync(topic, name, payload));
 
     /// <summary>
     /// Sends the client every later message of the topic, as <c>presence_message(topic, {name, payload, sender})</c>. The connection does
     /// not need to have joined.
     /// </summary>
     public Task ListenAsync(HubCallerContext connection, string topic) =>
-        CallAsync(connection, () => Of(connection).ListenAsync(topic, _connections.Of(connection)));
+        CallAsync(connection, (topic, null), () => Of(connection).ListenAsync(topic, _connections.Of(connection)));
 
     /// <summary>Stops sending the topic's messages to the connection.</summary>
     public Task UnlistenAsync(HubCallerContext connection, string topic) =>
-        CallAsync(connection, () => Of(connection).CallAsync(topic, new UnlistenCall()));
+        CallAsync(connection, (topic, null), () => Of(connection).CallAsync(topic, new UnlistenCall()));
 
     /// <summary>
     /// Enables three events for this client: <c>presence_ended(topic, {subscription, reason, code})</c>, <c>presence_missed(topic)</c> and
@@ -155,37 +165,40 @@ public sealed partial class HubPresence
     /// subscriptions or drops messages for the client.
     /// </summary>
     public Task EnableNoticesAsync(HubCallerContext connection) =>
-        CallAsync(connection, () => Task.FromResult(_connections.Of(connection).WantsNotices = true));
+        CallAsync(connection, default, () => Task.FromResult(_connections.Of(connection).WantsNotices = true));
 
     internal Task<double?> RenewTokenAsync(HubCallerContext connection, string? token) =>
-        CallAsync(connection, () => _connections.OfAnyProtocol(connection).RenewTokenAsync(token));
+        CallAsync(connection, default, () => _connections.OfAnyProtocol(connection).RenewTokenAsync(token));
 
-    internal Task<string> JoinAsClientAsync(HubCallerContext connection, string topic, string? key, Meta meta) =>
-        CallAsync(connection, () => Of(connection).JoinAsync(topic, key, meta));
+    internal Task<string> JoinAsClientAsync(HubCallerContext connection, string topic, string? key, JsonElement? meta) =>
+        CallAsync(connection, (topic, key), () => Of(connection).JoinAsync(topic, key, PresenceHub.MetaOf(meta)));
 
     internal Task WatchAsClientAsync(HubCallerContext connection, string topic) => WatchListAsync(connection, topic, CallOrigin.Client);
 
-    internal Task<string> UpdateAsClientAsync(HubCallerContext connection, string topic, Meta meta) =>
-        CallAsync(connection, () => OfAnyProtocol(connection).UpdateAsync(topic, meta));
+    internal Task<string> UpdateAsClientAsync(HubCallerContext connection, string topic, JsonElement? meta) =>
+        CallAsync(connection, (topic, null), () => OfAnyProtocol(connection).UpdateAsync(topic, PresenceHub.MetaOf(meta)));
 
     internal Task LeaveAsClientAsync(HubCallerContext connection, string topic) =>
-        CallAsync(connection, () => OfAnyProtocol(connection).LeaveAsync(topic));
+        CallAsync(connection, (topic, null), () => OfAnyProtocol(connection).LeaveAsync(topic));
 
     private Task WatchListAsync(HubCallerContext connection, string topic, CallOrigin origin) =>
-        CallAsync(connection, () => Of(connection).JoinAsync(new(topic, Key: null, Meta.Empty, FeedKind.Members) { Origin = origin }));
+        CallAsync(connection, (topic, null), () =>
+            Of(connection).JoinAsync(new(topic, Key: null, Meta.Empty, FeedKind.Members) { Origin = origin })
+        );
 
     private ConnectionPresences Of(HubCallerContext connection) => _connections.Of(connection).Presences;
 
     private ConnectionPresences OfAnyProtocol(HubCallerContext connection) => _connections.OfAnyProtocol(connection).Presences;
 
-    private Task CallAsync(HubCallerContext connection, Func<Task> call) => CallAsync(connection, async () =>
+    private Task CallAsync(HubCallerContext connection, (string? Topic, string? Key) subject, Func<Task> call) =>
+        CallAsync(connection, subject, async () =>
         {
             await call();
             return true;
         });
 
     // SignalR hides the message of any other exception from the client.
-    private async Task<T> CallAsync<T>(HubCallerContext connection, Func<Task<T>> call)
+    private async Task<T> CallAsync<T>(HubCallerContext connection, (string? Topic, string? Key) subject, Func<Task<T>> call)
     {
         try
         {
@@ -211,9 +224,19 @@ public sealed partial class HubPresence
             // Not an error of the server, and SignalR would log it as one.
             throw Refusal.ConnectionClosed.ToHubException();
         }
-        catch (Exception failure) when (Refusal.Of(failure) is { } refusal)
+        catch (Exception failure) when (failure is not HubException)
         {
-            _metrics.Refused(refusal.Code);
+            // SignalR logs an unexpected exception, such as the authorizer's.
+            var refusal = Refusal.Of(failure);
+            _rejections.Refused(
+                connection.ConnectionId,
+                connection.UserIdentifier,
+                refusal ?? Refusal.Internal,
+                subject.Topic,
+                subject.Key
+            );
+            if (refusal is null)
+                throw;
             throw refusal.ToHubException();
         }
     }

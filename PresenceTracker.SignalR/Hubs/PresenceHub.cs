@@ -23,8 +23,7 @@ public class PresenceHub(HubPresence presence) : Hub
     /// <param name="key">Null for the id of the authenticated user.</param>
     /// <param name="meta">A JSON object; null for an empty one.</param>
     /// <returns>The ref of the presence.</returns>
-    public virtual Task<string> Join(string topic, string? key, JsonElement? meta) =>
-        presence.JoinAsClientAsync(Context, topic, key, ParseMeta(meta));
+    public virtual Task<string> Join(string topic, string? key, JsonElement? meta) => presence.JoinAsClientAsync(Context, topic, key, meta);
 
     /// <summary>Like <see cref="Join"/>, but sends the client no presence list.</summary>
     /// <remarks>
@@ -34,7 +33,7 @@ public class PresenceHub(HubPresence presence) : Hub
     /// <inheritdoc cref="Join"/>
     [HubMethodName(MethodAliasProtocol.Prefix + nameof(TrackPresence))]
     public virtual Task<string> TrackPresence(string topic, string? key, JsonElement? meta) =>
-        presence.JoinWithoutListAsClientAsync(Context, topic, key, ParseMeta(meta));
+        presence.JoinWithoutListAsClientAsync(Context, topic, key, meta);
 
     /// <inheritdoc cref="HubPresence.WatchViewAsync(HubCallerContext, string, JsonElement)"/>
     /// <remarks>
@@ -56,7 +55,7 @@ public class PresenceHub(HubPresence presence) : Hub
     public virtual Task WatchCount(string topic) => presence.WatchCountAsync(Context, topic);
 
     /// <inheritdoc cref="HubPresence.UpdateAsync(HubCallerContext, string, Meta)"/>
-    public virtual Task<string> Update(string topic, JsonElement? meta) => presence.UpdateAsClientAsync(Context, topic, ParseMeta(meta));
+    public virtual Task<string> Update(string topic, JsonElement? meta) => presence.UpdateAsClientAsync(Context, topic, meta);
 
     /// <inheritdoc cref="HubPresence.LeaveAsync"/>
     public virtual Task Leave(string topic) => presence.LeaveAsClientAsync(Context, topic);
@@ -121,17 +120,4 @@ public class PresenceHub(HubPresence presence) : Hub
         meta is { ValueKind: not JsonValueKind.Null } given ? Metas.Parse(JsonMarshal.GetRawUtf8Value(given)) : Meta.Empty;
 
     private static bool IsOverridden(Delegate method) => method.Method.DeclaringType != typeof(PresenceHub);
-
-    // SignalR hides the message of any other exception from the client.
-    private static Meta ParseMeta(JsonElement? meta)
-    {
-        try
-        {
-            return MetaOf(meta);
-        }
-        catch (InvalidMetaException refused)
-        {
-            throw Refusal.Of(refused).ToHubException();
-        }
-    }
 }

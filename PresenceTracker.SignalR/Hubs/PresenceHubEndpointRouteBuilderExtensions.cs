@@ -5,6 +5,7 @@ using Microsoft.Extensions.Options;
 using PresenceTracker;
 using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.SignalR.Sessions.Inspection;
 using PresenceTracker.SignalR.Socket;
 
 namespace Microsoft.AspNetCore.Builder;
@@ -64,12 +65,12 @@ public static class PresenceHubEndpointRouteBuilderExtensions
     }
 
     private static Task CheckExpiryAsync(HttpContext context, RequestDelegate next) =>
-        HubCredentials.TryStore(context) ? next(context) : Credentials.Expired.ToProblem(context.Response).ExecuteAsync(context);
+        HubCredentials.TryStore(context) ? next(context) : RejectionLog.RejectAsync(context, Credentials.Expired);
 
     // A request with an id belongs to a connection. Its session closes it, and a poll must still be able to fetch the reason.
     private static Task CheckSignOutAsync(HttpContext context, RequestDelegate next) =>
         !context.Request.Query.ContainsKey("id") && SignOuts.RefusalOf(context) is { } signedOut
-            ? signedOut.ToProblem(context.Response).ExecuteAsync(context)
+            ? RejectionLog.RejectAsync(context, signedOut)
             : next(context);
 
     private static Task CheckApiKeyAsync(HttpContext context, RequestDelegate next)

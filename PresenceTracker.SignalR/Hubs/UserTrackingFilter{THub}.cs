@@ -48,7 +48,7 @@ internal sealed class UserTrackingFilter<THub>(
             && Bans.RefusalOf(tracker, _options.Topic, userId) is { } ban
         )
         {
-            client.Session.Registry.Metrics.Refused(ban.Code);
+            client.Session.OnRefused(ban, topic: null);
             throw ban.ToHubException();
         }
 
@@ -125,7 +125,7 @@ internal sealed class UserTrackingFilter<THub>(
         }
         catch (PresenceException failure)
         {
-            client.Session.Registry.Metrics.Refused(failure.Code);
+            client.Session.OnRefused(Refusal.Of(failure), _options.Topic);
             _log.NotListed($"{failure.Code}", _options.Topic, failure.Message);
             var isTransient = failure.Code is PresenceErrorCode.Unavailable or PresenceErrorCode.Overloaded or PresenceErrorCode.Timeout;
             return new(isTransient ? Outcome.Retry : Outcome.Done);

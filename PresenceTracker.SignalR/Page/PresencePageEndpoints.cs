@@ -47,6 +47,7 @@ public static class PresencePageEndpoints
         data.MapTopicList(pattern + " ");
         data.MapOperators(pattern + " ", skipAuthorizer: true);
         data.MapBans(pattern + " ");
+        data.MapUserConnections(pattern + " ");
         data.MapNodes(pattern + " ");
         return page;
     }

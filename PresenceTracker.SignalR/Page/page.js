@@ -6,6 +6,7 @@ const PAGE_SIZE = 100;
 // The most rooms that the node returns in one response.
 const ROOMS_MAX = 1_000;
 const KEY = 'presence-api-key';
+const ACTIONS = { rejected: 'A request was rejected', ended: 'A subscription was ended', closed: 'The connection was closed' };
 
 const at = id => document.getElementById(id);
 const number = value => value.toLocaleString('en');
@@ -102,6 +103,65 @@ async function showPresences() {
         all === 0 ? `No presences ${where}.` : `${number(all)} ${all === 1 ? 'presence' : 'presences'} ${where}${all > 200 ? ', of which 200 are shown' : ''}.`;
 }
 
+const item = text => Object.assign(document.createElement('li'), { textContent: text });
+const time = value => new Date(value).toLocaleString();
+
+function describe({ kind, topic, key, state, receives, waitsForAuthorizer, omitted }) {
+    const name = kind === 'Friends' ? 'friends list' : `${kind === 'View' ? 'view of ' : ''}${topic ?? 'several rooms'}`;
+    const notes = [
+        key === null || state === 'watching' ? state : `${state} as ${key}`,
+        !receives && state !== 'pending' && 'receives nothing',
+        waitsForAuthorizer && 'waits for the authorizer',
+        omitted > 0 && `${number(omitted)} forbidden and omitted`];
+    return `${name}: ${notes.filter(Boolean).join(', ')}`;
+}
+
+function subscriptionsOf({ subscriptions, subscriptionCount, hiddenKeys, hiddenKeyCount }) {
+    const list = document.createElement('ul');
+    const more = (all, listed) => all > listed.length ? [`and ${number(all - listed.length)} more`] : [];
+    list.append(...[...subscriptions.map(describe), ...more(subscriptionCount, subscriptions)].map(item));
+    return {
+        content: subscriptionCount === 0 ? 'none' : list,
+        small: hiddenKeyCount === 0 ? undefined : `Cannot see ${[...hiddenKeys, ...more(hiddenKeyCount, hiddenKeys)].join(', ')}`,
+    };
+}
+
+function findingsOf({ key, count: all, connections, bans, unanswered }) {
+    const subscriptions = connections.flatMap(connection => connection.subscriptions);
+    const invisible = new Set(subscriptions.filter(({ state }) => state === 'invisible').map(({ topic }) => topic));
+    return [
+        ...bans.map(ban => `${ban.key} is banned from ${ban.topic ?? 'all rooms'} until ${time(ban.until)}${ban.reason ? `: ${ban.reason}` : '.'}`),
+        invisible.size > 0 && `${key} is invisible in ${[...invisible].join(', ')}.`,
+        all === 0 && `No connection was found with the user ID or key ${key}.`,
+        all > connections.length && `Showing ${connections.length} of ${number(all)} connections.`,
+        unanswered.length > 0 && `These nodes did not answer, so connections may be missing: ${unanswered.join(', ')}`,
+    ].filter(Boolean);
+}
+
+async function showConnections() {
+    const { key } = shown;
+    const report = key ? await request('connections', { key }) : null;
+
+    // A silent node delays the answer, and the operator may have selected another user by then.
+    if (report === null || key !== shown.key) {
+        return;
+    }
+
+    at('findings').replaceChildren(...findingsOf(report).map(item));
+    at('connections').replaceChildren(...report.connections.map(connection => row(
+        { text: `${connection.endpoint} on ${connection.node}, ${connection.state}`, small: connection.id },
+        { text: connection.userId ?? 'anonymous', small: connection.tokenExpiresAt ? `expires ${time(connection.tokenExpiresAt)}` : 'no expiry' },
+        subscriptionsOf(connection),
+        { text: `${number(connection.queuedBytes)} B`, type: 'number' })));
+    at('rejections').replaceChildren(...report.rejections.map(rejection => row(
+        { text: time(rejection.at), small: rejection.node },
+        { text: rejection.topic ?? '–', small: rejection.key === null ? undefined : `as ${rejection.key}` },
+        { text: [rejection.code, rejection.reason].filter(Boolean).join(': '), small: ACTIONS[rejection.action] },
+        count(rejection.count))));
+    at('rejections-note').textContent = report.rejections.length === 0 ? 'No rejection is recorded.' : '';
+    at('inspection').hidden = false;
+}
+
 async function showBans() {
     const { count: all, bans } = await request('bans');
     at('bans').replaceChildren(...bans.map(ban => row(
@@ -119,7 +179,8 @@ async function show(what) {
     shown = what;
     history.replaceState(null, '', `#${new URLSearchParams(what)}`);
     at('user').value = what.key ?? '';
-    await showPresences();
+    at('inspection').hidden = true;
+    await Promise.all([showPresences(), showConnections()]);
 }
 
 async function end({ topic, key, owner }) {
@@ -147,7 +208,7 @@ async function refresh() {
     if (document.visibilityState === 'visible') {
         await attempt(async () => {
             await showNodes();
-            await Promise.all([showRooms(), showPresences(), showBans()]);
+            await Promise.all([showRooms(), showPresences(), showConnections(), showBans()]);
         }, true);
     }
 

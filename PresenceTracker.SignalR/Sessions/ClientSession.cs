@@ -136,6 +136,10 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
         }
     }
 
+    /// <summary>Records a rejected call for metrics, the log and operators.</summary>
+    public void OnRefused(Refusal reason, string? topic, string? key = null) =>
+        Registry.Rejections.Refused(Id, Client.Caller.UserId, reason, topic, key);
+
     public void OnMessagesDropped(int count) => Registry.Metrics.Missed(count);
 
     public void OnSendFailed(Exception failure)
@@ -158,7 +162,7 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
     public async Task CloseClientAsync(Refusal reason)
     {
         Outbox.Close();
-        Registry.Metrics.Ended(reason.Code);
+        Registry.Rejections.Closed(this, reason);
         try
         {
             await Client.CloseAsync(reason);
@@ -173,7 +177,7 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
 
     public Task ReportUpdateRejectedAsync(string topic, Refusal reason)
     {
-        Registry.Metrics.Refused(reason.Code);
+        OnRefused(reason, topic);
         return Client.ReportUpdateRejectedAsync(topic, reason);
     }
 
@@ -183,6 +187,9 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
 
         // The tracker closes the connection of a banned key that is present. Doing the same gives one outcome, whichever is first.
         var kick = reason.Code == PresenceErrorCode.Banned && spec.Key is { } key ? Tracker.FindBan(spec.Topic!, key) : null;
+
+        if (CloseReason is null)
+            Registry.Rejections.Ended(this, reason, spec);
 
         // A client cannot retry what the server has tracked, except by reconnecting. Unless it reads the topic, it knows nothing of it.
         if (spec.IsServerTracked && !keepsPresence && reason.Code is PresenceErrorCode.Unavailable or PresenceErrorCode.InternalError)

@@ -1,7 +1,3 @@
-using System.Text.Json;
-using PresenceTracker.Messages;
-using PresenceTracker.Protocol.Identity;
-
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>
@@ -12,15 +8,15 @@ internal sealed class OpenConnections(Tracker tracker, SessionRegistry sessions)
 {
     private const string OwnerPrefix = "connection:";
 
-    private readonly NodeRequests<string[]> _requests = new();
-    private Task<NodeChannel>? _channel;
+    private readonly NodeQueries<Query> _queries = new(tracker, "presence:connections", query =>
+        query with
+        {
+            Ids = [.. query.Ids.Where(sessions.IsOpen)],
+        }
+    );
 
     /// <summary>Starts answering other nodes.</summary>
-    public void Start()
-    {
-        _channel = OpenAsync();
-        sessions.Background.Observe(nameof(OpenConnections), _channel);
-    }
+    public void Start() => sessions.Background.Observe(nameof(OpenConnections), _queries.StartAsync());
 
     /// <returns>Those of the presences whose connection has ended, or whose node does not answer.</returns>
     public async Task<IEnumerable<Presence>> ClosedAsync(IEnumerable<Presence> presences, CancellationToken cancellationToken)
@@ -32,9 +28,8 @@ internal sealed class OpenConnections(Tracker tracker, SessionRegistry sessions)
                 .Select(async ofNode =>
                 {
                     var ids = ofNode.Select(IdOf).Distinct().ToArray();
-                    var open =
-                        ofNode.Key.Address == tracker.Self.Address ? OpenHere(ids) : await AskAsync(ofNode.Key, ids, cancellationToken);
-                    return ofNode.Where(presence => !open.Contains(IdOf(presence)));
+                    var open = await _queries.AskAsync(ofNode.Key, new(ids), sessions.Options.OpenConnectionsTimeout, cancellationToken);
+                    return ofNode.Where(presence => open?.Ids.Contains(IdOf(presence)) != true);
                 })
         );
         return closed.SelectMany(presence => presence);
@@ -45,69 +40,6 @@ internal sealed class OpenConnections(Tracker tracker, SessionRegistry sessions)
 
     private static string IdOf(Presence presence) => presence.Owner[OwnerPrefix.Length..];
 
-    private string[] OpenHere(string[] ids) => [.. ids.Where(sessions.IsOpen)];
-
-    private async Task<string[]> AskAsync(NodeId node, string[] ids, CancellationToken cancellationToken)
-    {
-        var channel = await _channel!;
-        return await _requests.AskAsync(
-            node,
-            (number, token) => SendAsync(channel, node, new Query(number, IsAnswer: false, ids), token),
-            sessions.Options.OpenConnectionsTimeout,
-            cancellationToken
-        ) ?? [];
-    }
-
-    private async Task<NodeChannel> OpenAsync()
-    {
-        var channel = await tracker.OpenChannelAsync("presence:connections");
-
-        // The read loop must not keep the execution context of the first connection.
-        using (ExecutionContext.SuppressFlow())
-            sessions.Background.StartLoop(nameof(OpenConnections), () => ReadAsync(channel));
-        return channel;
-    }
-
-    private async Task ReadAsync(NodeChannel channel)
-    {
-        try
-        {
-            await foreach (var message in channel.Messages())
-            {
-                if (message.Kind != NodeMessageKind.Content || Read(message.Content) is not { Ids: not null } query)
-                    continue;
-
-                if (!query.IsAnswer)
-                    sessions.Background.Observe(
-                        nameof(OpenConnections),
-                        SendAsync(channel, message.From, query with { IsAnswer = true, Ids = OpenHere(query.Ids) }, CancellationToken.None)
-                    );
-                else
-                    _requests.Replied(message.From, query.Number, query.Ids);
-            }
-        }
-        catch (TrackerStoppedException)
-        {
-            // The node has stopped.
-        }
-    }
-
-    private static Query? Read(ReadOnlyMemory<byte> content)
-    {
-        try
-        {
-            return JsonSerializer.Deserialize<Query>(content.Span);
-        }
-        catch (JsonException)
-        {
-            // No release sends malformed JSON.
-            return null;
-        }
-    }
-
-    private static Task SendAsync(NodeChannel channel, NodeId to, Query query, CancellationToken cancellationToken) =>
-        channel.SendAsync(JsonSerializer.SerializeToUtf8Bytes(query), to, cancellationToken);
-
     /// <param name="Ids">The connection ids to check, or in a reply, those that are open.</param>
-    private sealed record Query(ulong Number, bool IsAnswer, string[] Ids);
+    private sealed record Query(string[] Ids) : NodeQuery;
 }

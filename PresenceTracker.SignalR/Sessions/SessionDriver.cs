@@ -20,10 +20,12 @@ internal sealed class SessionDriver(ClientSession session, TimeProvider time)
     /// <summary>Without the lock, read only single values.</summary>
     public SessionCore Core { get; } = new(session.Registry, session.Client is IPresenceClient ? new(session.Id) : null);
 
-    public Grant? GrantOf(SlotId id)
+    public Grant? GrantOf(SlotId id) => Read(core => core.Slots.GetValueOrDefault(id)?.Grant);
+
+    public T Read<T>(Func<SessionCore, T> read)
     {
         lock (_gate)
-            return Core.Slots.GetValueOrDefault(id)?.Grant;
+            return read(Core);
     }
 
     /// <summary>For the tracker's threads: applies the input now, and executes its effects on the thread pool.</summary>

@@ -8,6 +8,7 @@ using PresenceTracker.SignalR.Configuration;
 using PresenceTracker.SignalR.Enrichment;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.SignalR.Sessions.Inspection;
 
 namespace PresenceTracker.SignalR.Sessions;
 
@@ -40,6 +41,7 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
         Senders = new HttpSenders(Options, Time);
         Messages = new MessageFeeds(tracker, Budget, Options);
         Metrics = new SessionMetrics(tracker.Self.Address, this);
+        Rejections = new RejectionLog(this, logger);
         var open = new OpenConnections(tracker, this);
         Connections = new ConnectionTracker(tracker, Options, open);
         if ((Options.ConnectionsPerKeyMax ?? Options.TopicsPerKeyMax) is not null)
@@ -88,13 +90,16 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
 
     public SessionMetrics Metrics { get; }
 
+    public RejectionLog Rejections { get; }
+
     public IEnumerable<ClientSession> All => _sessions.Select(entry => entry.Value);
 
     /// <summary>Adds the services that every endpoint needs.</summary>
     public static void AddTo(IServiceCollection services)
     {
         PresenceHubOptionsSetup.AddTo(services);
-        SignOuts.AddTo(services);
+        services.TryAddSingleton<SignOuts>();
+        services.AddHostedService<UserInspector.Starter>().TryAddSingleton<UserInspector>();
         services.TryAddSingleton<IPresenceAuthorizer, UserIdAuthorizer>();
         services.TryAddSingleton<AccessPolicy>();
         services.TryAddSingleton<SessionRegistry>();

@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.SignalR.Sessions.Inspection;
 using PresenceTracker.SignalR.Socket;
 
 namespace Microsoft.AspNetCore.Builder;
@@ -85,13 +86,13 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
 
         if (!Credentials.TryRead(context, out var credentials))
         {
-            await Credentials.Expired.ToProblem(context.Response).ExecuteAsync(context);
+            await RejectionLog.RejectAsync(context, Credentials.Expired);
             return;
         }
 
         if (SignOuts.RefusalOf(context) is { } signedOut)
         {
-            await signedOut.ToProblem(context.Response).ExecuteAsync(context);
+            await RejectionLog.RejectAsync(context, signedOut);
             return;
         }
 

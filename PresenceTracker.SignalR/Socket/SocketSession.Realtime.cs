@@ -30,7 +30,7 @@ internal sealed partial class SocketSession
             case "broadcast" when frame.Error is not null && channel.Join.WantsAcks:
                 throw frame.Error.ToException();
             case "broadcast" when frame is { IsUnsupported: true, Error: { } unsupported }:
-                Session.Registry.Metrics.Refused(unsupported.Code);
+                Session.OnRefused(unsupported, channel.Room);
                 await _connection.SendAsync(SocketFrames.SystemError(_connection.Version, channel.JoinRef, channel.Topic, unsupported));
                 break;
             case "presence" when EqualsIgnoreCase(SocketJoin.TextIn(frame.Payload, "event"), "track"):
@@ -65,7 +65,7 @@ internal sealed partial class SocketSession
                 throw;
 
             // Supabase reports its rate limits with a system event too.
-            Session.Registry.Metrics.Refused(refused.Code);
+            Session.OnRefused(Refusal.Of(refused), channel.Room);
             if (_rateLimitNoticeAt > 0 && Stopwatch.GetElapsedTime(_rateLimitNoticeAt) < RateLimitNoticeInterval)
                 return;
 
@@ -74,7 +74,7 @@ internal sealed partial class SocketSession
         }
         catch (PresenceException refused) when (refused is not TrackerStoppedException)
         {
-            Session.Registry.Metrics.Refused(refused.Code);
+            Session.OnRefused(Refusal.Of(refused), channel.Room);
             _metrics.Ignored();
         }
     }

@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Sessions.Inspection;
 
 namespace PresenceTracker.SignalR.Socket;
 
@@ -208,7 +209,7 @@ internal sealed partial class SocketSession : IPresenceClient
         }
         catch (Exception refused) when (Refusal.Of(refused) is { } refusal)
         {
-            Session.Registry.Metrics.Refused(refusal.Code);
+            Session.OnRefused(refusal, frame.Topic, RequestedKey());
             await RefuseAsync(frame, refusal);
         }
         catch (OperationCanceledException) when (Aborted.IsCancellationRequested)
@@ -219,6 +220,7 @@ internal sealed partial class SocketSession : IPresenceClient
         {
             // For example, the application's authorizer has thrown.
             LogFault(failure, LogText.Escape(frame.Event));
+            Session.OnRefused(Refusal.Internal, frame.Topic, RequestedKey());
             await RefuseAsync(frame, frame.Event == Join ? Refusal.Internal with { Message = "join crashed" } : Refusal.Internal);
         }
 
@@ -226,6 +228,11 @@ internal sealed partial class SocketSession : IPresenceClient
         {
             await SendClosedAsync(channel);
         }
+
+        string? RequestedKey() =>
+            frame.Event != Join
+                ? channel?.Join.Key
+                : RejectionLog.TextIn(frame.Payload, "key") ?? RejectionLog.TextIn(frame.Payload, "config", "presence", "key");
     }
 
     private async Task HandleAsync(SocketFrame frame, SocketChannel? channel, Task? signIn)

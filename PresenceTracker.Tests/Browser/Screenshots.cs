@@ -10,7 +10,7 @@ internal static class Screenshots
     private static readonly (string Name, int Width, int Height)[] Screens = [("desktop", 1280, 900), ("phone", 390, 844)];
     private static readonly ColorScheme[] Schemes = [ColorScheme.Light, ColorScheme.Dark];
 
-    private static readonly string Folder = Path.Combine(Repository.Root, "artifacts", "screenshots");
+    public static readonly string Folder = Path.Combine(Repository.Root, "artifacts", "screenshots");
 
     // The narrowest phone that is still in use.
     private const int NarrowestWidth = 360;

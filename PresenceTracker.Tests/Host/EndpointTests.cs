@@ -155,6 +155,7 @@ public sealed class EndpointTests(SharedHost host)
         string[] expected =
         [
             "/api/bans",
+            "/api/connections",
             "/api/events",
             "/api/keys/{key}",
             "/api/last-seen",

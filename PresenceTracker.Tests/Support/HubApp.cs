@@ -43,7 +43,7 @@ internal sealed class HubApp : WebServer
             .AddPresence(options =>
             {
                 options.TopicsMax = TopicsMax;
-                options.OpenConnectionsTimeout = Expect.WaitTimeout;
+                options.OpenConnectionsTimeout = options.InspectionTimeout = Expect.WaitTimeout;
                 configure?.Invoke(options);
             });
         var api = new LazyPresenceApi();

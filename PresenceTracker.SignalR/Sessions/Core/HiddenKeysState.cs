@@ -3,11 +3,11 @@ namespace PresenceTracker.SignalR.Sessions.Core;
 /// <summary>The users who must appear offline to a client. They are loaded before its first read, and again in each epoch.</summary>
 internal sealed class HiddenKeysState(SessionCore core)
 {
-    private HiddenKeys _applied = HiddenKeys.None;
-
     // Null unless the keys were loaded in the current epoch.
     private HiddenKeys? _loaded;
     private TimeSpan? _loadingSince;
+
+    public HiddenKeys Applied { get; private set; } = HiddenKeys.None;
 
     public bool IsLoading => _loadingSince is not null;
 
@@ -32,13 +32,13 @@ internal sealed class HiddenKeysState(SessionCore core)
     {
         (_loaded, _loadingSince) = (keys, null);
         if (keys is not null)
-            Apply(_applied.IsEmpty ? keys : HiddenKeys.Of([.. _applied, .. keys]));
+            Apply(Applied.IsEmpty ? keys : HiddenKeys.Of([.. Applied, .. keys]));
     }
 
     /// <summary>Call it after all rechecks. Before, a client that signs out would see a key in a topic that it is about to lose.</summary>
     public void Reveal()
     {
-        if (_loaded is not null && _loaded != _applied)
+        if (_loaded is not null && _loaded != Applied)
             Apply(_loaded);
     }
 
@@ -48,5 +48,5 @@ internal sealed class HiddenKeysState(SessionCore core)
         core.Emit(new SessionEffect.LoadHiddenKeys(core.Epoch, call));
     }
 
-    private void Apply(HiddenKeys keys) => core.Emit(new SessionEffect.SetHiddenKeys(_applied = keys));
+    private void Apply(HiddenKeys keys) => core.Emit(new SessionEffect.SetHiddenKeys(Applied = keys));
 }

@@ -43,6 +43,8 @@ internal static class AccessTable
         "GET /presence/data/presences",
         "DELETE /presence/data/presences",
         "GET /presence/data/nodes",
+        "GET /api/connections",
+        "GET /presence/data/connections",
         "GET /api/bans",
         "PUT /api/bans",
         "DELETE /api/bans",

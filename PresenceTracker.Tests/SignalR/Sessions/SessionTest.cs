@@ -26,12 +26,13 @@ public abstract class SessionTest : WebServerTest
 
     private protected Tracker Tracker => App.Tracker;
 
-    private protected async Task StartAsync(Action<PresenceHubOptions>? configure = null) =>
+    private protected async Task StartAsync(Action<PresenceHubOptions>? configure = null, Action<IServiceCollection>? add = null) =>
         App = DisposeAfterTest(await HubApp.StartAsync(authorizer: Database, configure: configure, add: services =>
             {
                 TestTokens.AddTo(services.AddSingleton<TimeProvider>(Time).AddSingleton<ILoggerProvider>(Log));
                 services.Configure<PresenceHubOptions>(options => options.RenewTokensInPlace = true);
                 services.AddServerSideBlazor().AddPresence().UsePresenceAuthorizer();
+                add?.Invoke(services);
             }));
 
     private protected async Task<FrameClient> ConnectAsync(ClientProtocol protocol, string user, params string[] topics)

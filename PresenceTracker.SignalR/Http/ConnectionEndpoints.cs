@@ -1,0 +1,54 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http.HttpResults;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Sessions.Inspection;
+
+namespace PresenceTracker.SignalR.Http;
+
+/// <summary>Shows operators why a user is, or is not, listed.</summary>
+internal static class ConnectionEndpoints
+{
+    private const int BansMax = 100;
+
+    /// <param name="namePrefix">A prefix for the endpoint name, which must be unique within an application.</param>
+    public static void MapUserConnections(this IEndpointRouteBuilder api, string namePrefix = "") =>
+        api.MapGet("connections", InspectAsync)
+            .AddEndpointFilter<ReadyFilter>()
+            .WithName(namePrefix + "InspectPresenceUser")
+            .WithMetadata(OverridableRoutes.Metadata)
+            .WithSummary("Lists the connections, bans and last rejections of a user ID or key, from all nodes.");
+
+    private static async Task<Ok<UserReport>> InspectAsync(
+        string? key,
+        Tracker tracker,
+        UserInspector inspector,
+        IOptions<PresenceApiOptions> options,
+        HttpContext context
+    )
+    {
+        // An application without an API key may guard the older routes one by one, so this one is not open like them.
+        if (!HttpAccess.IsAdminPage(context) && options.Value is { ApiKey: null, HasOpenAdminPage: false })
+            throw new PresenceRefusedException("Inspecting a user requires an API key. Set the option ApiKey, or use the admin page.");
+
+        tracker.Settings.CheckKey(key ?? "");
+        var (found, unanswered) = await inspector.InspectAsync(key!, context.RequestAborted);
+
+        // A ban of the user's ID also keeps out the keys that the user joins under.
+        var names = found.Connections.Select(connection => connection.UserId).Append(key).ToHashSet();
+        var bans = BanEndpoints.Find(names.Contains, tracker, context).Take(BansMax);
+        return TypedResults.Ok(new UserReport(key!, found.Count, found.Connections, [.. bans], found.Rejections, unanswered));
+    }
+}
+
+/// <param name="Count">The number of connections. At most 20 are listed.</param>
+/// <param name="Rejections">The last 20, newest first.</param>
+/// <param name="Unanswered">The nodes whose connections and rejections are missing.</param>
+internal sealed record UserReport(
+    string Key,
+    int Count,
+    IReadOnlyList<ConnectionRow> Connections,
+    IReadOnlyList<BanRow> Bans,
+    IReadOnlyList<Rejection> Rejections,
+    IReadOnlyList<string> Unanswered
+);

@@ -1,0 +1,86 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace PresenceTracker.SignalR.Sessions.Inspection;
+
+/// <summary>Collects a user's connections and last rejections from every node. Thread-safe.</summary>
+internal sealed class UserInspector
+{
+    private const int ConnectionsMax = 20;
+    private const int RejectionsMax = 20;
+
+    private readonly SessionRegistry _sessions;
+    private readonly NodeQueries<Query> _queries;
+
+    public UserInspector(SessionRegistry sessions)
+    {
+        _sessions = sessions;
+        _queries = new(sessions.Tracker, "presence:inspection", query => query with { Found = FindHere(query.Key) });
+        sessions.Background.Observe(nameof(UserInspector), StartAsync());
+    }
+
+    /// <param name="key">A user ID or a presence key.</param>
+    /// <returns>What the nodes have found, and the addresses of those that did not answer.</returns>
+    public async Task<(Findings Found, string[] Unanswered)> InspectAsync(string key, CancellationToken cancellationToken)
+    {
+        var (nodes, timeout) = (_sessions.Tracker.Nodes, _sessions.Options.InspectionTimeout);
+        var answers = await Task.WhenAll(
+            nodes.Select(async node =>
+                node.State == NodeState.Down ? null : (await _queries.AskAsync(node.Node, new(key), timeout, cancellationToken))?.Found
+            )
+        );
+        var all = answers.OfType<Findings>().ToList();
+        return (
+            Limit(all.Sum(found => found.Count), all.SelectMany(found => found.Connections), all.SelectMany(found => found.Rejections)),
+            [.. nodes.Where((_, index) => answers[index] is null).Select(node => node.Node.Address).Distinct()]
+        );
+    }
+
+    private static Findings Limit(int count, IEnumerable<ConnectionRow> connections, IEnumerable<Rejection> rejections) =>
+        new(count, [.. connections.Take(ConnectionsMax)], [.. rejections.OrderByDescending(entry => entry.At).Take(RejectionsMax)]);
+
+    private async Task StartAsync()
+    {
+        try
+        {
+            await _queries.StartAsync();
+        }
+        catch (Exception failure) when (failure is InvalidOperationException or TrackerStoppedException)
+        {
+            // Another host in this process shares the tracker and answers for the node, or the node has stopped.
+        }
+    }
+
+    // A scan, because an index of keys would cost every join memory and time for the sake of a rare request.
+    private Findings FindHere(string key)
+    {
+        var rejected = _sessions.Rejections.Find(key, []).Select(entry => entry.Connection).ToHashSet();
+        var found = _sessions.All.Where(session => rejected.Contains(session.Id) || session.Driver.Read(UsesKey)).ToList();
+        var rejections = _sessions.Rejections.Find(key, found.Select(session => session.Id).ToHashSet());
+        return Limit(found.Count, found.OrderBy(session => session.Id, StringComparer.Ordinal).Select(ConnectionRow.Of), rejections);
+
+        bool UsesKey(SessionCore core) =>
+            core.UserIds.Contains(key) || core.Slots.Values.Any(slot => SubscriptionRow.SpecOf(slot)?.Key == key);
+    }
+
+    /// <param name="Count">The number of connections, including those that are not listed.</param>
+    internal sealed record Findings(int Count, IReadOnlyList<ConnectionRow> Connections, IReadOnlyList<Rejection> Rejections);
+
+    private sealed record Query(string Key, Findings? Found = null) : NodeQuery;
+
+    /// <summary>
+    /// Makes a node answer inspections, and record sign-outs, before its first client arrives. The tracker must not start before the host.
+    /// </summary>
+    internal sealed class Starter(IServiceProvider services) : IHostedService
+    {
+        public Task StartAsync(CancellationToken cancellationToken)
+        {
+            services
+                .GetService<IHostApplicationLifetime>()
+                ?.ApplicationStarted.Register(() => services.GetRequiredService<UserInspector>());
+            return Task.CompletedTask;
+        }
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+}
