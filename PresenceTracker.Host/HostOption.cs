@@ -140,6 +140,13 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
         "Claim that holds the user's permissions"
     );
 
+    public static readonly HostOption JwtRequiredClaims = new(
+        "jwt-required-claims",
+        "RULE,...",
+        None,
+        "Claims that a user token must have or must not have, such as `scp,role=member,sts!=pending`"
+    );
+
     public static readonly HostOption JwtAllowHttp = new(
         "jwt-allow-http",
         null,
@@ -305,6 +312,7 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
         JwtAudienceClaim,
         JwtUserClaim,
         JwtPresenceClaim,
+        JwtRequiredClaims,
         JwtAllowHttp,
         JwtTopics,
         Insecure,

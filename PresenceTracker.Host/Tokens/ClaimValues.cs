@@ -18,9 +18,12 @@ internal sealed class ClaimValues
     /// <returns>Null if the list is empty, or is written in a form that would match no token.</returns>
     public static ClaimValues? Parse(string text)
     {
-        string[] items = [.. PlainText.Items(Unquoted(text.TrimStart('\uFEFF'))).Select(Unquoted).Distinct()];
+        var items = ItemsOf(text);
         return items.Length == 0 || text is ['[', .., ']'] || items.Any(HasSeveralUrls) ? null : new ClaimValues(items, text);
     }
+
+    /// <summary>Splits a list, and removes the quotes around it or around its items.</summary>
+    public static string[] ItemsOf(string text) => [.. PlainText.Items(Unquoted(text.TrimStart('\uFEFF'))).Select(Unquoted).Distinct()];
 
     public override string ToString() => string.Join(" or ", Items.Select(item => $"'{item}'"));
 

@@ -38,6 +38,8 @@ internal sealed class TokenSettings
 
     public required string PresenceClaim { get; init; }
 
+    public IReadOnlyList<ClaimRule> RequiredClaims { get; private init; } = [];
+
     public bool AllowsHttp { get; private init; }
 
     public IReadOnlyList<KeySource> KeySources { get; private set; } = [];
@@ -51,7 +53,8 @@ internal sealed class TokenSettings
     public static TokenSettings? Read(SettingValues values, SettingsReader reader, List<string> errors)
     {
         var allowsHttp = reader.Flag(HostOption.JwtAllowHttp.Name);
-        if (!allowsHttp && !Options.Any(IsSet))
+        var rules = ReadRules(values[HostOption.JwtRequiredClaims.Name], errors);
+        if (!allowsHttp && rules.Count == 0 && !Options.Any(IsSet))
             return null;
 
         string?[] apiKeys = [reader.Text(HostOption.ApiKey.Name), reader.Text(HostOption.PreviousApiKey.Name)];
@@ -63,6 +66,7 @@ internal sealed class TokenSettings
             AudienceClaim = ClaimName(HostOption.JwtAudienceClaim),
             UserClaim = ClaimName(HostOption.JwtUserClaim),
             PresenceClaim = ClaimName(HostOption.JwtPresenceClaim),
+            RequiredClaims = rules,
             AllowsHttp = allowsHttp,
             DefaultTopics = reader.List(HostOption.JwtTopics.Name, "topic patterns", PlainText.Unquoted),
         };
@@ -119,6 +123,20 @@ internal sealed class TokenSettings
         && (url.Scheme == "https" || (url.Scheme == "http" && (url.IsLoopback || AllowsHttp)))
             ? url
             : null;
+
+    private static List<ClaimRule> ReadRules(SettingValue? option, List<string> errors)
+    {
+        List<ClaimRule> rules = [];
+        foreach (var item in ClaimValues.ItemsOf(option?.Joined ?? ""))
+        {
+            if (ClaimRule.Parse(item) is { } rule)
+                rules.Add(rule);
+            else
+                errors.Add($"{HostOption.JwtRequiredClaims.Argument} {item}: expected {ClaimRule.Format}");
+        }
+
+        return rules;
+    }
 
     private List<KeySource> ReadKeySources(SettingsReader reader, List<string> errors)
     {

@@ -133,13 +133,17 @@ internal sealed class TokenValidator(TokenSettings settings, PublicKeys publicKe
             );
         }
 
+        var claims = JsonElement.Parse(Base64UrlEncoder.DecodeBytes(token.EncodedPayload));
+        if (settings.RequiredClaims.FirstOrDefault(rule => !rule.IsMetBy(claims)) is { } failed)
+            throw new TokenRejectedException("claims", $"{failed.Violation} (option: {HostOption.JwtRequiredClaims.Argument}).");
+
         var identity = new ClaimsIdentity(
             [new Claim(ClaimTypes.NameIdentifier, id), token.GetClaim(JwtRegisteredClaimNames.Exp)],
             TokenAuthentication.SchemeName
         );
 
         // Reads the JSON, because an empty array, which PHP writes for an empty map, yields no claim and would select the default topics.
-        if (JsonElement.Parse(Base64UrlEncoder.DecodeBytes(token.EncodedPayload)).TryGetProperty(settings.PresenceClaim, out var claim))
+        if (claims.TryGetProperty(settings.PresenceClaim, out var claim))
         {
             // Some providers allow only strings as custom claims.
             if (claim.ValueKind is not (JsonValueKind.Object or JsonValueKind.String))

@@ -8,18 +8,32 @@ namespace PresenceTracker.Tests.Host;
 public sealed class IdentityProviderTests
 {
     private static readonly string EntraClaims =
-        $$"""{"aud":"CLIENT_ID","sub":"pairwise","oid":"42","groups":{{JsonSerializer.Serialize(new Guid[200])}},"ver":"2.0"}""";
+        $$"""{"aud":"CLIENT_ID","sub":"pairwise","oid":"42","groups":{{JsonSerializer.Serialize(new Guid[200])}},"ver":"2.0","scp":"chat"}""";
+
+    private static readonly Provider Cognito = new(
+        ["ORIGIN/POOL_ID"],
+        """{"aud":null,"sub":"42","client_id":"CLIENT_ID","token_use":"access"}""",
+        "client_id"
+    );
+
+    // The claim that marks a token of a guest, a service or an unfinished sign-in, and its JSON value.
+    private static readonly Dictionary<string, (string Claim, string Json)> NonUsers = new()
+    {
+        ["Auth0"] = ("gty", "\"client-credentials\""),
+        ["Clerk"] = ("sts", "\"pending\""),
+        ["Firebase"] = ("firebase", """{"sign_in_provider":"anonymous"}"""),
+        ["Microsoft Entra ID"] = ("scp", "null"),
+        ["Microsoft Entra ID, several tenants"] = ("scp", "null"),
+        ["Supabase"] = ("is_anonymous", "true"),
+    };
 
     private static readonly Dictionary<string, Provider> Providers = new()
     {
-        ["Amazon Cognito"] = new(
-            ["ORIGIN/POOL_ID"],
-            """{"aud":null,"sub":"42","client_id":"CLIENT_ID","token_use":"access"}""",
-            "client_id"
-        ),
+        ["Amazon Cognito"] = Cognito,
+        ["Amazon Cognito, updated issuer"] = Cognito,
         ["Auth0"] = new(["ORIGIN/"], """{"aud":["API_IDENTIFIER","ORIGIN/userinfo"],"sub":"42","azp":"spa"}"""),
         ["Better Auth"] = new(["ORIGIN"], """{"aud":"ORIGIN","sub":"42","image":""}""", Algorithm: "EdDSA", KeysPath: "/api/auth/jwks"),
-        ["Clerk"] = new(["ORIGIN"], """{"aud":null,"sub":"42","azp":"ORIGIN","sid":"s"}""", "azp", KeysPath: "/.well-known/jwks.json"),
+        ["Clerk"] = new(["ORIGIN"], """{"aud":null,"sub":"42","azp":"ORIGIN","sts":"active"}""", "azp", KeysPath: "/.well-known/jwks.json"),
         ["Django Simple JWT"] = new(["ISSUER"], """{"aud":null,"sub":null,"user_id":42,"token_type":"access"}""", "token_type", "HS256"),
         ["Firebase"] = new(["ORIGIN/PROJECT_ID"], """{"aud":"PROJECT_ID","sub":"42","firebase":{"sign_in_provider":"password"}}"""),
         ["Keycloak"] = new(["ORIGIN/realms/REALM"], """{"aud":["CLIENT_ID","account"],"sub":"42","azp":"CLIENT_ID","typ":"Bearer"}"""),
@@ -27,7 +41,7 @@ public sealed class IdentityProviderTests
         ["Microsoft Entra ID, several tenants"] = new(["ORIGIN/TENANT_A/v2.0", "ORIGIN/TENANT_B/v2.0"], EntraClaims),
         ["Supabase"] = new(
             ["ORIGIN/auth/v1"],
-            """{"aud":"authenticated","sub":"42","role":"authenticated"}""",
+            """{"aud":"authenticated","sub":"42","role":"authenticated","is_anonymous":false}""",
             Algorithm: "ES256",
             KeysPath: "/auth/v1/.well-known/jwks.json"
         ),
@@ -41,7 +55,7 @@ public sealed class IdentityProviderTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public async Task The_documented_options_accept_a_token_only_with_the_right_audience_and_issuer(string name)
+    public async Task The_documented_options_accept_a_token_only_with_the_right_audience_issuer_and_claims(string name)
     {
         var provider = Providers[name];
         await using var mock = await MockIssuer.StartAsync();
@@ -67,10 +81,12 @@ public sealed class IdentityProviderTests
         await AssertRejectedAsync(TokenWith(provider.AudienceClaim, null), "audience");
         await AssertRejectedAsync(TokenWith("iss", $"{mock.Origin}/other"), "issuer");
         await AssertRejectedAsync(TokenWith("iss", null), "issuer");
+        if (NonUsers.TryGetValue(name, out var marker))
+            await AssertRejectedAsync(TokenWith(marker.Claim, JsonNode.Parse(marker.Json)), "--jwt-required-claims");
 
         string OnMock(string text) => text.Replace("ORIGIN", mock.Origin, StringComparison.Ordinal);
 
-        string TokenWith(string claim, string? value)
+        string TokenWith(string claim, JsonNode? value)
         {
             var claims = JsonNode.Parse(OnMock(provider.Claims))!;
             claims["iss"] = issuers[0];

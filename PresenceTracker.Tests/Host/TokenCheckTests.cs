@@ -45,6 +45,57 @@ public sealed class TokenCheckTests
     }
 
     [Theory]
+    [InlineData("scp", """{"scp":"a"}""", """{"scp":""}""")]
+    [InlineData("roles", """{"roles":["a"]}""", """{"roles":[]}""")]
+    [InlineData("verified", """{"verified":true}""", """{"verified":false}""")]
+    [InlineData("scp=chat", """{"scp":"mail chat"}""", """{"scp":"chat.read"}""")]
+    [InlineData("role=admin", """{"role":["a","admin"]}""", """{"role":"not admin"}""")]
+    [InlineData("role=admin", """{"role":"admin"}""", """{"role":"Admin"}""")]
+    [InlineData("level=2", """{"level":2}""", """{}""")]
+    [InlineData("team='Help Desk'", """{"team":"Help Desk"}""", """{"team":"Help"}""")]
+    [InlineData(" STS != \"Pending\" ", """{}""", """{"sts":"pending"}""")]
+    [InlineData("guest!=True", """{"guest":false}""", """{"guest":true}""")]
+    [InlineData("guest!=true", """{"guest":"false"}""", """{"guest":"true"}""")]
+    [InlineData("'a!=1; b!=2'", """{"a":2}""", """{"b":2}""")]
+    [InlineData("\uFEFFa!=1\r\nb!=2,", """{"b":1}""", """{"a":1}""")]
+    [InlineData("https://a.example/u.plan!=free", """{"https://a.example/u":1}""", """{"https://a.example/u":{"plan":"free"}}""")]
+    public async Task A_token_must_meet_the_required_claims(string rules, string accepted, string rejected)
+    {
+        string[] options = ["--jwt-required-claims", rules];
+
+        Assert.True((await CheckAsync(TestJwts.Hs256(accepted), options)).IsAccepted);
+        var (isAccepted, output) = await CheckAsync(TestJwts.Hs256(rejected), options);
+        Assert.False(isAccepted);
+        Assert.Contains("(option: --jwt-required-claims)", output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("sts!=pending scp")]
+    [InlineData("sts!==pending")]
+    [InlineData("sts!=pending|ended")]
+    [InlineData("sts!=“pending”")]
+    [InlineData("sts!=${STATE}")]
+    [InlineData("sts!=")]
+    [InlineData("sts: active")]
+    [InlineData("!guest")]
+    public async Task A_rule_that_could_be_misread_is_rejected_at_startup(string rule)
+    {
+        var error = await Assert.ThrowsAsync<HostStartException>(() => CheckAsync(TestJwts.Hs256("{}"), ["--jwt-required-claims", rule]));
+
+        Assert.Contains($"--jwt-required-claims {rule}: expected NAME", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_token_command_adds_the_required_claims()
+    {
+        string[] options = ["--jwt-required-claims", "scp,role=a,role=b,app.verified=true,sts!=pending"];
+
+        var token = TokenCommand.Run(["--user", "ann", "--jwt-secret", TestJwts.Secret, .. options]);
+
+        Assert.True((await CheckAsync(token, options)).IsAccepted);
+    }
+
+    [Theory]
     [InlineData(256, 100)]
     [InlineData(384, 32)]
     [InlineData(512, 32)]
