@@ -30,7 +30,7 @@ services:
     volumes: ["database:/var/lib/postgresql/data", "database-socket:/var/run/postgresql"]
     healthcheck: { test: [CMD, pg_isready, -h, 127.0.0.1, -U, presence], interval: 2s, retries: 30 }
   proxy:
-    image: nginx:1.28-alpine
+    image: nginx:1.30-alpine
     restart: unless-stopped
     depends_on:
       presence: { condition: service_healthy }

@@ -29,7 +29,7 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: linux-results
           path: |
@@ -67,7 +67,7 @@ jobs:
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/long
       - if: failure()
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: long-results
           path: |
@@ -89,7 +89,7 @@ jobs:
       - run: dotnet pack -c Release -o artifacts/packages -p:ContinuousIntegrationBuild=true
       - run: npm ci && npm pack --pack-destination ../../artifacts/packages
         working-directory: clients/js
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: packages
           path: artifacts/packages

@@ -2,6 +2,7 @@ using System.IO.Compression;
 using System.Net.Http.Headers;
 using System.Net.Http.Json;
 using System.Reflection.Metadata;
+using System.Text.RegularExpressions;
 using System.Xml.Linq;
 
 namespace PresenceTracker.Tests.Packages;
@@ -49,6 +50,58 @@ public sealed class PackageTests(PackageFolder packages)
 
         // Unity needs the .NET Standard build.
         Assert.Contains("lib/netstandard2.1/PresenceTracker.SignalR.Client.dll", FilesIn("PresenceTracker.SignalR.Client", "nupkg"));
+    }
+
+    [Fact]
+    public async Task Packages_require_exactly_their_own_version_of_each_other()
+    {
+        _packed = await packages.PackedAsync();
+        var elements = Packages.SelectMany(package => XDocument.Load(Open(package, "nupkg", $"{package}.nuspec")).Descendants()).ToList();
+
+        var version = elements.First(element => element.Name.LocalName == "version").Value;
+        var siblings = elements.Where(element => Packages.Contains(element.Attribute("id")?.Value ?? ""));
+
+        Assert.Equal([$"[{version}]"], siblings.Select(sibling => sibling.Attribute("version")!.Value).Distinct());
+    }
+
+    [Fact]
+    public async Task The_Host_has_a_notice_for_each_library_that_it_bundles()
+    {
+        const string Tool = "PresenceTracker.Host";
+        const string Folder = "tools/net10.0/any/";
+        _packed = await packages.PackedAsync();
+        var notices = Encoding.UTF8.GetString(Open(Tool, "nupkg", $"{Folder}THIRD-PARTY-NOTICES.txt").ToArray());
+
+        // A package that only groups other packages adds no files.
+        var bundled = JsonNode.Parse(Open(Tool, "nupkg", $"{Folder}{Tool}.deps.json"))!["targets"]!
+            .AsObject()
+            .Single()
+            .Value!.AsObject()
+            .Where(library => library.Value!.AsObject().Any(assets => assets.Key != "dependencies"))
+            .Select(library => library.Key.Split('/')[0])
+            .Except([Tool, .. Packages])
+            .Append("@microsoft/signalr");
+
+        Assert.Equal(bundled.Order(), Find(@"^  - (\S+)"));
+        Assert.Equal(Find(@"\((\S+)\)\r?\nCopyright"), Find(@"^License: (\S+)"));
+        Assert.Contains($"{Folder}LICENSE.txt", FilesIn(Tool, "nupkg"));
+        Assert.Contains(FilesIn(Tool, "nupkg"), file => file.StartsWith($"{Folder}notices/opentelemetry/", StringComparison.Ordinal));
+
+        IEnumerable<string> Find(string pattern) =>
+            Regex.Matches(notices, pattern, RegexOptions.Multiline).Select(match => match.Groups[1].Value).Distinct().Order();
+    }
+
+    [Theory]
+    [InlineData("package.json")]
+    [InlineData("clients/js/package.json")]
+    public void The_npm_package_names_its_entry_points_for_tools_that_ignore_exports(string file)
+    {
+        var package = JsonNode.Parse(Repository.Read(file))!;
+        var exports = package["exports"]!;
+
+        Assert.Equal($"{exports["."]!["default"]}", (string?)package["main"]);
+        Assert.Equal($"{exports["."]!["types"]}", (string?)package["types"]);
+        Assert.Equal($"{exports["./react"]!["types"]}", (string?)package["typesVersions"]?["*"]?["react"]?[0]);
     }
 
     [Fact]
