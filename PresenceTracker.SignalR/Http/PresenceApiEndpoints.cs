@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
+using PresenceTracker;
 using PresenceTracker.SignalR.Http;
 
 namespace Microsoft.AspNetCore.Builder;
@@ -13,8 +14,11 @@ public static class PresenceApiEndpoints
     /// </summary>
     /// <remarks>It also works in a route group and under a path base.</remarks>
     /// <returns>The group of endpoints, to which you can add conventions such as authorization.</returns>
+    /// <exception cref="InvalidOperationException"><c>AddPresenceApi</c> or <c>AddPresenceTracker</c> has not been called.</exception>
     public static RouteGroupBuilder MapPresenceApi(this IEndpointRouteBuilder endpoints)
     {
+        endpoints.Require<HttpAccess>("AddPresenceApi()");
+        endpoints.Require<Tracker>("AddPresenceTracker()");
         AuthorizerNotice.EndpointMapped(endpoints.ServiceProvider);
         UserIdNotice.EndpointMapped(endpoints.ServiceProvider);
         var group = endpoints

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
+using PresenceTracker;
 using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Page;
 
@@ -30,8 +31,11 @@ public static class PresencePageEndpoints
     /// key nor authentication, the page is open to any caller.
     /// </remarks>
     /// <returns>The group of the page and its data endpoints.</returns>
+    /// <exception cref="InvalidOperationException"><c>AddPresenceApi</c> or <c>AddPresenceTracker</c> has not been called.</exception>
     public static RouteGroupBuilder MapPresencePage(this IEndpointRouteBuilder endpoints, string pattern = "/presence")
     {
+        endpoints.Require<HttpAccess>("AddPresenceApi()");
+        endpoints.Require<Tracker>("AddPresenceTracker()");
         var page = endpoints.MapGroup(pattern).ExcludeFromDescription();
         foreach (var (path, resource, contentType) in Files)
         {

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using PresenceTracker;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.SignalR.Sessions.Inspection;
@@ -29,11 +30,8 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
     /// <exception cref="InvalidOperationException"><c>AddSignalR().AddPresence()</c> has not been called.</exception>
     public static IEndpointConventionBuilder MapPresenceSocket(this IEndpointRouteBuilder endpoints, string pattern = "/socket/websocket")
     {
-        if (!endpoints.ServiceProvider.GetRequiredService<IServiceProviderIsService>().IsService(typeof(TopicFeeds)))
-        {
-            throw new InvalidOperationException("MapPresenceSocket requires the presence services. Call AddSignalR().AddPresence() first.");
-        }
-
+        endpoints.Require<TopicFeeds>("AddSignalR().AddPresence()");
+        endpoints.Require<Tracker>("AddSignalR().AddPresence()");
         AuthorizerNotice.EndpointMapped(endpoints.ServiceProvider);
         UserIdNotice.EndpointMapped(endpoints.ServiceProvider);
 
