@@ -34,9 +34,14 @@ internal sealed class AccessPolicy(
     /// <summary>Whether the application has an authentication scheme, so that a token can change the outcome.</summary>
     public async ValueTask<bool> CanAuthenticateAsync() => schemes is not null && (await schemes.GetAllSchemesAsync()).Any();
 
-    public async ValueTask<Refusal?> CheckJoinAsync(Requester requester, string topic, string key, CancellationToken token) =>
-        CheckRules(requester, topic, key)
-        ?? (TrustsTopics ? null : await AskAsync(requester, authorizer.MayJoinAsync(requester.Caller, topic, key, token), token));
+    public async ValueTask<Refusal?> CheckJoinAsync(Requester requester, string topic, string key, CancellationToken token)
+    {
+        var refusal = CheckRules(requester, topic, key: null)
+            ?? (TrustsTopics ? null : await AskAsync(requester, authorizer.MayJoinAsync(requester.Caller, topic, key, token), token));
+
+        // Only a caller who may use the key learns of its ban and the reason.
+        return refusal is null or { Scope: GrantScope.PublishOnly } ? Bans.RefusalOf(tracker, topic, key) ?? refusal : refusal;
+    }
 
     public async ValueTask<Refusal?> CheckListAsync(Requester requester, string topic, CancellationToken token) =>
         CheckRules(requester, topic, key: null)

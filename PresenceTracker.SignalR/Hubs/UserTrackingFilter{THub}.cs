@@ -111,9 +111,11 @@ internal sealed class UserTrackingFilter<THub>(
 
     private async Task<Attempt> TryTrackAsync(HubClient client)
     {
+        string? topic = null;
         try
         {
-            return new(Outcome.Done, await TrackAsync(client));
+            topic = _options.TopicSelector is { } select ? select(client.Caller) : _options.Topic;
+            return new(Outcome.Done, topic is null ? null : await TrackAsync(client, topic));
         }
         catch (Exception) when (client.IsClosed)
         {
@@ -125,8 +127,8 @@ internal sealed class UserTrackingFilter<THub>(
         }
         catch (PresenceException failure)
         {
-            client.Session.OnRefused(Refusal.Of(failure), _options.Topic);
-            _log.NotListed($"{failure.Code}", _options.Topic, failure.Message);
+            client.Session.OnRefused(Refusal.Of(failure), topic);
+            _log.NotListed($"{failure.Code}", topic ?? "", failure.Message);
             var isTransient = failure.Code is PresenceErrorCode.Unavailable or PresenceErrorCode.Overloaded or PresenceErrorCode.Timeout;
             return new(isTransient ? Outcome.Retry : Outcome.Done);
         }
@@ -137,9 +139,8 @@ internal sealed class UserTrackingFilter<THub>(
         }
     }
 
-    private async Task<UserEventSubscriber?> TrackAsync(HubClient client)
+    private async Task<UserEventSubscriber?> TrackAsync(HubClient client, string topic)
     {
-        var topic = _options.Topic;
         if (client.Caller.UserId is null && !client.Session.Requester.IsAnonymous)
         {
             _log.NotListed("NoUserId", topic, "The user has no id. Add a NameIdentifier claim, or set the option UseUserId.");

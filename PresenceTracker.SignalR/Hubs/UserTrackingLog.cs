@@ -16,7 +16,7 @@ internal sealed partial class UserTrackingLog(ILogger logger, string hub)
 
     /// <param name="kind">One of a fixed set of names.</param>
     public void NotListed(string kind, string topic, string reason) =>
-        LogNotListed(LevelOf(kind, LogLevel.Warning), hub, topic, LogText.Escape(reason));
+        LogNotListed(LevelOf(kind, LogLevel.Warning), hub, LogText.Escape(topic), LogText.Escape(reason));
 
     public void CallbackFailed(Exception failure) => LogCallbackFailed(LevelOf(nameof(CallbackFailed), LogLevel.Error), failure, hub);
 
@@ -48,7 +48,7 @@ internal sealed partial class UserTrackingLog(ILogger logger, string hub)
 
     [LoggerMessage(
         EventId = 3023,
-        Message = "The authorizer threw an exception for a connection of hub {Hub}. The access check will be retried"
+        Message = "The authorizer or TopicSelector threw an exception for a connection of hub {Hub}. The access check will be retried"
     )]
     private partial void LogAuthorizerFailed(LogLevel level, Exception exception, string hub);
 }

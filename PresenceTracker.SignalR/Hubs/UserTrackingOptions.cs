@@ -17,6 +17,12 @@ public sealed class UserTrackingOptions
     public string Topic { get; set; } = "online";
 
     /// <summary>
+    /// Chooses a topic for each connection instead of <see cref="Topic"/>, such as one for each tenant. If it returns null, the connection
+    /// is not listed and receives no events. If it throws, the exception is logged and the call is retried.
+    /// </summary>
+    public Func<PresenceCaller, string?>? TopicSelector { get; set; }
+
+    /// <summary>
     /// Whether a connection is listed only after the hub's <c>OnConnectedAsync</c> has succeeded, so that other clients never see a user
     /// that it rejects. Default: false, which lists the connection before that method runs, and removes it at once if the method throws.
     /// </summary>

@@ -15,12 +15,15 @@ internal sealed class BlazorPage : IAsyncDisposable
     private readonly CircuitHandler _circuit;
 
     /// <param name="userId">Null for an anonymous visitor.</param>
-    public BlazorPage(IServiceProvider application, string? userId = null)
+    public BlazorPage(IServiceProvider application, string? userId = null, params Claim[] claims)
     {
         _scope = application.CreateAsyncScope();
         _circuit = _scope.ServiceProvider.GetServices<CircuitHandler>().OfType<PresenceCircuitHandler>().Single();
         Presence = _scope.ServiceProvider.GetRequiredService<CircuitPresence>();
-        var user = new ClaimsIdentity(userId is null ? [] : [new Claim(ClaimTypes.NameIdentifier, userId)], userId is null ? null : "test");
+        var user = new ClaimsIdentity(
+            userId is null ? [] : [new Claim(ClaimTypes.NameIdentifier, userId), .. claims],
+            userId is null ? null : "test"
+        );
         (
             (IHostEnvironmentAuthenticationStateProvider)_scope.ServiceProvider.GetRequiredService<AuthenticationStateProvider>()
         ).SetAuthenticationState(Task.FromResult(new AuthenticationState(new ClaimsPrincipal(user))));

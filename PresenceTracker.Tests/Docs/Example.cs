@@ -22,6 +22,8 @@ public sealed partial record Example(string Page, int Line, string Language, str
 
     public override string ToString() => $"{Page}:{Line}";
 
+    public static IReadOnlyList<Example> InGuide(string name) => [.. In($"docs/guides/{name}")];
+
     /// <summary>Converts a line of expected output to a regular expression.</summary>
     public static string PatternOf(string printed) => $"^{Regex.Escape(printed).Replace(@"\.\.\.", ".*", StringComparison.Ordinal)}$";
 

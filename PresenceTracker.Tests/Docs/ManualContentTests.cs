@@ -7,12 +7,50 @@ namespace PresenceTracker.Tests.Docs;
 /// <summary>Checks of the manual that start no process: its navigation, settings and command lines.</summary>
 public sealed class ManualContentTests
 {
+    private static IEnumerable<string> Guides =>
+        Manual.Pages.Where(page => Regex.IsMatch(page, "^docs/(guides|getting-started)/(?!common-tasks)"));
+
     [Fact]
     public void The_index_links_to_every_page()
     {
         var linked = Regex.Matches(Repository.Read("docs", "README.md"), @"\]\(([^)#]+)").Select(link => $"docs/{link.Groups[1].Value}");
 
         Assert.Equal(["README.md", "docs/README.md"], Manual.Pages.Except(linked));
+    }
+
+    [Fact]
+    public void Guides_leave_remarks_about_old_releases_to_the_upgrade_page() =>
+        Assert.Empty(
+            Find(
+                Guides,
+                @"(?i)\b(before|release|version|from|since) 0\.\d\b(?! (s|seconds?|to)\b)|\b0\.\d(\.0)? (node|server|client|or later)"
+            )
+        );
+
+    [Fact]
+    public void Guides_and_samples_use_only_the_recommended_calls()
+    {
+        var table = Repository.Read("docs", "getting-started", "common-tasks.md").Split("## Alternatives")[1].Split("## ")[0];
+        var alternatives = Regex
+            .Matches(table, @"(?m)(?<=^\|[^|]*)`(Hub)?([\w.]+)`")
+            .Select(name => Regex.Escape(name.Groups[2].Value))
+            .ToList();
+        var samples = Repository
+            .SourceFiles()
+            .Where(file => file.StartsWith("samples/", StringComparison.Ordinal))
+            .Concat(Directory.EnumerateFiles(Path.Combine(Repository.Root, "samples", "TeamChat", "Web", "src")));
+
+        Assert.Contains("countOnly", alternatives);
+        Assert.Empty(Find(Guides.Concat(samples), $@"(?i)({string.Join('|', alternatives)})\b"));
+    }
+
+    /// <summary>A registry shows a README without the repository around it.</summary>
+    [Fact]
+    public void Package_READMEs_have_no_relative_links()
+    {
+        var packages = Directory.EnumerateDirectories(Repository.Root, "PresenceTracker*").Append(Clients.JavaScriptClient.Folder);
+
+        Assert.Empty(Find(packages.Select(folder => Path.Combine(folder, "README.md")).Where(File.Exists), @"\]\((?!https?:|#)[^)]+\)"));
     }
 
     [Fact]
@@ -49,4 +87,7 @@ public sealed class ManualContentTests
         );
         Assert.All(ManualProgram.All, program => Assert.Contains("Program.cs", program.Files.Keys));
     }
+
+    private static IEnumerable<string> Find(IEnumerable<string> files, string pattern) =>
+        files.SelectMany(file => Regex.Matches(Repository.Read(file), pattern).Select(match => $"{Path.GetFileName(file)}: {match}"));
 }

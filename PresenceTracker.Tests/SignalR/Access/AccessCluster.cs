@@ -8,6 +8,7 @@ using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.Tests.Blazor;
 
 namespace PresenceTracker.Tests.SignalR.Access;
 
@@ -47,6 +48,8 @@ public abstract class AccessCluster : IAsyncLifetime
 
     /// <returns>The token that the user would get now; empty if none.</returns>
     internal abstract string TokenOf(Visitor visitor);
+
+    internal virtual BlazorPage NewPage(Visitor visitor) => throw new NotSupportedException("This cluster serves no Blazor pages.");
 }
 
 /// <summary>An application whose authorizer looks up its members.</summary>
@@ -89,6 +92,8 @@ public class ApplicationCluster : AccessCluster
     }
 
     internal override string TokenOf(Visitor visitor) => visitor.User is null ? "" : TestTokens.For(visitor.User, visitor.Expiry);
+
+    internal override BlazorPage NewPage(Visitor visitor) => new(Pages, visitor.Expiry <= Time.GetUtcNow() ? null : visitor.User);
 
     protected virtual void Configure(PresenceHubOptions options) =>
         (options.CountInterval, options.RenewTokensInPlace) = (TimeSpan.FromMilliseconds(20), true);

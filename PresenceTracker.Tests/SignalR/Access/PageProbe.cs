@@ -19,8 +19,7 @@ internal sealed class PageProbe(bool watchOnly, string? key = null) : Probe
 
     public override async Task OpenAsync(Visitor visitor)
     {
-        var pages = ((ApplicationCluster)visitor.Cluster).Pages;
-        _page = new BlazorPage(pages, visitor.Expiry <= visitor.Cluster.Time.GetUtcNow() ? null : visitor.User);
+        _page = visitor.Cluster.NewPage(visitor);
         await _page.ConnectAsync();
         _renderer = new Renderer(_page.Services, this);
         var parameters = new Dictionary<string, object?>

@@ -83,6 +83,8 @@ internal sealed record Visitor(AccessCluster Cluster, string Topic, string? User
     /// <summary>What the application puts before the name in the token to form the user ID.</summary>
     public string KeyPrefix { get; init; } = "";
 
+    public string? Tenant { get; init; }
+
     public string Key => KeyPrefix + (User ?? "guest");
 
     /// <summary>
