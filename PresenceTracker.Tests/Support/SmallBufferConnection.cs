@@ -1,4 +1,7 @@
 using System.Net.Sockets;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace PresenceTracker.Tests.Support;
 
@@ -6,6 +9,7 @@ namespace PresenceTracker.Tests.Support;
 internal static class SmallBufferConnection
 {
     private const int ReceiveBufferBytes = 4 * 1024;
+    private const int SendBufferBytes = 32 * 1024;
 
     // The kernel sizes the server's send buffer in segments. Loopback segments are 64 KB, so a test would have to fill megabytes.
     // TCP_MAXSEG lowers the segment size to the IPv4 default.
@@ -28,4 +32,29 @@ internal static class SmallBufferConnection
             },
             ResponseDrainTimeout = TimeSpan.Zero,
         };
+
+    /// <summary>
+    /// Fixes the size of the server's send buffer for these connections. With BBR congestion control, Linux would grow it to megabytes
+    /// while the client reads, and a large write would complete long before the client has received it.
+    /// </summary>
+    public static void LimitSendBuffers(ListenOptions endpoint) =>
+        endpoint.Use(
+            (ConnectionDelegate next) =>
+                connection =>
+                {
+                    if (connection.Features.Get<IConnectionSocketFeature>()?.Socket is { } socket && HasSmallSegments(socket))
+                        socket.SendBufferSize = SendBufferBytes;
+                    return next(connection);
+                }
+        );
+
+    private static bool HasSmallSegments(Socket socket)
+    {
+        if (!OperatingSystem.IsLinux())
+            return false;
+
+        Span<byte> size = stackalloc byte[sizeof(int)];
+        socket.GetRawSocketOption((int)SocketOptionLevel.Tcp, TcpMaxSegment, size);
+        return BitConverter.ToInt32(size) <= SegmentBytes;
+    }
 }

@@ -86,6 +86,7 @@ internal abstract class WebServer : IAsyncDisposable
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseUrls(url);
+        builder.WebHost.ConfigureKestrel(kestrel => kestrel.ConfigureEndpointDefaults(SmallBufferConnection.LimitSendBuffers));
         builder.Logging.ClearProviders();
         builder.Services.AddPresenceTracker(options =>
         {

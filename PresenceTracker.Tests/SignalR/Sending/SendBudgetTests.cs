@@ -176,9 +176,15 @@ public sealed class SendBudgetTests : WebServerTest
         Assert.True(await slow.ReadUntilAsync("xxxx"));
         using var waiting = await Listener.OpenAsync(app.Url, Transport.Hub, [Room], hub: "/patient");
         await app.Tracker.PublishAsync(Room, "said", Large + "the end");
+        var copies = app.Services.GetRequiredService<SessionRegistry>().Budget.Copies;
+        await Expect.UntilAsync(() => copies.Blockers().Length == 1, "the second client to wait");
+        var copy = copies.Blockers()[0];
 
         for (var n = 0; n < 15; n++)
         {
+            // The end of the message fits into the socket's buffers, whose size is known only on Linux.
+            if (n <= 10 && OperatingSystem.IsLinux())
+                Assert.Same(copy, Assert.Single(copies.Blockers()));
             _time.Advance(TimeSpan.FromMilliseconds(250));
             Assert.True(await slow.ReadUntilAsync($"#{n}#"));
         }
