@@ -1,3 +1,5 @@
+using PresenceTracker.SignalR.Access;
+
 namespace PresenceTracker.Tests.Support;
 
 internal static class AccessChanges
@@ -16,5 +18,13 @@ internal static class AccessChanges
         var notified = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         tracker.BanChanged += (key, ban) => _ = key == user && notified.TrySetResult();
         await Task.WhenAll(tracker.BanAsync(user, TimeSpan.FromHours(1), topic: topic), notified.Task).InTime();
+    }
+
+    /// <summary>Completes when the server has recorded the user's next sign-out, which can be after the call has returned.</summary>
+    public static Task NextSignOutAsync(this WebServer server, string user)
+    {
+        var recorded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        server.Services.GetRequiredService<SignOuts>().Added += id => _ = id == user && recorded.TrySetResult();
+        return recorded.Task.InTime();
     }
 }

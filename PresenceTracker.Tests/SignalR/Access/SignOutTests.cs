@@ -40,7 +40,7 @@ public sealed class SignOutTests : WebServerTest
     public async Task Without_the_sid_claim_the_user_is_rejected_for_five_seconds()
     {
         var app = await StartAsync();
-        await GetAsync(app, "/out", await SignInAsync(app, sid: ""));
+        await Task.WhenAll(app.NextSignOutAsync("ann"), GetAsync(app, "/out", await SignInAsync(app, sid: "")));
         var phone = await SignInAsync(app, sid: "");
 
         _time.Advance(TimeSpan.FromSeconds(4));

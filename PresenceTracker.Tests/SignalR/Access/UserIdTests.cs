@@ -19,11 +19,14 @@ public sealed class UserIdTests(UserIdTests.TenantCluster cluster) : IClassFixtu
     [Fact]
     public Task A_sign_out_applies_on_every_endpoint() =>
         AssertEndsAsync("Unauthenticated", visitor =>
-            new DefaultHttpContext
-            {
-                RequestServices = cluster.Edge.Services,
-                User = new(new ClaimsIdentity([new Claim(ClaimTypes.NameIdentifier, visitor.User!)], "test")),
-            }.SignOutOfPresenceAsync()
+            Task.WhenAll(
+                cluster.Edge.NextSignOutAsync(visitor.Key),
+                new DefaultHttpContext
+                {
+                    RequestServices = cluster.Edge.Services,
+                    User = new(new ClaimsIdentity([new Claim(ClaimTypes.NameIdentifier, visitor.User!)], "test")),
+                }.SignOutOfPresenceAsync()
+            )
         );
 
     [Theory]
