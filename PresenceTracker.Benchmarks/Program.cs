@@ -1,5 +1,6 @@
 using System.CommandLine;
 using PresenceTracker.Benchmarks.Commands;
+using PresenceTracker.Benchmarks.Deployments;
 using PresenceTracker.Benchmarks.Hubs;
 
 if (args is [NodeProgram.Name, var port, var isWatched, ..])
@@ -41,6 +42,18 @@ if (args is [BaselineSocketProgram.Name])
 if (args is [FirstPageProgram.Name, var version])
 {
     await FirstPageProgram.RunAsync(version);
+    return 0;
+}
+
+if (args is [DeploymentProcess.Name])
+{
+    await DeploymentProcess.ServeAsync();
+    return 0;
+}
+
+if (args is [DeployedApplication.Name, .. var application])
+{
+    await DeployedApplication.RunAsync(application);
     return 0;
 }
 

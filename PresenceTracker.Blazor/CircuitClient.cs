@@ -34,6 +34,8 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
 
     public ClientKind Kind => ClientKind.Blazor;
 
+    public ClientSession? Session => _session;
+
     public PresenceCaller Caller => _caller;
 
     public long? AuthenticatedAt { get; private set; }

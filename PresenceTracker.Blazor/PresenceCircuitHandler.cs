@@ -11,6 +11,7 @@ internal sealed class PresenceCircuitHandler(CircuitPresence presence) : Circuit
 {
     public override Task OnConnectionUpAsync(Circuit circuit, CancellationToken cancellationToken)
     {
+        ClientActivity.Current?.Live?.Session = () => presence.Client.Session;
         presence.Background.Observe(nameof(PresenceCircuitHandler), presence.ConnectedAsync());
         return Task.CompletedTask;
     }

@@ -8,6 +8,7 @@ using PresenceTracker.Blazor;
 using PresenceTracker.Blazor.Client;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Client;
+using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.SignalR.Sessions;
 
@@ -34,9 +35,10 @@ public static class PresenceServerSideBlazorBuilderExtensions
         // Our handler records each circuit's last sign of life. The last registration wins, so replace only SignalR's default.
         var handler = typeof(HubConnectionHandler<>);
         if (builder.Services.LastOrDefault(service => service.ServiceType == handler)?.ImplementationType == handler)
-            builder.Services.AddSingleton(handler, typeof(ShutdownAwareConnectionHandler<>));
+            builder.Services.AddSingleton(handler, typeof(GatedConnectionHandler<>));
 
         SessionRegistry.AddTo(builder.Services);
+        DrainService.AddTo(builder.Services);
         builder.Services.TryAddSingleton(services => new CircuitPolicy(
             new(
                 services.GetRequiredService<Tracker>(),

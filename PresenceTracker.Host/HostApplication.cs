@@ -1,7 +1,6 @@
 using System.Collections;
 using System.Net.Sockets;
 using System.Security.Cryptography;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.Logging.Console;
@@ -9,6 +8,7 @@ using Microsoft.Extensions.Options;
 using PresenceTracker.Configuration;
 using PresenceTracker.Errors;
 using PresenceTracker.Host.Tokens;
+using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Host;
@@ -19,7 +19,7 @@ internal static partial class HostApplication
     // ASP.NET Core's own setting.
     private const string AllowedHosts = "AllowedHosts";
 
-    // Streams and hub connections close when shutdown begins. Requests that are still running after this time are aborted.
+    // Starts after the drain. Requests that are still running after this time are aborted.
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(8);
 
     // These log a startup error with a stack trace and also throw it. They are muted during startup, and the program prints one line.
@@ -60,7 +60,6 @@ internal static partial class HostApplication
 
         // Stop the hub from reading Presence:Hub itself. HostSettings has merged that section with the arguments and the environment.
         builder.Services.AddSingleton(new HubSection(configuration: null));
-        builder.Services.AddSingleton<IConnectionListenerFactory, ListenerFactory>();
 
         // Handle received data on the thread that read it, which saves a thread switch. This is unsafe only for code that blocks.
         builder.Services.Configure<SocketTransportOptions>(sockets => sockets.UnsafePreferInlineScheduling = true);
@@ -96,6 +95,9 @@ internal static partial class HostApplication
         replaceServices?.Invoke(builder.Services);
         app = builder.Build();
         ConfigurePipeline(app, settings);
+
+        // Kestrel would keep listening until SignalR has closed all its connections, and clients would come back to this node.
+        app.Services.GetRequiredService<ConnectionGate>().Closing += app.Services.GetRequiredService<ListenerFactory>().StopListening;
         return app;
     }
 

@@ -274,6 +274,7 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
             "Send Phoenix and Supabase clients a payload that is not an object as the `value` of an object"
         ),
         new("hub.withhold-hidden-messages", null, Off, "Withhold all messages of invisible and hidden senders, not only `typing`"),
+        new("hub.drain-timeout", "TIME", "20 s", "Maximum time for moving clients to other nodes at shutdown"),
         new("hub.enricher-timeout", "TIME", "500 ms", "Maximum time that clients wait for the enricher"),
         new("hub.enricher-cache-time", "TIME", "30 s", "Time to cache the enricher's results"),
     ];

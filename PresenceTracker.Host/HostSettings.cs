@@ -165,6 +165,7 @@ internal sealed class HostSettings
     {
         // The authentication scheme applies all of the Host's rules for tokens.
         hub.RenewTokensInPlace = true;
+        hub.DrainsBeforeHostStops = true;
         foreach (var property in typeof(PresenceHubOptions).GetProperties())
         {
             if (

@@ -16,6 +16,7 @@ public sealed partial class Tracker
     public string? WhyNotReady =>
         IsReady ? null
         : Stopped.IsCompletedSuccessfully ? $"The node has stopped: {Stopped.Result}."
+        : DrainState != DrainState.None ? "The node is stopping, and is draining its connections."
         : Ready.IsCompletedSuccessfully ? "Some topics are unavailable because their shard crashed repeatedly. Restart the node."
         : IsStoreFailing && !_runtime.Bans.Loaded.Task.IsCompleted
             ? "The node cannot load the bans from its store or from another node. The node's log has the cause."

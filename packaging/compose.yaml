@@ -4,6 +4,8 @@ services:
   presence:
     build: ..
     restart: unless-stopped
+    # A stopping node moves its clients to the others for up to 20 s. The default would kill it after 10 s.
+    stop_grace_period: 35s
     deploy: { replicas: 3 }
     depends_on:
       database: { condition: service_healthy }

@@ -36,6 +36,8 @@ spec:
         - { maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: { matchLabels: { app: presence } } }
       # With the container's securityContext, this meets the "restricted" Pod Security Standard. 1654 is the user of the .NET images.
       securityContext: { runAsNonRoot: true, runAsUser: 1654, runAsGroup: 1654, seccompProfile: { type: RuntimeDefault } }
+      # 5 s for preStop, up to 20 s to move the clients to other pods, and up to 10 s to exit.
+      terminationGracePeriodSeconds: 40
       automountServiceAccountToken: false
       volumes: [{ name: tmp, emptyDir: {} }]
       containers:
@@ -71,7 +73,7 @@ spec:
             # Generous limits, so that a node is not killed for being short of CPU when many clients reconnect at once.
             timeoutSeconds: 5
             failureThreshold: 6
-          # Gives the service time to stop routing to this pod before the pod closes its connections.
+          # Gives the service time to stop routing to this pod before the pod drains its connections.
           lifecycle: { preStop: { exec: { command: [sleep, "5"] } } }
 ---
 # Evict only one pod at a time when machines are drained.

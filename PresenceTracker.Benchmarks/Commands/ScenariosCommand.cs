@@ -48,6 +48,16 @@ internal static class ScenariosCommand
             "at least 1",
             seconds => seconds >= 1
         );
+        var clients = NumberOption(
+            "--clients",
+            $"The number of clients. 0 means {DeployScenario.HostClientsDefault} for deploy, and "
+                + $"{DeployScenario.ApplicationClientsDefault} for deploy-app.",
+            0,
+            "a multiple of 10 up to 18000",
+            count => count is >= 0 and <= 18_000 && count % 10 == 0
+        );
+        var host = new Option<FileInfo>("--host") { Description = "The Host's DLL for the deploy benchmark. Default: it is published." };
+        var baseline = new Option<FileInfo>("--baseline-host") { Description = "The DLL of the 0.4.0 Host, for the deploy benchmark." };
         var command = new Command("scenarios", "Runs the end-to-end benchmarks. The exit code is 0 if all targets are met.")
         {
             only,
@@ -56,6 +66,9 @@ internal static class ScenariosCommand
             presences,
             connections,
             hold,
+            clients,
+            host.AcceptExistingOnly(),
+            baseline.AcceptExistingOnly(),
             json,
             write,
         };
@@ -67,7 +80,16 @@ internal static class ScenariosCommand
                         parsed.GetValue(isLong),
                         !parsed.GetValue(withoutPeers),
                         parsed.GetValue(presences),
-                        new ConnectionsScenario(parsed.GetValue(connections), parsed.GetValue(hold))
+                        [
+                            new ConnectionsScenario(parsed.GetValue(connections), parsed.GetValue(hold)),
+                            new DeployScenario(
+                                isApplication: false,
+                                Clients(parsed) ?? DeployScenario.HostClientsDefault,
+                                parsed.GetValue(host)?.FullName,
+                                parsed.GetValue(baseline)?.FullName
+                            ),
+                            new DeployScenario(isApplication: true, Clients(parsed) ?? DeployScenario.ApplicationClientsDefault),
+                        ]
                     ),
                     parsed.GetValue(json),
                     parsed.GetValue(write),
@@ -76,6 +98,8 @@ internal static class ScenariosCommand
                 )
         );
         return command;
+
+        int? Clients(ParseResult parsed) => parsed.GetValue(clients) is > 0 and var count ? count : null;
     }
 
     private static Option<int> NumberOption(string name, string description, int defaultValue, string expected, Func<int, bool> isValid)

@@ -10,7 +10,8 @@ namespace PresenceTracker.Benchmarks.Hubs;
 /// call, because the clients share the machine with the servers that they measure.
 /// </summary>
 /// <param name="onChange">Called with each number that follows a <see cref="ChangePrefix"/>.</param>
-internal sealed class RawHubConnection(Action<int> onChange) : IDisposable
+/// <param name="isPhoenix">Whether to omit SignalR's handshake and record separators, for the Phoenix socket.</param>
+internal sealed class RawHubConnection(Action<int> onChange, bool isPhoenix = false) : IDisposable
 {
     public const char ChangePrefix = '~';
 
@@ -41,14 +42,15 @@ internal sealed class RawHubConnection(Action<int> onChange) : IDisposable
 
         if (!_buffer.AsSpan().StartsWith("HTTP/1.1 101"u8))
             throw new IOException("The server rejected the WebSocket upgrade.");
-        Send("""{"protocol":"json","version":1}""");
+        if (!isPhoenix)
+            Send("""{"protocol":"json","version":1}""");
     }
 
     /// <summary>Sends one ASCII message. A lost connection is reported by <see cref="ReadUntilClosedAsync"/> instead.</summary>
     public void Send(string json)
     {
         const int ShortPayloadMax = 125;
-        var payload = Encoding.ASCII.GetBytes(json + '\u001e');
+        var payload = Encoding.ASCII.GetBytes(isPhoenix ? json : json + '\u001e');
         ArgumentOutOfRangeException.ThrowIfGreaterThan(payload.Length, ushort.MaxValue);
         ReadOnlySpan<byte> length =
             payload.Length <= ShortPayloadMax
@@ -71,6 +73,9 @@ internal sealed class RawHubConnection(Action<int> onChange) : IDisposable
             kept = partialHeader.Length;
         }
     }
+
+    /// <summary>Completes the closing handshake, if the socket is still open.</summary>
+    public void SendClose() => _socket.Send((ReadOnlySpan<byte>)[0x88, 0x82, 0, 0, 0, 0, 0x03, 0xE8], SocketFlags.None, out _);
 
     public void Dispose() => _socket.Dispose();
 

@@ -8,11 +8,20 @@ namespace PresenceTracker.Benchmarks.Processes;
 /// </summary>
 internal abstract class LoadProcess(ProcessStartInfo start) : IAsyncDisposable
 {
+    // Background compilation or a garbage collection in the clients would be measured as latency of the server.
+    public static readonly IReadOnlyDictionary<string, string> RuntimeSettings = new Dictionary<string, string>
+    {
+        ["DOTNET_TieredCompilation"] = "0",
+        ["DOTNET_gcServer"] = "0",
+        ["DOTNET_GCgen0size"] = "0x20000000",
+        [DotnetCommand.SpinLimit] = "0",
+    };
+
     private readonly Process _process = Process.Start(start)!;
 
     public async ValueTask DisposeAsync()
     {
-        _process.Kill();
+        _process.Kill(entireProcessTree: true);
         await _process.WaitForExitAsync();
         _process.Dispose();
     }
@@ -21,12 +30,8 @@ internal abstract class LoadProcess(ProcessStartInfo start) : IAsyncDisposable
     protected static ProcessStartInfo Command(string[] arguments, int? core)
     {
         var command = DotnetCommand.Of([typeof(LoadProcess).Assembly.Location, .. arguments], core);
-
-        // Background compilation or a garbage collection in the clients would be measured as latency of the server.
-        command.Environment["DOTNET_TieredCompilation"] = "0";
-        command.Environment["DOTNET_gcServer"] = "0";
-        command.Environment["DOTNET_GCgen0size"] = "0x20000000";
-        command.Environment[DotnetCommand.SpinLimit] = "0";
+        foreach (var (variable, value) in RuntimeSettings)
+            command.Environment[variable] = value;
         return command;
     }
 

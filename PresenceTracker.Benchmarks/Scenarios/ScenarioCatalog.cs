@@ -34,8 +34,8 @@ internal static class ScenarioCatalog
     /// <param name="isLong">Whether to run the full number of repetitions.</param>
     /// <param name="withPeers">Whether to measure the slow alternatives too.</param>
     /// <param name="presences">The size of the list in <see cref="RestartScenario"/>.</param>
-    /// <param name="connections">The connections benchmark, configured from the command line.</param>
-    public static ImmutableArray<Scenario> All(bool isLong, bool withPeers, int presences, ConnectionsScenario connections) =>
+    /// <param name="configured">The benchmarks that are configured from the command line.</param>
+    public static ImmutableArray<Scenario> All(bool isLong, bool withPeers, int presences, Scenario[] configured) =>
         [
             new TrackScenario(withPeers),
             new ListScenario(),
@@ -63,7 +63,7 @@ internal static class ScenarioCatalog
             new MassJoinScenario(),
             new ManyRoomsScenario(),
             new ReconnectScenario(),
-            connections,
+            .. configured,
             new BulkScenario(),
             new StoreWriteScenario(),
             new StoreStartScenario(),

@@ -49,6 +49,9 @@ public abstract class OwnerGone(string owner, int shard, bool isConnectionLost) 
     /// <summary>For a lost connection, the time since the client's last sign of life.</summary>
     public TimeSpan Silence { get; init; }
 
+    /// <summary>For a lost connection, the time that is added to the leave grace.</summary>
+    public TimeSpan ExtraGrace { get; init; }
+
     /// <param name="count">How many presences the owner had in the shard.</param>
     public abstract void OnCompleted(int count);
 

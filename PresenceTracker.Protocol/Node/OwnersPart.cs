@@ -162,7 +162,7 @@ public sealed class OwnersPart(int shardCount)
                 .. batch.Select(id =>
                     (WriteOperation)(
                         notice.IsConnectionLost
-                            ? new WriteOperation.Disconnect(id, notice.Silence)
+                            ? new WriteOperation.Disconnect(id, notice.Silence, notice.ExtraGrace)
                             : new WriteOperation.Untrack(id, RemovalCause.Untracked)
                     )
                 ),

@@ -128,7 +128,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     {
         if (presence.LeaveGrace > TimeSpan.Zero && !_superseded.Contains(presence))
         {
-            _holds.Add(presence, now + presence.LeaveGrace, hidden);
+            _holds.Add(presence, now + presence.LeaveGrace + (presence.Term == 0 ? hidden.ExtraGrace : TimeSpan.Zero), hidden);
         }
         else
         {

@@ -200,9 +200,9 @@ public sealed class PresenceSet
         : ToggleVisibility(existing, change.Ref, existing.Meta, existing.LeaveGrace, change.Since);
 
     /// <summary>Republishes a presence of this node. It gets a new ref and keeps its meta.</summary>
-    public TrackResult Refresh(PresenceId id, string @ref) =>
+    public TrackResult Refresh(PresenceId id, string @ref, TimeSpan? leaveGrace = null) =>
         _self.Get(id) is { } existing
-            ? Replace(existing, @ref, existing.Meta, existing.LeaveGrace)
+            ? Replace(existing, @ref, existing.Meta, leaveGrace ?? existing.LeaveGrace)
             : new TrackResult(TrackStatus.NotTracked, null);
 
     /// <summary>Ends a presence of this node.</summary>
@@ -322,7 +322,8 @@ public sealed class PresenceSet
     public void ShowReturned(NodeId node) => _replicas.ShowReturned(node);
 
     /// <summary>Starts purging the presences of a removed node.</summary>
-    public void NodeRemoved(NodeId node, LeaveReason reason, MonotonicTime now) => _replicas.Hide(node, reason, isPurge: true, now);
+    public void NodeRemoved(NodeId node, LeaveReason reason, MonotonicTime now, TimeSpan extraGrace = default) =>
+        _replicas.Hide(node, reason, isPurge: true, now, extraGrace);
 
     /// <summary>
     /// Handles a process that raised its own incarnation. Its shard then writes a new replica, and the old one stays visible until the new

@@ -103,11 +103,12 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         }
     }
 
-    public void Hide(NodeId node, LeaveReason reason, bool isPurge, MonotonicTime now)
+    public void Hide(NodeId node, LeaveReason reason, bool isPurge, MonotonicTime now, TimeSpan extraGrace = default)
     {
         SetLive(node, isLive: false);
         foreach (var replica in OfNode(node))
         {
+            replica.Visibility.ExtraGrace = extraGrace;
             Hide(replica, reason, isPurge, now);
             if (PredecessorOf(replica) is { } old)
             {

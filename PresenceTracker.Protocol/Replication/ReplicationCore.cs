@@ -198,7 +198,7 @@ public sealed class ReplicationCore
             WriteOperation.EndLeaseAgain end => _leases.EndAgain(end),
             WriteOperation.Update update => _set.Update(update.Id, update.Ref, update.Meta, update.ExpectedRef),
             WriteOperation.SetInvisible change => _set.SetInvisible(change),
-            WriteOperation.Refresh refresh => _set.Refresh(refresh.Id, refresh.Ref),
+            WriteOperation.Refresh refresh => _set.Refresh(refresh.Id, refresh.Ref, refresh.LeaveGrace),
             WriteOperation.Untrack untrack => _set.Untrack(untrack.Id, untrack.Cause, untrack.Text),
             WriteOperation.Disconnect disconnect => Disconnect(disconnect, now),
             _ => throw new InvariantViolationException($"{operation.GetType()} is not a write operation."),
@@ -207,7 +207,7 @@ public sealed class ReplicationCore
     private TrackResult Disconnect(WriteOperation.Disconnect disconnect, MonotonicTime now)
     {
         _silentOwners.Add(disconnect.Id, now + -disconnect.Silence);
-        return _set.Disconnect(disconnect.Id, now);
+        return _set.Disconnect(disconnect.Id, now + disconnect.ExtraGrace);
     }
 
     private TrackResult Track(WriteOperation.Track track)
@@ -343,8 +343,8 @@ public sealed class ReplicationCore
                     )
                 );
                 break;
-            case MembershipEffect.NodeRemoved(var node, var reason):
-                _set.NodeRemoved(node, reason, now);
+            case MembershipEffect.NodeRemoved(var node, var reason) removed:
+                _set.NodeRemoved(node, reason, now, removed.ExtraGrace);
                 break;
             case MembershipEffect.NodeRenamed(var old, var node):
                 _set.NodeRenamed(old, node);

@@ -86,11 +86,13 @@ public abstract record WriteOperation(PresenceId Id)
     public sealed record Untrack(PresenceId Id, RemovalCause Cause, string? Text = null) : WriteOperation(Id);
 
     /// <summary>Republishes the presence under a new ref, although its meta has not changed.</summary>
-    public sealed record Refresh(PresenceId Id, string Ref) : WriteOperation(Id);
+    /// <param name="LeaveGrace">If not null, the new leave grace.</param>
+    public sealed record Refresh(PresenceId Id, string Ref, TimeSpan? LeaveGrace = null) : WriteOperation(Id);
 
     /// <summary>The connection that owns the presence broke.</summary>
     /// <param name="Silence">The time since the client's last sign of life.</param>
-    public sealed record Disconnect(PresenceId Id, TimeSpan Silence = default) : WriteOperation(Id);
+    /// <param name="ExtraGrace">Added to the leave grace, if the presence has one.</param>
+    public sealed record Disconnect(PresenceId Id, TimeSpan Silence = default, TimeSpan ExtraGrace = default) : WriteOperation(Id);
 }
 
 /// <summary>The outcome of one <see cref="WriteOperation"/>.</summary>

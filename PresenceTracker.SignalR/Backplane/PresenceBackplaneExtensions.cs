@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using PresenceTracker;
 using PresenceTracker.SignalR.Backplane;
 using PresenceTracker.SignalR.Configuration;
+using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Hubs;
 
 namespace Microsoft.Extensions.DependencyInjection;
@@ -26,6 +27,7 @@ public static class PresenceBackplaneExtensions
         }
 
         PresenceHubOptionsSetup.AddTo(builder.Services);
+        DrainService.AddTo(builder.Services);
         builder.Services.TryAddSingleton<BackplaneBudget>();
         builder.Services.AddSingleton(typeof(HubLifetimeManager<>), typeof(BackplaneHubLifetimeManager<>));
 
@@ -35,7 +37,7 @@ public static class PresenceBackplaneExtensions
             == typeof(HubConnectionHandler<>)
         )
         {
-            builder.Services.AddSingleton(typeof(HubConnectionHandler<>), typeof(ShutdownAwareConnectionHandler<>));
+            builder.Services.AddSingleton(typeof(HubConnectionHandler<>), typeof(GatedConnectionHandler<>));
         }
 
         return builder;

@@ -207,6 +207,22 @@ public sealed class PresenceHubOptions
     /// </summary>
     public TimeSpan EnricherCacheTime { get; set; } = TimeSpan.FromSeconds(30);
 
+    /// <summary>
+    /// The longest time that a stopping node takes to move its clients to other nodes. Less than a day; zero closes all connections at
+    /// once. Default: null, for the first two thirds of <c>HostOptions.ShutdownTimeout</c>, which is 20 s unless you change that.
+    /// </summary>
+    /// <remarks>The drain always leaves 6 s of <c>HostOptions.ShutdownTimeout</c> for the rest of the shutdown.</remarks>
+    public TimeSpan? DrainTimeout { get; set; }
+
+    /// <summary>Whether the program stops its host only after the drain, so that the shutdown timeout does not limit it.</summary>
+    internal bool DrainsBeforeHostStops { get; set; }
+
+    /// <summary>So many clients can all rejoin within the leave grace, and need no drain. Only tests change it.</summary>
+    internal int UndrainedConnectionsMax { get; set; } = 250;
+
+    /// <summary>Not the application's clock, which must not hang the shutdown if it is a fake. Only tests change it.</summary>
+    internal TimeProvider DrainClock { get; set; } = TimeProvider.System;
+
     internal bool HasDefaultDiffWindow => _diffWindowPerConnection is null;
 
     /// <summary>How long a join waits for another node to report which of its connections are open. Only tests change it.</summary>

@@ -35,6 +35,7 @@ internal sealed class PresenceHubOptionsValidator : IValidateOptions<PresenceHub
         Duration(options.UpdateInterval, mayBeZero: true);
         Duration(options.CountInterval, mayBeZero: false);
         Duration(options.EnricherTimeout, mayBeZero: false);
+        Duration(options.DrainTimeout ?? TimeSpan.Zero, mayBeZero: true, nameof(options.DrainTimeout));
         if (options.EnricherCacheTime < TimeSpan.Zero)
         {
             Fail(nameof(options.EnricherCacheTime), "zero or greater", options.EnricherCacheTime);

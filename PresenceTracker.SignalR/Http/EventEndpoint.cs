@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.Extensions.Hosting;
+using PresenceTracker.SignalR.Connections;
 
 namespace PresenceTracker.SignalR.Http;
 
@@ -23,7 +23,7 @@ internal static class EventEndpoint
         Tracker tracker,
         EventStreamSlots slots,
         HttpAccess access,
-        IHostApplicationLifetime lifetime,
+        ConnectionGate gate,
         SessionRegistry sessions,
         HttpContext context
     )
@@ -39,10 +39,10 @@ internal static class EventEndpoint
         access.CheckCaller(context);
 
         // Respond with 200 and a retry delay, because an EventSource never reconnects after an error status.
-        if (lifetime.ApplicationStopping.IsCancellationRequested || !tracker.IsReady)
-        {
-            return new EventStreamRetry(tracker.WhyNotReady is { } why ? Refusal.NotReady with { Message = why } : Refusal.Stopping);
-        }
+        if (tracker.WhyNotReady is { } why)
+            return new EventStreamRetry(Refusal.NotReady with { Message = why });
+        if (await gate.AdmitAsync(context.RequestAborted) is { } rejected)
+            return new EventStreamRetry(rejected);
 
         if (await client.TrySubscribeAsync(topic: null, ClusterEventStream.SourceOf(client.Session, accessCache)) is { } retry)
             return retry;

@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
+using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Phoenix;
 
@@ -72,8 +72,8 @@ internal sealed class EventStream(
         var writer = new EventStreamWriter(context, client.Session.Outbox, client.Session.Registry.Time);
         try
         {
-            var stopping = context.RequestServices.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
-            using var end = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, stopping, client.Closed);
+            using var end = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, client.Closed);
+            using var live = context.RequestServices.GetRequiredService<ConnectionGate>().Open(end.Cancel);
             Begin(context);
             await write(writer, end);
         }

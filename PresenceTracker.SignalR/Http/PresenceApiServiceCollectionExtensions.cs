@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Http;
 
 namespace Microsoft.Extensions.DependencyInjection;
@@ -22,6 +23,7 @@ public static class PresenceApiServiceCollectionExtensions
         services.TryAddEnumerable(ServiceDescriptor.Singleton<MatcherPolicy, PathNamesPolicy>());
         services.TryAddSingleton<EventStreamSlots>();
         SessionRegistry.AddTo(services);
+        DrainService.AddTo(services);
         services.TryAddSingleton<AuthorizerNotice>();
         services.TryAddSingleton<HttpAccess>();
         services.AddHostedService<ApiKeyNotice>();

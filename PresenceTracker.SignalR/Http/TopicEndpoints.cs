@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http.HttpResults;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.Extensions.Hosting;
+using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Phoenix;
 
@@ -130,14 +130,14 @@ internal static class TopicEndpoints
         TopicFeeds feeds,
         EventStreamSlots slots,
         HttpAccess access,
-        IHostApplicationLifetime lifetime,
+        ConnectionGate gate,
         HttpContext context
     )
     {
         var (name, extras, withMessages) = (NameOf(topic, tracker), ExtrasOf(nodes, since), IsSet(messages, "messages"));
-        if (lifetime.ApplicationStopping.IsCancellationRequested)
+        if (await gate.AdmitAsync(context.RequestAborted) is { } rejected)
         {
-            return new EventStreamRetry(Refusal.Stopping);
+            return new EventStreamRetry(rejected);
         }
 
         var client = access.OpenStream(context);

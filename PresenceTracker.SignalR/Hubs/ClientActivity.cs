@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Connections;
+using PresenceTracker.SignalR.Connections;
 
 namespace PresenceTracker.SignalR.Hubs;
 
@@ -26,6 +27,9 @@ internal sealed class ClientActivity : PipeReader, IDuplexPipe
     /// <summary>The activity of the connection that the caller is serving. Blazor gives a circuit no other way to reach it.</summary>
     public static ClientActivity? Current => OfConnection.Value;
 
+    /// <summary>Null if a drain leaves the connection alone.</summary>
+    public LiveConnection? Live { get; private init; }
+
     public PipeReader Input => this;
 
     public PipeWriter Output { get; }
@@ -37,8 +41,8 @@ internal sealed class ClientActivity : PipeReader, IDuplexPipe
     /// <summary>Whether the server has aborted the connection. SignalR cancels the read at once, but its token only later.</summary>
     public bool IsAbortedByServer => _isAbortedByServer;
 
-    public static void Watch(ConnectionContext connection, TimeProvider time) =>
-        connection.Transport = OfConnection.Value = new ClientActivity(connection, time);
+    public static void Watch(ConnectionContext connection, LiveConnection? live, TimeProvider time) =>
+        connection.Transport = OfConnection.Value = new ClientActivity(connection, time) { Live = live };
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)

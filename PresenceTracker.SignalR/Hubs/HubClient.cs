@@ -33,6 +33,9 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
         _upgrade = connection.GetHttpContext()?.Features.Get<IHttpUpgradeFeature>() as DirectUpgrade;
         WantsJoinTimes = bool.TryParse(connection.GetHttpContext()?.Request.Query["since"], out var wants) && wants;
         Presences = new ConnectionPresences(sessions, feeds, policy, this);
+        _activity?.Live?.Session = () => Session;
+        if (bool.TryParse(connection.GetHttpContext()?.Request.Query["presence_move"], out var canMove) && canMove)
+            _activity?.Live?.AskToMove = AskToMove;
     }
 
     public ConnectionPresences Presences { get; }
@@ -52,6 +55,9 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
 
     /// <summary>Whether the client handles <c>presence_ended</c>, <c>presence_missed</c> and <c>presence_closing</c>.</summary>
     public bool WantsNotices { get; set; }
+
+    /// <summary>Whether a drain has asked the client to open another connection, and then to close this one.</summary>
+    public bool IsAskedToMove { get; private set; }
 
     public CancellationToken Aborted => _connection.ConnectionAborted;
 
@@ -189,6 +195,12 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
         if (!Session.HasLostSocket)
             _connection.GetHttpContext()?.Abort();
         Abort();
+    }
+
+    private void AskToMove()
+    {
+        IsAskedToMove = true;
+        _tracker.Background.Observe(nameof(HubClient), NotifyAsync("presence_move").AsTask());
     }
 
     private ValueTask NotifyAsync(string name, params object?[] arguments) =>

@@ -10,7 +10,7 @@ namespace PresenceTracker.SignalR.Hubs;
 /// <c>AddPresence</c>. Services that need the tracker are resolved on the first connection, because this handler is created when the hub is
 /// mapped, and the node must not start before the host.
 /// </summary>
-internal sealed class PresenceHubConnectionHandler<THub> : ShutdownAwareConnectionHandler<THub>
+internal sealed class PresenceHubConnectionHandler<THub> : GatedConnectionHandler<THub>
     where THub : Hub
 {
     public PresenceHubConnectionHandler(

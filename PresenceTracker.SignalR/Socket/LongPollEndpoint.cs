@@ -5,8 +5,8 @@ using System.Net.WebSockets;
 using System.Security.Cryptography;
 using System.Text.Json;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Phoenix;
 
@@ -38,7 +38,7 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
 
     private readonly ConcurrentDictionary<string, LongPollSocket> _sockets = new(StringComparer.Ordinal);
     private readonly ILogger _logger = services.GetRequiredService<ILogger<LongPollEndpoint>>();
-    private readonly CancellationToken _stopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+    private readonly ConnectionGate _gate = services.GetRequiredService<ConnectionGate>();
 
     /// <summary>Rejects a connection as Phoenix does, with 403 in the body. The client retries later.</summary>
     public static Task ForbidAsync(HttpResponse response, Refusal refusal) =>
@@ -174,6 +174,12 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
             return;
         }
 
+        if (await _gate.AdmitAsync(context.RequestAborted) is { } rejected)
+        {
+            await RespondAsync(context.Response, StatusCodes.Status500InternalServerError, refusal: rejected);
+            return;
+        }
+
         if (!Credentials.TryRead(context, out var credentials))
         {
             await ForbidAsync(context.Response, Credentials.Expired);
@@ -186,11 +192,9 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
             return;
         }
 
-        if (_sockets.Count >= ConnectionsMax || _stopping.IsCancellationRequested)
+        if (_sockets.Count >= ConnectionsMax)
         {
-            var refusal = _stopping.IsCancellationRequested
-                ? Refusal.Stopping
-                : new Refusal(PresenceErrorCode.Overloaded, $"Too many long-polling sessions. Allowed: at most {ConnectionsMax}.");
+            var refusal = new Refusal(PresenceErrorCode.Overloaded, $"Too many long-polling sessions. Allowed: at most {ConnectionsMax}.");
             await RespondAsync(context.Response, StatusCodes.Status500InternalServerError, refusal: refusal);
             return;
         }

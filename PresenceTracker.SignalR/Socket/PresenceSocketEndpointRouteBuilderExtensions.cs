@@ -1,7 +1,7 @@
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using PresenceTracker;
+using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.SignalR.Sessions.Inspection;
@@ -75,10 +75,10 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
         }
 
         var services = context.RequestServices;
-        if (services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.IsCancellationRequested)
+        if (await services.GetRequiredService<ConnectionGate>().AdmitAsync(context.RequestAborted) is { } rejected)
         {
             // Reject before the upgrade: Phoenix clients back off after a failed attempt, but reset their backoff once a socket opens.
-            await Refusal.Stopping.ToProblem(context.Response).ExecuteAsync(context);
+            await rejected.ToProblem(context.Response).ExecuteAsync(context);
             return;
         }
 

@@ -1,8 +1,8 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Sessions.Inspection;
 
@@ -77,7 +77,8 @@ internal sealed partial class SocketSession : IPresenceClient
     public static async Task RunAsync(IServiceProvider services, SocketConnection connection, SocketUser user, CancellationToken aborted)
     {
         var session = ActivatorUtilities.CreateInstance<SocketSession>(services, connection, user, aborted);
-        await using var stop = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping.Register(session.Stop);
+        using var live = services.GetRequiredService<ConnectionGate>().Open(session.Stop);
+        live.Session = () => session.Session;
         await session.RunAsync();
     }
 
@@ -120,7 +121,7 @@ internal sealed partial class SocketSession : IPresenceClient
 
     public void Abort()
     {
-        // During shutdown, the tracker can stop and end the feeds before ApplicationStopping reaches this session.
+        // During shutdown, the tracker can stop and end the feeds before this session is closed.
         if (_tracker.Stopped.IsCompleted)
             Stop();
         else

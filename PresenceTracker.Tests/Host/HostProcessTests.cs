@@ -28,6 +28,11 @@ public sealed class HostProcessTests
         using var client = new HttpClient();
         Assert.Contains("ready", await client.GetStringAsync($"http://127.0.0.1:{http}/health/ready"), StringComparison.Ordinal);
         host.Terminate();
+        Assert.EndsWith(
+            $"Node 127.0.0.1:{port} received SIGTERM, the signal to shut down",
+            await host.NextLineAsync(),
+            StringComparison.Ordinal
+        );
         await host.AssertCleanExitAsync();
         Assert.Equal("", await host.ReadToEndAsync());
     }

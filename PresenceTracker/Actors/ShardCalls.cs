@@ -80,7 +80,12 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     /// <summary>
     /// Completes when the leave grace of each of the connection's presences has started. Those without a grace have then ended.
     /// </summary>
-    public async Task ConnectionLostAsync(string connectionId, TimeSpan silence, CancellationToken cancellationToken)
+    public async Task ConnectionLostAsync(
+        string connectionId,
+        TimeSpan silence,
+        CancellationToken cancellationToken,
+        TimeSpan extraGrace = default
+    )
     {
         // Until the shards have started, no track call can have completed, so there is nothing to remove.
         if (runtime.Shards.IsCompleted)
@@ -90,7 +95,8 @@ internal sealed class ShardCalls(NodeRuntime runtime)
                     new Owner.ConnectionOwner(connectionId),
                     silence,
                     await runtime.Shards.ConfigureAwait(false),
-                    cancellationToken
+                    cancellationToken,
+                    extraGrace
                 )
                 .ConfigureAwait(false);
 
@@ -118,7 +124,8 @@ internal sealed class ShardCalls(NodeRuntime runtime)
         Owner owner,
         TimeSpan? silence,
         IReadOnlyList<IActorRef> shards,
-        CancellationToken cancellationToken
+        CancellationToken cancellationToken,
+        TimeSpan extraGrace = default
     )
     {
         var counts = shards.Select(_ => new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously)).ToList();
@@ -130,6 +137,7 @@ internal sealed class ShardCalls(NodeRuntime runtime)
                     new OwnerGoneCall(owner.Id, shard, isConnectionLost: silence is not null, counts[shard])
                     {
                         Silence = silence ?? default,
+                        ExtraGrace = extraGrace,
                     },
                     ActorRefs.NoSender
                 );

@@ -70,7 +70,7 @@ internal sealed class ClientGatewayActor : ReceiveActor
 
     private void Handle(ClientMessage message, ImmutableArray<byte> proof)
     {
-        if (!_tracker.IsReady)
+        if (!_tracker.IsInSync)
         {
             RedirectClients();
             return;

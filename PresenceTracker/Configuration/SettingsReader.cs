@@ -153,7 +153,7 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
     /// <summary>Reads a value of the type <see cref="TimeSpan"/>, <c>bool</c>, <c>double</c>, <c>int</c> or an enum.</summary>
     /// <returns>Null if it is not set or invalid.</returns>
     public object? OfType(string key, Type type) =>
-        type == typeof(TimeSpan) ? Read(key, $"a duration, {TimeText.Forms}", TimeText.Parse)
+        type == typeof(TimeSpan) || type == typeof(TimeSpan?) ? Read(key, $"a duration, {TimeText.Forms}", TimeText.Parse)
         : type == typeof(bool) ? Read(key, PlainText.Flags, PlainText.Flag)
         : type == typeof(string) ? Read<object>(key, "text", PlainText.Unquoted)
         : type == typeof(double) ? Read<object>(key, "a number", text => (double?)PlainText.Number(text))

@@ -48,11 +48,11 @@ internal sealed class PresenceHandlerService(
 
     public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public Task StoppingAsync(CancellationToken cancellationToken)
+    public async Task StoppingAsync(CancellationToken cancellationToken)
     {
+        await tracker.DrainAsync(cancellationToken);
         foreach (var reporter in _reporters)
             reporter.AnnounceStop();
-        return Task.CompletedTask;
     }
 
     public async Task StopAsync(CancellationToken cancellationToken)

@@ -14,7 +14,7 @@ internal sealed class PresenceTrackerService(
     IServiceProvider services,
     IHostApplicationLifetime lifetime,
     ILogger<PresenceTrackerService> logger
-) : IHostedLifecycleService
+) : IHostedLifecycleService, IDisposable
 {
     // A long request can delay the web server's shutdown for 30 s. Other nodes must not list this node's users for that long.
     private static readonly TimeSpan ServerCloseTimeout = TimeSpan.FromSeconds(1);
@@ -23,6 +23,7 @@ internal sealed class PresenceTrackerService(
 
     // If the application has an actor system, resolve the node later: that system may get its tracker only when it starts.
     private PresenceNode? _node = HasSystem(services) ? null : services.GetRequiredService<PresenceNode>();
+    private ShutdownSignals? _signals;
     private Task _leaving = Task.CompletedTask;
     private Task _monitoring = Task.CompletedTask;
 
@@ -42,7 +43,11 @@ internal sealed class PresenceTrackerService(
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    public Task StartedAsync(CancellationToken cancellationToken)
+    {
+        _signals = new ShutdownSignals(_node!, lifetime, services.GetRequiredService<ILogger<ShutdownSignals>>());
+        return Task.CompletedTask;
+    }
 
     public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -56,6 +61,8 @@ internal sealed class PresenceTrackerService(
         await (_node?.DisposeAsync() ?? ValueTask.CompletedTask);
         await _monitoring.WaitAsync(cancellationToken);
     }
+
+    public void Dispose() => _signals?.Dispose();
 
     private Task CloseServerAsync()
     {

@@ -14,8 +14,8 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
     private readonly ConcurrentDictionary<string, TopicView> _topics = new(StringComparer.Ordinal);
     private readonly TopicsByKey _keys = new();
     private readonly ConcurrentDictionary<ReplicaId, ulong> _contexts = new();
-    private readonly ConcurrentDictionary<string, int> _presencesOfNode = new(StringComparer.Ordinal);
-    private (string? Address, int Change) _pendingCount;
+    private readonly ConcurrentDictionary<string, (int All, int Rejoining)> _presencesOfNode = new(StringComparer.Ordinal);
+    private (string? Address, int Change, int RejoiningChange) _pendingCount;
     private long _presenceCount;
     private int _topicCount;
     private long _version;
@@ -84,7 +84,10 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
     }
 
     /// <summary>How many presences of the node at that address are listed.</summary>
-    public int PresencesOf(string address) => _presencesOfNode.GetValueOrDefault(address);
+    public int PresencesOf(string address) => _presencesOfNode.GetValueOrDefault(address).All;
+
+    /// <summary>How many of them have a leave grace and are not leases, so that their clients would rejoin on another node.</summary>
+    public int RejoiningOf(string address) => _presencesOfNode.GetValueOrDefault(address).Rejoining;
 
     public void PublishProgress(ReplicaId replica, ulong context) => _contexts[replica] = context;
 
@@ -108,10 +111,10 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
             Changes.Count(change);
 
             // Count by address, because a node that takes a new id replaces its presences without an event.
-            Count(change.Presence.Node.Address, change.Kind == PresenceEventKind.Left ? -1 : 1);
+            Count(change.Presence, change.Kind == PresenceEventKind.Left ? -1 : 1);
             if (change.Previous is { } previous)
             {
-                Count(previous.Node.Address, -1);
+                Count(previous, -1);
             }
         }
     }
@@ -177,8 +180,9 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
     }
 
     /// <summary>Adjusts a node's presence count. Consecutive changes for one node, the common case, are combined into one write.</summary>
-    private void Count(string address, int change)
+    private void Count(Presence presence, int change)
     {
+        var address = presence.Node.Address;
         if (!ReferenceEquals(address, _pendingCount.Address))
         {
             FlushPendingCount();
@@ -186,25 +190,27 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
         }
 
         _pendingCount.Change += change;
+        if (presence.Term == 0 && presence.LeaveGrace > TimeSpan.Zero)
+            _pendingCount.RejoiningChange += change;
     }
 
     private void FlushPendingCount()
     {
-        var (address, change) = _pendingCount;
+        var (address, change, rejoiningChange) = _pendingCount;
         _pendingCount = default;
-        if (address is null || change == 0)
+        if (address is null || (change, rejoiningChange) == (0, 0))
         {
             return;
         }
 
-        var count = _presencesOfNode.GetValueOrDefault(address) + change;
+        var count = PresencesOf(address) + change;
         if (count == 0)
         {
             _presencesOfNode.TryRemove(address, out _);
         }
         else
         {
-            _presencesOfNode[address] = count;
+            _presencesOfNode[address] = (count, RejoiningOf(address) + rejoiningChange);
         }
     }
 }

@@ -1,0 +1,142 @@
+namespace PresenceTracker.Benchmarks.Deployments;
+
+/// <summary>Connects a crowd to three servers, replaces them in turn, and finally kills one. Reports progress on standard error.</summary>
+internal sealed class Deployment : IDisposable
+{
+    public const int Servers = 3;
+
+    private readonly HttpClient _http = new();
+    private readonly Backend _backend = new();
+    private readonly Stopwatch _clock = Stopwatch.StartNew();
+    private readonly DeploymentPlan _plan;
+    private readonly Balancer _balancer;
+    private readonly MessageLedger _messages;
+    private readonly Crowd _crowd;
+    private volatile DeployedServer[] _servers = [];
+
+    public Deployment(DeploymentPlan plan)
+    {
+        (_plan, _balancer, _messages) = (plan, new(_http), new(_http));
+        _crowd = new(plan.Clients, watchesOurs: plan.Host is null, _balancer, _messages);
+    }
+
+    private IEnumerable<DeployedServer> Running => _servers.Where(server => !server.IsStopping);
+
+    public async Task<DeploymentResult> RunAsync()
+    {
+        var cpuPerJoin = await ConnectAsync();
+        using var publishing = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
+        var published = PublishAsync(publishing);
+        await MeasureAsync(() => Task.Delay(TimeSpan.FromSeconds(3)));
+        Report($"before the deployment: p99 {await _crowd.TakeLatencyAsync():f0} ms");
+
+        List<Replacement> replacements = [];
+        while (replacements.Count < _plan.Replacements)
+            replacements.Add(await ReplaceOldestAsync());
+
+        // The last messages and webhooks need time to arrive.
+        publishing.Dispose();
+        await published;
+        await Task.Delay(TimeSpan.FromSeconds(2));
+        var (offline, gone, (received, wrong, notices)) = (_crowd.ShownOffline, _backend.ReportedGone, _messages.Count());
+        Report($"{received:n0} messages received, {wrong} lost or repeated, {notices} notices");
+        return new(cpuPerJoin, replacements, offline, gone, received, wrong, notices, await KillOldestAsync());
+    }
+
+    public void Dispose()
+    {
+        Array.ForEach(_servers, server => server.Dispose());
+        _http.Dispose();
+    }
+
+    /// <returns>The CPU time per client, in milliseconds.</returns>
+    private async Task<double> ConnectAsync()
+    {
+        await _backend.StartAsync(_balancer);
+        while (_servers.Length < Servers)
+            await StartServerAsync();
+        Report($"connecting {_plan.Clients:n0} clients");
+        var (_, cpu) = await MeasureAsync(async () =>
+        {
+            await _crowd.ConnectAsync(_backend.HubUrl).WaitAsync(TimeSpan.FromMinutes(5));
+            await SettleAsync();
+            await WaitForAsync("webhooks", () => _plan.Host is null ? 0 : _plan.Clients - _backend.ReportedOnline);
+        });
+        Report($"connected: {cpu.Sum() / _plan.Clients:f2} ms of CPU time per client");
+        return cpu.Sum() / _plan.Clients;
+    }
+
+    private async Task<Replacement> ReplaceOldestAsync()
+    {
+        await StartServerAsync();
+        var oldest = Running.First();
+        var clients = (double)_plan.Clients / Servers;
+        Report($"stopping a server with {clients:n0} clients");
+        var (seconds, cpu) = await MeasureAsync(async () =>
+        {
+            await oldest.TerminateAsync().WaitAsync(TimeSpan.FromSeconds(30));
+            await SettleAsync();
+        });
+        var result = new Replacement(seconds, await _crowd.TakeLatencyAsync(), cpu[^1] / clients, cpu.Sum() / clients);
+        Report($"replaced in {seconds:f1} s: p99 {result.LatencyMs:f0} ms, {result.CpuMsPerRejoin:f2} ms of CPU time per rejoin");
+        return result;
+    }
+
+    /// <returns>The p99 latency until the rooms are correct again.</returns>
+    private async Task<double> KillOldestAsync()
+    {
+        await _crowd.TakeLatencyAsync();
+        Running.First().Kill();
+        await SettleAsync();
+        var latency = await _crowd.TakeLatencyAsync();
+        Report($"recovered from kill -9: p99 {latency:f0} ms");
+        return latency;
+    }
+
+    private Task StartServerAsync()
+    {
+        string[] command = _plan.Host is null
+            ? [typeof(Deployment).Assembly.Location, DeployedApplication.Name]
+            : [_plan.Host, .. _backend.WebhookArguments];
+        _servers = [.. _servers, new DeployedServer(command, Running)];
+        return _balancer.AddAsync(_servers[^1]);
+    }
+
+    private async Task PublishAsync(PeriodicTimer timer)
+    {
+        // The second oldest server is ready, and is not the next to stop.
+        while (await timer.WaitForNextTickAsync())
+            await _messages.PublishAsync(Running.ElementAt(1));
+    }
+
+    private async Task<(double Seconds, List<double> CpuMs)> MeasureAsync(Func<Task> step)
+    {
+        var (servers, began, own) = (Running.ToArray(), _clock.Elapsed, Environment.CpuUsage.TotalTime);
+        var before = Array.ConvertAll(servers, server => server.SampleCpuTime());
+        await step();
+        var used = servers.Select((server, index) => Math.Round((server.SampleCpuTime() - before[index]).TotalMilliseconds)).ToList();
+        Report(
+            $"CPU time: servers {string.Join(" + ", used)} ms, clients {(Environment.CpuUsage.TotalTime - own).TotalMilliseconds:f0} ms"
+        );
+        return ((_clock.Elapsed - began).TotalSeconds, used);
+    }
+
+    private Task SettleAsync() => WaitForAsync("clients and rooms", () => _crowd.Unsettled);
+
+    private async Task WaitForAsync(string what, Func<int> countMissing)
+    {
+        for (var poll = 1; countMissing() is > 0 and var missing; poll++)
+        {
+            if (poll > 120)
+                throw new TimeoutException($"Still waiting for {missing} {what} after a minute.");
+            if (poll % 6 == 0)
+                Report($"waiting for {missing:n0} {what}");
+            await Task.Delay(500);
+        }
+    }
+
+    private void Report(string text) =>
+        Console.Error.WriteLine(
+            $"... {_clock.Elapsed.TotalSeconds:f0} s: {text} ({_crowd.ShownOffline} shown offline, {_backend.ReportedGone} reported gone)"
+        );
+}

@@ -1,0 +1,100 @@
+using System.Diagnostics;
+
+namespace PresenceTracker.SignalR.Connections;
+
+/// <summary>Admits the connections of every endpoint, and knows those that are open. Thread-safe.</summary>
+internal sealed class ConnectionGate
+{
+    // So many attempts to connect to a draining node show that the load balancer ignores readiness.
+    private const int MisroutedMax = 10;
+
+    private static readonly TimeSpan RoundMin = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan PauseMax = TimeSpan.FromMilliseconds(100);
+    private static readonly Refusal Busy = new(PresenceErrorCode.Overloaded, "Too many clients are connecting at once. Connect again.");
+
+    // On the system's clock, because an application's fake clock must not keep clients waiting.
+    private readonly AdmissionQueue _admission = new(perRound: 8 * Environment.ProcessorCount, NextRoundAsync, TimeProvider.System);
+    private readonly HashSet<LiveConnection> _open = [];
+    private volatile bool _isAdmitting = true;
+    private volatile bool _isClosed;
+    private int _misrouted;
+
+    /// <summary>Raised once if clients keep arriving during a drain.</summary>
+    public event Action? Misrouted;
+
+    /// <summary>Raised before the remaining connections are closed.</summary>
+    public event Action? Closing;
+
+    /// <summary>Whether the application is stopping, and any drain is over.</summary>
+    public bool IsClosed => _isClosed;
+
+    public int Count
+    {
+        get
+        {
+            lock (_open)
+                return _open.Count;
+        }
+    }
+
+    /// <summary>Waits until the node can serve another connection.</summary>
+    /// <returns>Null if the connection is admitted.</returns>
+    public async ValueTask<Refusal?> AdmitAsync(CancellationToken aborted)
+    {
+        if (_isAdmitting && !await _admission.EnterAsync(aborted))
+            return Busy;
+        if (_isAdmitting)
+            return null;
+
+        if (Interlocked.Increment(ref _misrouted) == MisroutedMax && !_isClosed)
+            Misrouted?.Invoke();
+        return Refusal.Stopping;
+    }
+
+    /// <summary>Registers an admitted connection.</summary>
+    /// <param name="close">See <see cref="LiveConnection"/>.</param>
+    public LiveConnection Open(Action close, bool isHub = false)
+    {
+        var connection = new LiveConnection(this, close) { IsHub = isHub };
+        lock (_open)
+            _open.Add(connection);
+
+        // A shutdown that began after the admission may have missed this connection.
+        if (!_isAdmitting)
+            connection.Close();
+        return connection;
+    }
+
+    public void Remove(LiveConnection connection)
+    {
+        lock (_open)
+            _open.Remove(connection);
+    }
+
+    /// <returns>The open connections.</returns>
+    public LiveConnection[] StopAdmitting()
+    {
+        _isAdmitting = false;
+        lock (_open)
+            return [.. _open];
+    }
+
+    /// <summary>Closes the remaining connections, except those of hubs, which SignalR closes.</summary>
+    public void Close()
+    {
+        _isClosed = true;
+        Closing?.Invoke();
+        foreach (var connection in StopAdmitting().Where(connection => !connection.IsHub))
+            connection.Close();
+    }
+
+    // The calls of connected clients wait in the thread pool's queue too. Pausing for as long as that wait takes keeps the queue short.
+    private static async Task NextRoundAsync()
+    {
+        await Task.Delay(RoundMin);
+        var queuedAt = Stopwatch.GetTimestamp();
+        await Task.Yield();
+        var waited = Stopwatch.GetElapsedTime(queuedAt);
+        await Task.Delay(waited < PauseMax ? waited : PauseMax);
+    }
+}

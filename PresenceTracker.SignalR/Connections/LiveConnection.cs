@@ -1,0 +1,45 @@
+namespace PresenceTracker.SignalR.Connections;
+
+/// <summary>An open connection of any endpoint, as a <see cref="Drain"/> sees it. Dispose it when the connection has ended.</summary>
+/// <param name="close">Closes the connection in a way that makes its client reconnect.</param>
+internal sealed class LiveConnection(ConnectionGate gate, Action close) : IDisposable
+{
+    private volatile bool _isClosed;
+
+    /// <summary>Returns the current session. Null for a connection that has no presences.</summary>
+    public Func<ClientSession?>? Session { get; set; }
+
+    /// <summary>Asks the client to open a new connection before it closes this one. Null if the client cannot do that.</summary>
+    public Action? AskToMove { get; set; }
+
+    public bool IsHub { get; init; }
+
+    public bool IsOpen => !_isClosed;
+
+    public PresenceId[] Presences() => Session?.Invoke()?.Driver.Read(PresencesOf) ?? [];
+
+    public void Close()
+    {
+        try
+        {
+            if (!Interlocked.Exchange(ref _isClosed, true))
+                close();
+        }
+        catch (ObjectDisposedException)
+        {
+            // The connection ended by itself at the same moment.
+        }
+    }
+
+    public void Dispose()
+    {
+        _isClosed = true;
+        gate.Remove(this);
+    }
+
+    private static PresenceId[] PresencesOf(SessionCore core)
+    {
+        var tracked = core.Slots.Values.Select(slot => slot.Grant?.Spec).Where(spec => spec?.Owner is not null);
+        return [.. tracked.Select(spec => new PresenceId(spec!.Topic!, spec.Key!, spec.Owner!.Id))];
+    }
+}

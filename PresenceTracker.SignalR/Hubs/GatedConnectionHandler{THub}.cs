@@ -1,0 +1,56 @@
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.SignalR;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Connections;
+
+namespace PresenceTracker.SignalR.Hubs;
+
+/// <summary>Passes hub connections through the <see cref="ConnectionGate"/>, and attaches a <see cref="ClientActivity"/>.</summary>
+internal class GatedConnectionHandler<THub>(
+    HubLifetimeManager<THub> lifetimeManager,
+    IServiceProvider services,
+    IHubProtocolResolver protocolResolver,
+    IOptions<HubOptions> globalHubOptions,
+    IOptions<HubOptions<THub>> hubOptions,
+    ILoggerFactory loggerFactory,
+    IUserIdProvider userIdProvider,
+    IServiceScopeFactory serviceScopeFactory
+)
+    : HubConnectionHandler<THub>(
+        lifetimeManager,
+        protocolResolver,
+        globalHubOptions,
+        hubOptions,
+        loggerFactory,
+        userIdProvider,
+        serviceScopeFactory
+    )
+    where THub : Hub
+{
+    private readonly ConnectionGate _gate = OnHubMapped(services);
+    private readonly TimeProvider _time = services.GetService<TimeProvider>() ?? TimeProvider.System;
+    private bool? _usesAzure;
+
+    /// <summary>A connection that is not admitted is closed before the handshake, which makes its client back off.</summary>
+    public override async Task OnConnectedAsync(ConnectionContext connection)
+    {
+        if (await _gate.AdmitAsync(connection.ConnectionClosed) is not null)
+            return;
+
+        // Azure SignalR Service chooses the server for a client, and has a graceful shutdown of its own.
+        using var live =
+            (_usesAzure ??= AzureSignalRGuards.IsServiceInUse(services))
+                ? null
+                : _gate.Open(() => HubClient.End(connection.Features, connection.Abort), isHub: true);
+        ClientActivity.Watch(connection, live, _time);
+        await base.OnConnectedAsync(connection);
+    }
+
+    private static ConnectionGate OnHubMapped(IServiceProvider services)
+    {
+        services.GetRequiredService<DrainService>().DelayHubShutdown();
+        return services.GetRequiredService<ConnectionGate>();
+    }
+}

@@ -1,0 +1,218 @@
+using System.Net.Sockets;
+using System.Net.WebSockets;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
+using PresenceTracker.SignalR.Connections;
+using PresenceTracker.SignalR.Hubs;
+
+namespace PresenceTracker.Tests.SignalR.Connections;
+
+/// <summary>Stops one of two servers. The drain runs on a fake clock.</summary>
+public sealed class DrainTests : IAsyncLifetime
+{
+    private const string Room = "room:1";
+
+    private readonly DrainClock _time = new();
+    private readonly RecordingLoggerProvider _log = new("PresenceTracker.SignalR.Connections");
+    private HubApp _stopping = null!;
+    private HubApp _staying = null!;
+
+    public async Task InitializeAsync()
+    {
+        _staying = await HubApp.StartAsync();
+        _stopping = await HubApp.StartAsync(
+            "presence.leave-grace = 1 ms",
+            _staying,
+            add: services => services.AddSingleton<ILoggerProvider>(_log),
+            configure: options => (options.UndrainedConnectionsMax, options.DrainClock) = (0, _time)
+        );
+    }
+
+    public async Task DisposeAsync() => await Task.WhenAll(_stopping.DisposeAsync().AsTask(), _staying.DisposeAsync().AsTask());
+
+    [Fact]
+    public async Task Draining_node_serves_its_clients_and_lists_them_until_they_arrive_on_another_node()
+    {
+        await using var hub = await SignalRClient.ConnectAsync(_stopping);
+        await using var cut = await SignalRClient.ConnectAsync(_stopping);
+        using var socket = await SocketClient.ConnectAsync(_stopping.Url);
+        await using var stream = await _stopping.WatchAsync("empty");
+        await stream.NextAsync();
+        await cut.JoinAsync(Room, "eve");
+        await socket.JoinAsync("room:2", """{"key":"bob"}""");
+
+        var stopped = await BeginAsync();
+        Assert.Contains("draining", _stopping.Tracker.WhyNotReady, StringComparison.Ordinal);
+        await hub.JoinAsync(Room, "ann");
+        Assert.Equal(2, (await _stopping.GetAsync(WebServer.PathOf(Room, "presences"))).Count);
+        await cut.DisposeAsync();
+        await Expect.UntilAsync(() => Gate.Count == 3, "a connection to end before its turn");
+
+        await _time.AdvanceAsync(seconds: 2);
+        await hub.CloseErrorAsync();
+        while (await socket.ReadAsync() is not null) { }
+        await socket.CloseAsync();
+        Assert.Null(await stream.NextAsync());
+        await Assert.ThrowsAsync<WebSocketException>(() => SocketClient.ConnectAsync(_stopping.Url));
+        await using var moved = await SignalRClient.ConnectAsync(_staying);
+        Assert.DoesNotContain(false, _stopping.Tracker.IsOnline(["ann", "bob", "eve"]).Values);
+        Assert.False(stopped.IsCompleted);
+
+        await moved.JoinAsync(Room, "ann");
+        await moved.JoinAsync("room:2", "bob");
+        await Expect.UntilAsync(() => HasMoved(Room, "ann") && HasMoved("room:2", "bob") && Gate.Count == 0, "the clients to move");
+        await _time.AdvanceAsync(seconds: 1);
+        await stopped.InTime();
+        AssertLogged("Drained ");
+    }
+
+    [Theory]
+    [InlineData(2, 10, "1 clients have not reconnected")]
+    [InlineData(18, 2, "the time ran out")]
+    public async Task Client_that_can_move_keeps_its_connection_for_a_while_and_stays_listed_after_the_drain(
+        int firstSliceAt,
+        int seconds,
+        string reason
+    )
+    {
+        using var client = await RawHubSocket.ConnectAsync(new Uri($"{_stopping.Hub}?presence_move=true"));
+        await client.InvokeAsync("Join", Room, "ann", null);
+        await ReadUntilAsync(client, "presence_state");
+        var stopped = await BeginAsync();
+
+        await _time.AdvanceAsync(firstSliceAt);
+        await ReadUntilAsync(client, "presence_move");
+        await client.InvokeAsync("Watch", "room:2");
+        await ReadUntilAsync(client, "presence_state");
+        await _time.AdvanceAsync(seconds);
+
+        await Expect.UntilAsync(() => Gate.IsClosed, "the drain to end");
+        client.Dispose();
+        await stopped.InTime();
+        AssertLogged(reason);
+        await _stopping.StopAsync().InTime();
+        await Expect.UntilAsync(() => _staying.Tracker.Nodes.Count == 1, "the node to leave");
+        Assert.Equal(12, Assert.Single(_staying.Tracker.List(Room)).LeaveGrace.Seconds);
+    }
+
+    [Fact]
+    public async Task Draining_node_stops_listening_if_the_load_balancer_keeps_sending_clients()
+    {
+        await using var hub = await SignalRClient.ConnectAsync(_stopping);
+        await hub.JoinAsync(Room, "ann");
+        var stopped = await BeginAsync();
+        await _time.AdvanceAsync(seconds: 2);
+        await hub.CloseErrorAsync();
+
+        for (var attempt = 0; attempt < 10; attempt++)
+            await Assert.ThrowsAsync<WebSocketException>(() => SocketClient.ConnectAsync(_stopping.Url));
+
+        using var late = new TcpClient();
+        await Assert.ThrowsAsync<SocketException>(() => late.ConnectAsync(_stopping.Url.Host, _stopping.Url.Port));
+        await _time.AdvanceAsync(seconds: 20);
+        await stopped.InTime();
+    }
+
+    [Fact]
+    public async Task Drain_ends_if_all_other_nodes_are_draining_too()
+    {
+        await using var hub = await SignalRClient.ConnectAsync(_stopping);
+        await using var channel = await _staying.Tracker.OpenChannelAsync("presence:draining");
+        await channel.JoinAsync(channel.Name).InTime();
+        var stopped = await BeginAsync();
+
+        await _time.AdvanceAsync(seconds: 2);
+
+        await stopped.InTime();
+        AssertLogged("all other nodes are stopping");
+    }
+
+    [Fact]
+    public async Task Stopping_callback_of_the_application_still_reaches_hub_clients()
+    {
+        var clients = _staying.Services.GetRequiredService<IHubContext<PresenceHub>>().Clients;
+        var lifetime = _staying.Services.GetRequiredService<IHostApplicationLifetime>();
+        using var received = new ManualResetEventSlim();
+        lifetime.ApplicationStopping.Register(() =>
+        {
+            _ = clients.All.SendAsync("restarting");
+            received.Wait(Expect.WaitTimeout);
+        });
+        using var client = await RawHubSocket.ConnectAsync(_staying.Hub);
+        await client.InvokeAsync("Watch", Room);
+        await ReadUntilAsync(client, "presence_state");
+
+        var stopped = Task.Run(lifetime.StopApplication);
+
+        await ReadUntilAsync(client, "restarting");
+        received.Set();
+        client.Dispose();
+        await stopped.InTime();
+    }
+
+    [Fact]
+    public async Task Lone_node_does_not_drain()
+    {
+        await using var hub = await SignalRClient.ConnectAsync(_stopping);
+        await _staying.StopAsync().InTime();
+        await Expect.UntilAsync(() => _stopping.Tracker.Nodes.Count == 1, "the other node to leave");
+
+        await _stopping.StopAsync().InTime();
+
+        Assert.Empty(_log.Entries);
+    }
+
+    [Fact]
+    public async Task Peer_extends_the_leave_grace_of_a_node_that_stops_with_many_connections()
+    {
+        var crowd = Enumerable.Range(0, 5_000).Select(n => new TrackRequest("crowd", $"{n}", Owner.Connection($"{n}"), Meta.Empty));
+        var lease = new TrackRequest(Room, "job", Owner.Lease(TimeSpan.FromHours(1)), Meta.Empty, TimeSpan.FromMilliseconds(50));
+        await _stopping.Tracker.TrackManyAsync([.. crowd, new(Room, "ann", Owner.Connection("ann"), Meta.Empty), lease]);
+        await Expect.UntilAsync(() => _staying.Tracker.Topics().Sum(topic => topic.KeyCount) == 5_002, "the presences to replicate");
+
+        await _stopping.Tracker.LeaveAsync().InTime();
+
+        await Expect.UntilAsync(() => !_staying.Tracker.IsOnline("job"), "the lease to end");
+        Assert.True(_staying.Tracker.IsOnline("ann"));
+    }
+
+    private ConnectionGate Gate => _stopping.Services.GetRequiredService<ConnectionGate>();
+
+    private static async Task ReadUntilAsync(RawHubSocket client, string text)
+    {
+        while (!Assert.IsType<string>(await client.ReadRecordAsync()).Contains(text, StringComparison.Ordinal)) { }
+    }
+
+    private bool HasMoved(string topic, string key) =>
+        _stopping.Tracker.GetByKey(topic, key).All(presence => presence.Node == _staying.Tracker.Self);
+
+    private void AssertLogged(string text) => Assert.Contains(_log.Entries, entry => entry.Text.Contains(text, StringComparison.Ordinal));
+
+    /// <returns>A task that completes after the drain.</returns>
+    private async Task<Task> BeginAsync()
+    {
+        var lifetime = _stopping.Services.GetRequiredService<IHostApplicationLifetime>();
+        var stopped = Task.Factory.StartNew(lifetime.StopApplication, TaskCreationOptions.LongRunning);
+        Assert.StartsWith("Draining ", (await _log.NextAsync()).Text, StringComparison.Ordinal);
+        return stopped;
+    }
+
+    private sealed class DrainClock : FakeTimeProvider
+    {
+        private readonly TaskCompletionSource _hasTimer = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            var timer = base.CreateTimer(callback, state, dueTime, period);
+            _hasTimer.TrySetResult();
+            return timer;
+        }
+
+        public async Task AdvanceAsync(int seconds)
+        {
+            await _hasTimer.Task.InTime();
+            Advance(TimeSpan.FromSeconds(seconds));
+        }
+    }
+}

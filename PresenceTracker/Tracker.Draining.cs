@@ -1,0 +1,31 @@
+using PresenceTracker.Protocol.Replication;
+
+namespace PresenceTracker;
+
+// What the client endpoints need to move their connections to other nodes at shutdown.
+public sealed partial class Tracker
+{
+    /// <summary>Added to the leave grace during a drain. SignalR's automatic reconnect makes its third attempt after 12 s.</summary>
+    internal static readonly TimeSpan DrainGrace = TimeSpan.FromSeconds(12);
+
+    /// <summary>Starts the drain if it is needed and has not begun, and waits for it. Never fails; the token ends it early.</summary>
+    internal Func<CancellationToken, Task> DrainAsync { get; set; } = _ => Task.CompletedTask;
+
+    internal DrainState DrainState { get; set; }
+
+    /// <summary>Like <see cref="IsReady"/>, but also true while the node drains.</summary>
+    internal bool IsInSync => _runtime.IsReady;
+
+    /// <summary>Starts the leave grace of presences whose clients are about to move.</summary>
+    internal Task HoldForMoveAsync(IEnumerable<PresenceId> presences) =>
+        _shards.WriteAsync([.. presences.Select(id => new WriteOperation.Disconnect(id, ExtraGrace: DrainGrace))], CancellationToken.None);
+
+    /// <summary>Republishes presences with a longer leave grace, which nodes of every release apply when this node has left.</summary>
+    internal Task ExtendLeaveGraceAsync(IEnumerable<PresenceId> presences) =>
+        Settings.LeaveGrace + DrainGrace > WireLimits.LeaveGraceMax
+            ? Task.CompletedTask
+            : _shards.WriteAsync(
+                [.. presences.Select(id => new WriteOperation.Refresh(id, _runtime.Refs.Next(), Settings.LeaveGrace + DrainGrace))],
+                CancellationToken.None
+            );
+}
