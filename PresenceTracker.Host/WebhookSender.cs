@@ -34,6 +34,8 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
     private readonly Counter<long> _dropped;
     private readonly Lock _gate = new();
 
+    private bool _isFailing;
+
     // Retry-After and 410 are about the endpoint, so they apply to the batches of all shards.
     private long _pausedUntilTicks;
     private readonly TaskCompletionSource _gone = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -135,6 +137,10 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
             if (error is null)
             {
                 _sent.Add(count, _node);
+
+                // Another batch can succeed while the receiver keeps rejecting one, so only the success of a retry counts.
+                if ((isRetry || !isFirst) && Interlocked.Exchange(ref _isFailing, false))
+                    LogRecovered(_origin);
                 return Outcome.Delivered;
             }
 
@@ -147,6 +153,8 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
                 break;
             }
 
+            if (isFirst)
+                Volatile.Write(ref _isFailing, true);
             var isRejection =
                 status
                 is >= HttpStatusCode.BadRequest
@@ -265,4 +273,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
 
     [LoggerMessage(5022, LogLevel.Error, "The webhook receiver {Url} answered 410 Gone. This node stops sending until it is restarted.")]
     private partial void LogGone(string url);
+
+    [LoggerMessage(5023, LogLevel.Information, "Webhook delivery to {Url} has recovered.")]
+    private partial void LogRecovered(string url);
 }

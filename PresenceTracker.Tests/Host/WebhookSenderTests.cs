@@ -116,6 +116,21 @@ public sealed class WebhookSenderTests : IDisposable
     }
 
     [Fact]
+    public async Task Recovery_is_logged_once_after_each_outage()
+    {
+        for (var outage = 1; outage <= 2; outage++)
+        {
+            for (var n = 0; n < 4; n++)
+                _receiver.Answers.Enqueue((503, null));
+
+            await AdvanceUntilAsync(Task.WhenAll(SendAsync(), SendAsync()));
+            await SendAsync().InTime();
+
+            Assert.Equal(outage, _log.Entries.Count(entry => entry.Text == "Webhook delivery to https://backend.example has recovered."));
+        }
+    }
+
+    [Fact]
     public async Task Request_has_one_signature_for_each_secret()
     {
         Assert.True(await SendAsync().InTime());

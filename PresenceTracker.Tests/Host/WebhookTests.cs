@@ -1,6 +1,7 @@
 using System.Net.Http.Json;
 using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.Host;
+using PresenceTracker.Tests.Library.Diagnostics;
 
 namespace PresenceTracker.Tests.Host;
 
@@ -43,6 +44,22 @@ public sealed class WebhookTests(ITestOutputHelper output)
         Assert.Equal(["id", "event", "at"], reset.Select(field => field.Key));
         Assert.True(reset["at"]!.GetValue<DateTimeOffset>() < at, "The join must be later than the reset.");
         Assert.Equal([3, 1], backend.Requests.GroupBy(id => id).Select(requests => requests.Count()));
+    }
+
+    [Fact]
+    public async Task Metrics_and_node_status_do_not_count_the_registration_of_a_reporter()
+    {
+        await using var backend = await WebhookBackend.StartAsync();
+        await using var node = await HostNode.StartAsync(backend.Arguments);
+        using var metrics = new MeterProbe(node.Tracker.Self.Address);
+        await Expect.UntilAsync(() => node.Tracker.Count(Tracker.HandlersTopic).Metas == 1, "the node to register");
+
+        string[] names = ["presence.presences", "presence.presences.own", "presence.topics", "presence.changes"];
+        Assert.All(names, name => Assert.Equal(0, metrics.Read(name)));
+        Assert.Equal(0, node.Tracker.Nodes[0].PresenceCount);
+
+        await node.PutAsync("room:1", "ann");
+        Assert.All(names, name => Assert.Equal(1, metrics.Read(name)));
     }
 
     [Fact]

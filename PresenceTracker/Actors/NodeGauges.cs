@@ -74,7 +74,7 @@ internal sealed class NodeGauges
         );
         _meter.CreateObservableGauge(
             "presence.topics",
-            () => Of(_runtime.Views.Sum(view => (long)view.TopicCount)),
+            () => Of(_runtime.Views.Sum(view => (long)view.ApplicationTopicCount)),
             "{topic}",
             "Topics with at least one presence."
         );

@@ -18,14 +18,19 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
     private (string? Address, int Change, int RejoiningChange) _pendingCount;
     private long _presenceCount;
     private int _topicCount;
+    private int _applicationTopicCount;
     private long _version;
 
     public ulong Version => (ulong)Volatile.Read(ref _version);
 
+    /// <summary>Excludes the <see cref="ReservedTopics"/>, as do <see cref="Changes"/> and <see cref="PresencesOf"/>.</summary>
     public long PresenceCount => Volatile.Read(ref _presenceCount);
 
     // Counted separately, because ConcurrentDictionary.Count takes all of the dictionary's locks.
     public int TopicCount => Volatile.Read(ref _topicCount);
+
+    /// <summary>The number of topics without the <see cref="ReservedTopics"/>.</summary>
+    public int ApplicationTopicCount => Volatile.Read(ref _applicationTopicCount);
 
     /// <summary>The numbers of joins, updates and leaves since the node started.</summary>
     public ChangeCounts Changes { get; } = new();
@@ -104,7 +109,12 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
             _topics[diff.Topic] = diff.After;
         }
 
-        Volatile.Write(ref _topicCount, _topicCount + (diff.After.MetaCount > 0 ? 1 : 0) - (diff.Before.MetaCount > 0 ? 1 : 0));
+        var addedTopics = (diff.After.MetaCount > 0 ? 1 : 0) - (diff.Before.MetaCount > 0 ? 1 : 0);
+        Volatile.Write(ref _topicCount, _topicCount + addedTopics);
+        if (diff.Topic is ReservedTopics.Bans or ReservedTopics.Handlers)
+            return;
+
+        Volatile.Write(ref _applicationTopicCount, _applicationTopicCount + addedTopics);
         Volatile.Write(ref _presenceCount, _presenceCount + diff.After.MetaCount - diff.Before.MetaCount);
         foreach (var change in diff.Events)
         {
