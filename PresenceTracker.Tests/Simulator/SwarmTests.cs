@@ -6,12 +6,13 @@ namespace PresenceTracker.Tests.Simulator;
 /// <summary>Runs seeds of the simulator's <c>swarm</c> command, which injects random faults into whole clusters.</summary>
 public sealed class SwarmTests(ITestOutputHelper output)
 {
-    private const int SeedsDefault = 300;
+    private static readonly int SeedsDefault = LongTests.AreOn ? 300 : 36;
 
-    private const int HighSeeds = 50;
+    private static readonly int HighSeeds = LongTests.AreOn ? 50 : 10;
 
     [Fact]
     [Trait(Suite.Name, Suite.Integration)]
+    [HasLongForm]
     public void First_seeds_pass_every_checker_converge_and_cover_every_fault()
     {
         var seeds = Environment.GetEnvironmentVariable("PRESENCE_SIMULATED_SEEDS") is { } wanted
@@ -26,8 +27,8 @@ public sealed class SwarmTests(ITestOutputHelper output)
     }
 
     [Fact]
-    [Trait(Suite.Name, Suite.Both)]
-    public void Seeds_near_the_top_of_the_range_pass() => Run(from: 9_000_000_000_000_000_000, Suite.SampleSize(HighSeeds));
+    [HasLongForm]
+    public void Seeds_near_the_top_of_the_range_pass() => Run(from: 9_000_000_000_000_000_000, HighSeeds);
 
     [Fact]
     public void Messages_arrive_after_many_nodes_have_joined_and_left() => Run(from: 12105, seeds: 1);
