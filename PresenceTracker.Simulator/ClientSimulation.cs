@@ -10,6 +10,9 @@ internal sealed class ClientSimulation
     private const int Nodes = 5;
     private const int ViolationsShown = 20;
 
+    // The time around a fault is exempt from the history rules. A run that checks less than this share of the time proves too little.
+    private const double CheckedFractionMin = 0.4;
+
     // An arbitrary number that separates this random sequence from the cluster's, which uses the plain seed.
     private const ulong Salt = 0x636c69656e7473;
 
@@ -139,6 +142,15 @@ internal sealed class ClientSimulation
         Record("seconds for which a node had to list a key, judged", result.Lost.Checked.TotalSeconds);
         Record("seconds for which a node must not list an ended presence", result.Ghosts.Required.TotalSeconds);
         Record("seconds for which a node must not list an ended presence, judged", result.Ghosts.Checked.TotalSeconds);
+        if (result.Violations.Count == 0 && Math.Min(result.Lost.CheckedFraction, result.Ghosts.CheckedFraction) < CheckedFractionMin)
+        {
+            return new RunFailure(
+                $"only {result.Lost.CheckedFraction:P0} of the time was checked for lost presences, and "
+                    + $"{result.Ghosts.CheckedFraction:P0} for ghosts; the minimum is {CheckedFractionMin:P0}",
+                nameof(HistoryResult)
+            );
+        }
+
         return result.Violations is [var first, ..]
             ? new RunFailure(
                 $"{result.Violations.Count} breaches:\n{string.Join('\n', result.Violations.Take(ViolationsShown))}",

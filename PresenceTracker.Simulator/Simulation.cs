@@ -62,6 +62,7 @@ internal sealed class Simulation
                 new InvisibilityChecker(),
                 new LostChecker(),
                 new ResurrectionChecker(),
+                new ReturnChecker(),
                 new ContextChecker(),
                 new MessageChecker(),
                 deadline,

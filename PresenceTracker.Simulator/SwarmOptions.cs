@@ -17,6 +17,7 @@ internal sealed record SwarmOptions
     private const double LimitsShare = 0.2;
     private const ulong FewFaultsEvery = 10;
     private const ulong InvisibleEvery = 3;
+    private const ulong SlowLinksEvery = 4;
 
     public required ulong Seed { get; init; }
 
@@ -127,6 +128,8 @@ internal sealed record SwarmOptions
             return ReportingDraws.WithClockSkews(DrawFewFaults(seed, prng));
 
         var faults = DrawFaults(prng);
+        if (seed % SlowLinksEvery == 2)
+            faults = faults.Add(FaultKind.SlowLink);
         var shards = prng.Between(1, 2);
         var nodes = prng.Between(2, 7);
 
@@ -323,7 +326,8 @@ internal sealed record SwarmOptions
     // only one kind.
     private static ImmutableArray<FaultKind> DrawFaults(Prng prng)
     {
-        var all = Enum.GetValues<FaultKind>();
+        // Slow links matter most together with another fault, so they are added separately.
+        var all = Array.FindAll(Enum.GetValues<FaultKind>(), kind => kind != FaultKind.SlowLink);
         if (prng.Chance(1 / 3.0))
         {
             return [prng.Pick(all)];

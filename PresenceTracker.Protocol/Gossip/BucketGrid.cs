@@ -33,6 +33,9 @@ internal readonly record struct BucketGrid(int ShardCount, int BucketsPerShard)
         return new BucketGrid(shardCount, bucketsPerShard);
     }
 
+    /// <summary>Returns a grid with about one bucket per node, to request the position of a single node.</summary>
+    public static BucketGrid PerNode(int shardCount, int liveNodes) => For(shardCount, liveNodes * NodesPerBucket);
+
     /// <summary>Returns the grid that a peer names, or null if that grid is invalid.</summary>
     public static BucketGrid? FromPeer(int shardCount, int bucketsPerShard) =>
         bucketsPerShard is > 0 and <= BucketsMax && BitOperations.IsPow2(bucketsPerShard) && shardCount * bucketsPerShard <= BucketsMax

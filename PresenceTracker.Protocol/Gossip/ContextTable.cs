@@ -24,16 +24,6 @@ internal sealed class ContextTable(int shardCount)
         where pair.Value.Position.Context > 0
         select (new ReplicaContext(pair.Key, pair.Value.Position.Context), pair.Value.AddressHash);
 
-    /// <summary>Returns the <see cref="Members"/> that belong to one node.</summary>
-    public IEnumerable<ReplicaContext> MembersOf(NodeId node)
-    {
-        for (var i = FirstOf(node); i < _entries.Count && _entries.GetKeyAtIndex(i) is var replica && replica.Node == node; i++)
-        {
-            if (_entries.GetValueAtIndex(i).Position.Context is var context and > 0)
-                yield return new ReplicaContext(replica, context);
-        }
-    }
-
     /// <summary>Whether the table has a replica from a later epoch (run) of the same shard of the same node.</summary>
     public bool HasLaterEpoch(ReplicaId replica)
     {

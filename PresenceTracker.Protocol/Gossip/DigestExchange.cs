@@ -28,7 +28,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         {
             peer.PendingRequest = null;
             SendEqual(peer, toSynced: message.Synced, effects);
-            Compare(peer, OwnGrid(), [], now, effects);
+            Compare(peer, OwnGrid(), [], now);
             return;
         }
 
@@ -38,7 +38,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         AwaitContexts(peer, message, SendBucketHashes(peer, now, effects), now, effects);
     }
 
-    public void OnEqual(Peer peer, GossipMessage.DigestEqual message, MonotonicTime now, List<GossipEffect> effects)
+    public void OnEqual(Peer peer, GossipMessage.DigestEqual message, MonotonicTime now)
     {
         peer.IsSynced = message.Synced;
         // Ignore a response that was meant for an earlier process at this address.
@@ -46,7 +46,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
             return;
 
         peer.PendingRequest = null;
-        Compare(peer, OwnGrid(), [], now, effects);
+        Compare(peer, OwnGrid(), [], now);
     }
 
     /// <returns>False if the message is invalid. Nothing changes in that case.</returns>
@@ -75,7 +75,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
             AwaitContexts(peer, message, RequestContexts(peer, message, grid, unequal, now, effects), now, effects);
         }
 
-        Compare(peer, grid, unequal, now, effects);
+        Compare(peer, grid, unequal, now);
         return true;
     }
 
@@ -238,12 +238,12 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
 
     private BucketGrid OwnGrid() => BucketGrid.For(state.Options.ShardCount, state.Peers.Count + 1);
 
-    private void Compare(Peer peer, BucketGrid grid, List<int> unequal, MonotonicTime now, List<GossipEffect> effects)
+    private void Compare(Peer peer, BucketGrid grid, List<int> unequal, MonotonicTime now)
     {
         if (peer.Reading is { } reading)
         {
             reading.Compare(grid, unequal, peer.IsSynced == true);
-            Finish(peer, reading, now, effects);
+            Finish(peer, reading, now);
         }
     }
 
@@ -254,7 +254,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
             return;
         }
 
-        Finish(peer, reading, now, effects);
+        Finish(peer, reading, now);
         if (!message.Reply && reading.Unread.Count > 0)
         {
             // One message did not hold all contexts of the peer. This node asks for the rest immediately, and does not wait for the next
@@ -263,17 +263,11 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         }
     }
 
-    private void Finish(Peer peer, DigestReading reading, MonotonicTime now, List<GossipEffect> effects)
+    private void Finish(Peer peer, DigestReading reading, MonotonicTime now)
     {
         if (!reading.IsComplete)
         {
             return;
-        }
-
-        if (!peer.IsFirstDigestRead)
-        {
-            peer.IsFirstDigestRead = true;
-            effects.Add(new GossipEffect.ShowWhenCaughtUp(peer.Id, OwnContextsOf(peer, reading)));
         }
 
         // A peer that is not synced is still catching up itself, so its contexts do not show how far this node must catch up. This node
@@ -285,16 +279,6 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
             sync.PeerRead(peer, reading.Contexts, now);
         }
     }
-
-    // In the buckets that did not differ, the peer's contexts equal ours.
-    private ImmutableArray<ReplicaContext> OwnContextsOf(Peer peer, DigestReading reading) =>
-        [
-            .. reading
-                .Contexts.Where(context => context.Replica.Node == peer.Id)
-                .Concat(state.Contexts.MembersOf(peer.Id))
-                .DistinctBy(context => context.Replica)
-                .OrderBy(context => context.Replica),
-        ];
 
     private int SendContexts(
         Peer peer,

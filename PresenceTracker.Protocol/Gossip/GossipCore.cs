@@ -21,6 +21,8 @@ public sealed class GossipCore
     private readonly DigestRounds _rounds;
     private readonly DigestExchange _digests;
     private readonly ReplicationLag _lag;
+    private readonly ContextRequests _requests;
+    private readonly PauseRecovery _pause;
 
     /// <exception cref="ArgumentOutOfRangeException">An option is out of its range.</exception>
     public GossipCore(GossipOptions options, NodeId self, Prng prng)
@@ -40,6 +42,8 @@ public sealed class GossipCore
         _rounds = new DigestRounds(_state, _sync);
         _digests = new DigestExchange(_state, _pulls, _sync, _rounds);
         _lag = new ReplicationLag(_state.Contexts);
+        _requests = new ContextRequests(_state, _sync);
+        _pause = new PauseRecovery(options.StalledPeerInterval);
     }
 
     /// <summary>The number of digest rounds so far.</summary>
@@ -49,6 +53,7 @@ public sealed class GossipCore
     /// <param name="now">Must not be earlier than in a previous call.</param>
     public void Handle(GossipInput input, MonotonicTime now, List<GossipEffect> effects)
     {
+        _pause.OnInput(now, effects);
         switch (input)
         {
             case GossipInput.Started:
@@ -66,6 +71,12 @@ public sealed class GossipCore
                 break;
             case GossipInput.PullServed served:
                 _server.OnServed(served, effects);
+                break;
+            case GossipInput.ContextRequested wanted:
+                _requests.Request(wanted, effects);
+                break;
+            case GossipInput.LostConnectionFound:
+                _pause.OnLostConnectionFound(now, effects);
                 break;
             case GossipInput.GapFound gap when _state.Peers.Get(gap.Via) is not null:
                 _pulls.OfferGap(gap.Replica, gap.Via, _lag.HighestReported(gap.Replica), now, effects);
@@ -228,15 +239,17 @@ public sealed class GossipCore
             case GossipMessage.PushAck ack:
                 return OnAck(peer, ack, now, effects);
             case GossipMessage.DigestRoot root:
+                if (peer.RootReceivedAt is null)
+                    _requests.Resend(peer, effects);
                 _digests.OnRoot(peer, root, now, effects);
                 return null;
             case GossipMessage.DigestEqual equal:
-                _digests.OnEqual(peer, equal, now, effects);
+                _digests.OnEqual(peer, equal, now);
                 return null;
             case GossipMessage.DigestBuckets buckets:
                 return _digests.OnBuckets(peer, buckets, now, effects) ? null : GossipViolation.MalformedDigest;
             case GossipMessage.DigestContexts contexts:
-                return _digests.OnContexts(peer, contexts, now, effects) ? null : GossipViolation.MalformedDigest;
+                return OnContexts(peer, contexts, now, effects);
             case GossipMessage.Pull pull:
                 _server.OnPull(peer, pull, effects);
                 return null;
@@ -245,6 +258,25 @@ public sealed class GossipCore
             default:
                 throw new InvariantViolationException($"Unknown gossip message type {message.GetType()}.");
         }
+    }
+
+    private GossipViolation? OnContexts(Peer peer, GossipMessage.DigestContexts message, MonotonicTime now, List<GossipEffect> effects)
+    {
+        if (message.Subject?.Shard >= _state.Options.ShardCount)
+            return GossipViolation.MalformedDigest;
+
+        if (message is { Subject: { } subject, Buckets.IsEmpty: true })
+        {
+            _requests.OnRelayMessage(peer, subject, message, effects);
+        }
+        else if (message.Subject is null || _pause.TryAdmitRequest(now, effects))
+        {
+            if (!_digests.OnContexts(peer, message, now, effects))
+                return GossipViolation.MalformedDigest;
+            _requests.OnContexts(peer, message, effects);
+        }
+
+        return null;
     }
 
     /// <summary>
@@ -323,6 +355,15 @@ public sealed class GossipCore
 
     private void Deliver(GossipEffect.DeliverChanges delivery, MonotonicTime now, List<GossipEffect> effects)
     {
+        // Changes that were pushed during a pause may add users who have left since. A pull fetches only the net change.
+        if ((delivery.PushNumber > 0 || delivery.IsBroadcast) && _pause.IsReadingBacklog(now) && _state.Peers.Get(delivery.From) is { } via)
+        {
+            if (delivery.PushNumber > 0)
+                via.Receipts.Handle(delivery.PushNumber, effects);
+            _pulls.Offer(delivery.Changes.Replica, via.Id, delivery.Changes.To, now, effects);
+            return;
+        }
+
         _sync.ChangesReceived(delivery.Changes, now);
         effects.Add(delivery);
     }

@@ -41,13 +41,22 @@ public abstract record GossipEffect
     public sealed record ServePull(NodeId To, ulong Token, ReplicaId Replica, PullPosition Position) : GossipEffect;
 
     /// <summary>
-    /// Reports the contexts of a peer's own replicas, from its first digest after <see cref="GossipInput.PeerUp"/>. If the peer has
-    /// returned from down, each shard shows its presences again once it has caught up to these contexts.
+    /// The answer to <see cref="GossipInput.ContextRequested"/>. The shard shows the node's presences once it has reached this context.
     /// </summary>
-    /// <param name="Contexts">
-    /// The contexts of the peer's replicas that have written anything, including those that this node has already reached.
-    /// </param>
-    public sealed record ShowWhenCaughtUp(NodeId Node, ImmutableArray<ReplicaContext> Contexts) : GossipEffect;
+    /// <param name="Contexts">The context of the node's current replica of the shard. Empty if that replica has written nothing.</param>
+    public sealed record ShowWhenCaughtUp(NodeId Node, ImmutableArray<ReplicaContext> Contexts) : GossipEffect
+    {
+        internal int Shard { get; init; }
+
+        /// <summary>The token of the request.</summary>
+        internal ulong Token { get; init; }
+    }
+
+    /// <summary>
+    /// This process was paused, and was marked down. A connection that is found lost before <paramref name="Until"/> broke during the
+    /// pause, so a leave grace of up to <paramref name="Duration"/> is over.
+    /// </summary>
+    internal sealed record EndLeaveGraces(TimeSpan Duration, MonotonicTime Until) : GossipEffect;
 
     /// <summary>This node has caught up with the cluster that it joined. It stays synced from now on.</summary>
     /// <param name="Alone">
@@ -65,6 +74,9 @@ public abstract record GossipEffect
     /// A digest named an unknown replica of a known peer. A shard of that peer may have restarted without this node learning of it.
     /// </summary>
     public sealed record UnknownReplicaSeen(ReplicaId Replica) : GossipEffect;
+
+    /// <summary>This process did not run for about this long. The caller logs it.</summary>
+    public sealed record ReportPause(TimeSpan Duration) : GossipEffect;
 
     /// <summary>A peer sent an invalid message, or the sender is not a peer (yet). The caller counts it. Nothing else changed.</summary>
     public sealed record ReportViolation(GossipViolation Violation, NodeId From) : GossipEffect;

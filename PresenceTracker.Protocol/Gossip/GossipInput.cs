@@ -60,6 +60,13 @@ public abstract record GossipInput
     /// <param name="Parts">Empty when the shard has nothing newer.</param>
     public sealed record PullServed(NodeId To, ulong Token, ReplicaId Replica, ImmutableArray<ReplicaChanges> Parts) : GossipInput;
 
+    /// <summary>A shard needs the current context of a node that was down. See <see cref="ContextRequests"/>.</summary>
+    /// <param name="Token">A retry has the same token.</param>
+    internal sealed record ContextRequested(ReplicaId Replica, ulong Token, bool IsRetry) : GossipInput;
+
+    /// <summary>A shard is still finding connections that broke during a pause. See <see cref="PauseRecovery"/>.</summary>
+    internal sealed record LostConnectionFound : GossipInput;
+
     /// <summary>A shard could not apply a push from <paramref name="Via"/>, because earlier changes are missing.</summary>
     public sealed record GapFound(ReplicaId Replica, NodeId Via) : GossipInput;
 

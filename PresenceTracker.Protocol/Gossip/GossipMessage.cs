@@ -64,7 +64,14 @@ public abstract record GossipMessage
         bool Synced,
         ulong Question = 0,
         ulong AnswerTo = 0
-    ) : GossipMessage;
+    ) : GossipMessage
+    {
+        /// <summary>
+        /// The replica of a returned node whose current context is requested or relayed; null in a digest round. Without buckets, the
+        /// message is a request to relay the question, or the relayed answer. Release 0.4 and earlier ignore it, and do not relay.
+        /// </summary>
+        public ReplicaId? Subject { get; init; }
+    }
 
     /// <summary>Requests the changes of one replica that the sender lacks.</summary>
     /// <param name="Token">

@@ -60,8 +60,8 @@ internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens)
     /// <summary>The current read of the peer's contexts, or null if this node no longer needs them.</summary>
     public DigestReading? Reading { get; set; } = new();
 
-    /// <summary>Whether its first digest has been read to the end.</summary>
-    public bool IsFirstDigestRead { get; set; }
+    /// <summary>The unanswered requests for the peer's own contexts: at most one for each shard and requesting address.</summary>
+    public List<ContextRequest> ContextRequests { get; } = [];
 
     /// <summary>
     /// Whether the peer's contexts are part of the target that this node must reach to be synced. A peer that returns from down is a new

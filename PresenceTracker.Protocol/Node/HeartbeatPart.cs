@@ -50,7 +50,10 @@ public sealed class HeartbeatPart(GossipOptions options, NodeId self, Prng prng)
             case GossipEffect.ServePull pull:
                 context.Tell(Part.Shard0 + pull.Replica.Shard, pull);
                 break;
-            case GossipEffect.ShowWhenCaughtUp:
+            case GossipEffect.ShowWhenCaughtUp target:
+                context.Tell(Part.Shard0 + target.Shard, target);
+                break;
+            case GossipEffect.EndLeaveGraces:
                 for (var shard = 0; shard < options.ShardCount; shard++)
                 {
                     context.Tell(Part.Shard0 + shard, effect);

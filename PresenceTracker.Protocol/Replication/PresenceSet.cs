@@ -246,6 +246,13 @@ public sealed class PresenceSet
         return new TrackResult(TrackStatus.Tracked, existing.Ref);
     }
 
+    /// <summary>Ends the disconnected presences of this node whose whole leave grace is at most this long.</summary>
+    internal void EndLeaveGraces(TimeSpan graceMax)
+    {
+        foreach (var held in _listing.HeldOf(Self.Node).Where(held => held.LeaveGrace <= graceMax && _listing.IsInLeaveGrace(held)))
+            EndAutomatically(held.Id, RemovalCause.ConnectionLost);
+    }
+
     /// <summary>Unlists the presences whose leave grace, or wait for a replacement, is over.</summary>
     public void CompleteDelayedLeaves(MonotonicTime now) => _listing.CompleteDelayedLeaves(now);
 
@@ -303,22 +310,27 @@ public sealed class PresenceSet
             ? []
             : ChangesBuilder.Build(_self, new PullPosition(from, 0, 0), _options.MessageBytesMax, partsMax: int.MaxValue);
 
-    /// <summary>Stores and shows the replica of a node that is up, or that came back after it was removed.</summary>
+    /// <summary>Stores and shows the replica of a new node. A node that was removed after a failure counts as returned.</summary>
     public void NodeUp(NodeRecord node) => _replicas.NodeUp(node);
 
     /// <summary>Starts hiding the presences of a node that is down. Its replica is kept, in case the node returns.</summary>
     public void NodeDown(NodeId node, MonotonicTime now) => _replicas.Hide(node, LeaveReason.NodeDown, isPurge: false, now);
 
     /// <summary>
-    /// Handles a node that was down and is alive again. It is shown once this set has caught up with its first digest (summary of its
-    /// state), or when <see cref="ShowReturned"/> is called.
+    /// Handles a node that was down and is alive again. It stays hidden until <see cref="ShowWhenCaughtUp"/> is called.
     /// </summary>
     public void NodeReturned(NodeRecord node) => _replicas.NodeReturned(node);
 
-    /// <summary>Shows the replica of a returned node once it reaches this context, which comes from the node's first digest.</summary>
+    /// <summary>Shows the replica of a returned node once it reaches this context, which it reported after its return.</summary>
     public void ShowWhenCaughtUp(ReplicaId replica, ulong context) => _replicas.ShowWhenCaughtUp(replica, context);
 
-    /// <summary>Shows the known presences of a returned node whose time to catch up is over.</summary>
+    /// <inheritdoc cref="Visibility.IsStale"/>
+    internal bool IsStale(ReplicaId replica) => _replicas.Get(replica) is { Visibility.IsStale: true };
+
+    /// <inheritdoc cref="ReplicaTable.AwaitingTarget"/>
+    internal ReplicaState? AwaitingTarget(NodeId node) => _replicas.AwaitingTarget(node);
+
+    /// <summary>Shows the known presences of a returned node without catching up, although some of them may have ended.</summary>
     public void ShowReturned(NodeId node) => _replicas.ShowReturned(node);
 
     /// <summary>Starts purging the presences of a removed node.</summary>

@@ -12,6 +12,9 @@ namespace PresenceTracker.Protocol.Replication;
 /// </remarks>
 internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget budget)
 {
+    // As many as the largest supported cluster has nodes.
+    private const int PurgedProcessesMax = 1_024;
+
     private readonly SortedDictionary<ReplicaId, ReplicaState> _replicas = new() { [self.Id] = self };
 
     // The same replicas, grouped by address. Each list is short and sorted by id.
@@ -25,6 +28,9 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     // Replicas that were added or removed since the last report, or whose node came or went. Without this set, each join would cost a scan
     // of all replicas.
     private readonly SortedSet<ReplicaId> _changed = [self.Id];
+
+    // The latest processes that were removed after a failure. If one comes back, another node may send an outdated copy of its replica.
+    private readonly Queue<ulong> _purgedProcesses = [];
 
     public IEnumerable<ReplicaId> Ids => _replicas.Keys;
 
@@ -69,16 +75,13 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         return ids.SelectMany(id => replicas.Select(replica => replica.Get(id)).OfType<Presence>());
     }
 
-    public void NodeUp(NodeRecord node)
-    {
-        // If the node was removed a moment ago and is already back, stop the purge and show the entries that it has hidden so far.
-        if (Reactivate(node) is { } known && PredecessorOf(known) is null)
-        {
-            Show(known);
-        }
-    }
+    public void NodeUp(NodeRecord node) => Reactivate(node, wasDown: _purgedProcesses.Contains(node.Node.Incarnation.ProcessId));
 
-    public void NodeReturned(NodeRecord node) => Reactivate(node);
+    public void NodeReturned(NodeRecord node) => Reactivate(node, wasDown: true);
+
+    /// <summary>Returns the replica of a returned node that still needs <see cref="ShowWhenCaughtUp"/>; null if there is none.</summary>
+    public ReplicaState? AwaitingTarget(NodeId node) =>
+        _liveNodes.Contains(node) && OfNode(node) is [.., { Visibility: { IsStale: true, ShowAt: null } } latest] ? latest : null;
 
     public void ShowWhenCaughtUp(ReplicaId id, ulong context)
     {
@@ -92,20 +95,20 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
     public void ShowReturned(NodeId node)
     {
-        if (!_liveNodes.Contains(node))
-        {
-            return;
-        }
-
-        foreach (var replica in OfNode(node).Where(replica => PredecessorOf(replica) is null))
-        {
-            Show(replica);
-        }
+        if (OfNode(node) is [.., var latest])
+            ShowWhenCaughtUp(latest.Id, context: 0);
     }
 
     public void Hide(NodeId node, LeaveReason reason, bool isPurge, MonotonicTime now, TimeSpan extraGrace = default)
     {
         SetLive(node, isLive: false);
+        if (isPurge && reason == LeaveReason.NodeDown)
+        {
+            if (_purgedProcesses.Count == PurgedProcessesMax)
+                _purgedProcesses.Dequeue();
+            _purgedProcesses.Enqueue(node.Incarnation.ProcessId);
+        }
+
         foreach (var replica in OfNode(node))
         {
             replica.Visibility.ExtraGrace = extraGrace;
@@ -141,12 +144,13 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     public void ContextMoved(ReplicaState replica)
     {
         var visibility = replica.Visibility;
+        var hasReachedTarget = replica.Context >= visibility.ShowAt;
         if (PredecessorOf(replica) is { } old)
         {
             // If nothing of the old replica ever arrived, there is nothing to keep visible, so replace it now. This covers a process that
             // raised its incarnation before its shards started: it never announces when the new replica is complete.
             var isDue = replica.HasAllSince(visibility.CompleteAt) || old.LatestVersion == 0;
-            if (isDue && _liveNodes.Contains(replica.Id.Node))
+            if (isDue && (hasReachedTarget || !visibility.IsStale) && _liveNodes.Contains(replica.Id.Node))
             {
                 VisibilityChanges.Replace(old, replica, listing);
                 Drop(old);
@@ -155,7 +159,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
                 visibility.CompleteAt ??= 1;
             }
         }
-        else if (replica.Context >= visibility.ShowAt)
+        else if (hasReachedTarget)
         {
             Show(replica);
         }
@@ -249,8 +253,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     }
 
     /// <summary>Stops hiding and purging the node's replicas, however many entries are already hidden.</summary>
-    /// <returns>The node's replica if some replica of the process was known before; null if none was.</returns>
-    private ReplicaState? Reactivate(NodeRecord node)
+    private void Reactivate(NodeRecord node, bool wasDown)
     {
         SetLive(node.Node, isLive: true);
         var id = node.ReplicaOf(self.Id.Shard);
@@ -261,10 +264,11 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
             is not { } latest
         )
         {
-            var added = new ReplicaState(id, budget, isShown: true) { InLeaveGraceAtReturn = listing.HeldOf(node.Node) };
+            var added = new ReplicaState(id, budget, isShown: !wasDown) { InLeaveGraceAtReturn = listing.HeldOf(node.Node) };
             added.Visibility.CompleteAt = node.EpochOf(id.Shard).CompleteAt;
+            added.Visibility.IsStale = wasDown;
             Add(added);
-            return null;
+            return;
         }
 
         latest.InLeaveGraceAtReturn = listing.HeldOf(node.Node);
@@ -276,7 +280,6 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         }
 
         AddSuccessor(latest, node);
-        return Get(id);
     }
 
     private void StopHiding(ReplicaState replica)
@@ -309,6 +312,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         // If only the incarnation changed, the shard's next epoch follows and announces when it is complete.
         replica.Visibility.CompleteAt = id.Epoch > latest.Id.Epoch ? node.EpochOf(id.Shard).CompleteAt : null;
         replica.Visibility.Replaces = latest.Id;
+        replica.Visibility.IsStale = latest.Visibility.IsStale;
         if (PredecessorOf(latest) is { } stillShown)
         {
             // The replica in between was never complete, so it was never shown.

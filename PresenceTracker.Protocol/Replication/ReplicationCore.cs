@@ -23,13 +23,15 @@ public sealed class ReplicationCore
     private readonly ReplicaReports _reports;
     private readonly FlushWindow _flush;
     private readonly EpochRebuild _rebuild;
-    private readonly SortedDictionary<NodeId, ulong> _showTimers = [];
+    private readonly ReturningNodes _returning;
     private readonly OwnLeases _leases;
     private readonly InvisibleRepublisher _republisher;
     private readonly SilentOwners _silentOwners = new();
     private ulong? _visibilityTimer;
     private ulong? _queuedWritesTimer;
     private ulong? _rebuildTimer;
+    private GossipEffect.EndLeaveGraces? _pause;
+    private bool _hasSkippedGrace;
     private (MonotonicTime Due, ulong Token)? _delayedLeaveTimer;
 
     /// <param name="self">Identifies the replica: the data that this shard writes in this epoch.</param>
@@ -46,6 +48,7 @@ public sealed class ReplicationCore
         _set = new PresenceSet(self, options.Set, self.Epoch == 0 ? before.Version : before.Version + 1) { FlushedTo = 0 };
         _leases = new OwnLeases(_set, options);
         _republisher = new InvisibleRepublisher(_set, _tokens);
+        _returning = new ReturningNodes(_set, options.ShowReturnedAfter, _tokens);
         _publication = new ReaderPublication(before);
         _reports = new ReplicaReports(_set, _publication);
         _flush = new FlushWindow(_set, _reports, options, _tokens);
@@ -97,6 +100,7 @@ public sealed class ReplicationCore
                 _republisher.OnMembershipChanged(effect);
                 Handle(effect, now, effects);
                 CompleteBatch(now, effects);
+                _returning.OnMembershipChanged(effect, effects);
                 break;
             case ReplicationInput.EndedLeaseRenewed(var end):
                 _leases.ForgetEnd(end);
@@ -152,6 +156,9 @@ public sealed class ReplicationCore
         }
 
         CurrentWrite = null;
+        if (_hasSkippedGrace)
+            effects.Add(new ReplicationEffect.TellGossip(new GossipInput.LostConnectionFound()));
+        _hasSkippedGrace = false;
         CompleteBatch(now, effects, answers);
     }
 
@@ -207,6 +214,12 @@ public sealed class ReplicationCore
     private TrackResult Disconnect(WriteOperation.Disconnect disconnect, MonotonicTime now)
     {
         _silentOwners.Add(disconnect.Id, now + -disconnect.Silence);
+        if (_pause is { } pause && now < pause.Until && _set.GetLocal(disconnect.Id)?.LeaveGrace + disconnect.ExtraGrace <= pause.Duration)
+        {
+            _hasSkippedGrace = true;
+            return _set.Untrack(disconnect.Id, RemovalCause.ConnectionLost);
+        }
+
         return _set.Disconnect(disconnect.Id, now + disconnect.ExtraGrace);
     }
 
@@ -274,15 +287,17 @@ public sealed class ReplicationCore
                 Apply(delivery, now, effects);
                 break;
             case GossipEffect.ServePull(var to, var token, var replica, var position):
-                var parts = _set.Serve(replica, position, _options.PullPartsMax);
+                // A peer that has not seen the node go down would show a stale copy at once.
+                var parts = _set.IsStale(replica) ? [] : _set.Serve(replica, position, _options.PullPartsMax);
                 effects.Add(new ReplicationEffect.TellGossip(new GossipInput.PullServed(to, token, replica, parts)));
                 break;
             case GossipEffect.ShowWhenCaughtUp target:
-                foreach (var (replica, context) in target.Contexts.Where(entry => entry.Replica.Shard == Self.Shard))
-                {
-                    _set.ShowWhenCaughtUp(replica, context);
-                }
-
+                _returning.OnAnswer(target);
+                CompleteBatch(now, effects);
+                break;
+            case GossipEffect.EndLeaveGraces pause:
+                _pause = pause;
+                _set.EndLeaveGraces(pause.Duration);
                 CompleteBatch(now, effects);
                 break;
             default:
@@ -335,13 +350,6 @@ public sealed class ReplicationCore
             case MembershipEffect.NodeReturned(var node):
                 _set.NodeReturned(node);
                 _leases.HolderReturned(node.Node, now, effects);
-                _showTimers[node.Node] = _tokens.Next();
-                effects.Add(
-                    new ReplicationEffect.ScheduleTimer(
-                        new ReplicationTimer.ShowReturnedDue(node.Node, _showTimers[node.Node]),
-                        _options.ShowReturnedAfter
-                    )
-                );
                 break;
             case MembershipEffect.NodeRemoved(var node, var reason) removed:
                 _set.NodeRemoved(node, reason, now, removed.ExtraGrace);
@@ -376,10 +384,8 @@ public sealed class ReplicationCore
                 _set.CompleteDelayedLeaves(now);
                 CompleteBatch(now, effects);
                 break;
-            case ReplicationTimer.ShowReturnedDue show when _showTimers.TryGetValue(show.Node, out var token) && token == show.Token:
-                _showTimers.Remove(show.Node);
-                _set.ShowReturned(show.Node);
-                CompleteBatch(now, effects);
+            case ReplicationTimer.ShowReturnedDue due:
+                _returning.TimerFired(due, effects);
                 break;
             case ReplicationTimer.RepublishDue due:
                 _republisher.TimerFired(due.Token);

@@ -79,7 +79,7 @@ public abstract record ReplicationTimer(ulong Token)
     /// <summary>A presence's leave grace, or its wait for a replacement, is over.</summary>
     public sealed record DelayedLeaveDue(ulong Token) : ReplicationTimer(Token);
 
-    /// <summary>The time for catching up with a node that is reachable again is over, so its presences are listed.</summary>
+    /// <summary>The request for the context of a node that is reachable again must be retried, unless it was answered.</summary>
     public sealed record ShowReturnedDue(NodeId Node, ulong Token) : ReplicationTimer(Token);
 
     /// <summary>The next slice of the writes that waited for the shard to recover is due.</summary>

@@ -22,7 +22,8 @@ public sealed record ReplicationOptions
     public int? DeltasPerSecondMax { get; init; } = 5_000;
 
     /// <summary>
-    /// The longest wait to catch up with a node that is reachable again before listing its presences. Default 1 s: one SWIM period.
+    /// How long to wait for a node that is reachable again to report its latest operation. The request is then retried, also through other
+    /// nodes. The node's presences are listed only after catching up to that operation. Default 1 s: one SWIM period.
     /// </summary>
     public TimeSpan ShowReturnedAfter { get; init; } = TimeSpan.FromSeconds(1);
 

@@ -33,6 +33,9 @@ internal sealed class Visibility(bool isShown)
     /// <summary>Whether the replica is dropped once everything is hidden.</summary>
     public bool IsPurge { get; private set; }
 
+    /// <summary>Whether the replica may still have presences that ended while its node was down.</summary>
+    public bool IsStale { get; set; }
+
     /// <summary>
     /// The replica is shown once its context reaches this value, so that a returning node does not briefly show its old state.
     /// </summary>
@@ -76,6 +79,7 @@ internal sealed class Visibility(bool isShown)
 
     public void StartShowing()
     {
+        IsStale = false;
         ShowAt = null;
         IsPurge = false;
         Direction = IsAllShown ? VisibilityDirection.None : VisibilityDirection.Showing;
@@ -84,6 +88,7 @@ internal sealed class Visibility(bool isShown)
     public void StartHiding(LeaveReason reason, bool isPurge, ulong highestDot)
     {
         _isAway = true;
+        IsStale = true;
         ShowAt = null;
         Reason = reason;
         IsPurge |= isPurge;
@@ -95,6 +100,7 @@ internal sealed class Visibility(bool isShown)
     {
         ShownThrough = ulong.MaxValue;
         _shownAbove.Clear();
+        IsStale = false;
         Direction = VisibilityDirection.None;
         ShowAt = null;
     }

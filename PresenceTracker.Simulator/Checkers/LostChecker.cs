@@ -7,7 +7,7 @@ namespace PresenceTracker.Simulator.Checkers;
 /// </summary>
 internal sealed class LostChecker : Checker
 {
-    // A returning node's presences are shown gradually, after 1 s. Their leave grace may expire in the meantime.
+    // A returning node's presences are shown only after catching up. Their leave grace may expire in the meantime.
     private static readonly TimeSpan ShowWithin = TimeSpan.FromSeconds(2.5);
     private static readonly TimeSpan ShowSlowlyWithin = TimeSpan.FromSeconds(40);
 

@@ -1,7 +1,7 @@
 namespace PresenceTracker.Simulator.Checkers;
 
 /// <summary>
-/// Checks that nothing removed comes back. An ended presence does not reappear while the shard remembers its node. A removed incarnation
+/// Checks that nothing removed comes back. An ended presence does not reappear, even after its node was purged. A removed incarnation
 /// returns only with a higher refutation number, and never once superseded. A dead process stays gone once all nodes have removed it and
 /// none of its messages are in flight.
 /// </summary>
@@ -10,11 +10,8 @@ internal sealed class ResurrectionChecker : Checker
     // For this long after a node was hidden, a shard may still remove that node's presences on its own.
     private static readonly TimeSpan HeldWithin = TimeSpan.FromSeconds(40);
 
-    // Replaces the process id of an ended presence once its node has been purged. No real process has this id.
-    private const ulong Forgotten = 0;
-
     private readonly NodeVisibility _visibility = new();
-    private readonly SortedDictionary<(ulong Process, int Shard), SortedDictionary<string, ulong>> _endedRefs = [];
+    private readonly SortedDictionary<(ulong Process, int Shard), SortedSet<string>> _endedRefs = [];
     private readonly SortedDictionary<(ulong Process, NodeId Removed), (ulong Refutation, MonotonicTime At)> _removedAt = [];
     private readonly List<SimulatedNode> _dead = [];
     private readonly SortedSet<ulong> _forgotten = [];
@@ -75,41 +72,22 @@ internal sealed class ResurrectionChecker : Checker
         _endedRefs[(node.ProcessId, replica.Shard)] = new(StringComparer.Ordinal);
     }
 
-    public override void ShardNotified(SimulatedNode node, int shard, MembershipEffect effect)
-    {
+    public override void ShardNotified(SimulatedNode node, int shard, MembershipEffect effect) =>
         _visibility.ShardNotified(node, shard, effect);
-        if (effect is not MembershipEffect.NodeRemoved(var removed, _))
-        {
-            return;
-        }
-
-        // Removing a node purges its history. A third node may then resend stale presences, until their own node corrects them.
-        var endedRefs = _endedRefs[(node.ProcessId, shard)];
-        foreach (var @ref in endedRefs.Where(entry => entry.Value == removed.Incarnation.ProcessId).Select(entry => entry.Key).ToList())
-        {
-            endedRefs[@ref] = Forgotten;
-        }
-    }
 
     public override void Published(SimulatedNode node, int shard, PublishedView before, ChangeBatch batch, bool isRelease)
     {
         var endedRefs = _endedRefs[(node.ProcessId, shard)];
         foreach (var change in batch.AllDiffs.SelectMany(diff => diff.Events))
         {
-            if (change.Kind != PresenceEventKind.Left && endedRefs.TryGetValue(change.Presence.Ref, out var process))
+            if (change.Kind != PresenceEventKind.Left && endedRefs.Contains(change.Presence.Ref))
             {
-                if (process != Forgotten)
-                {
-                    throw Violation($"{change.Presence} is shown again on {node}, which has already reported its leave");
-                }
-
-                // This is allowed temporarily. The final convergence check fails if the presence stays.
-                node.Cluster.Coverage.Add("ended presence shown again after a purge");
+                throw Violation($"{change.Presence} is shown again on {node}, which has already reported its leave");
             }
 
             if (!isRelease && EndedBy(change, node, shard) is { } gone)
             {
-                endedRefs[gone.Ref] = gone.Node.Incarnation.ProcessId;
+                endedRefs.Add(gone.Ref);
             }
         }
     }

@@ -76,4 +76,7 @@ public enum FaultKind
 
     /// <summary>The message size limit is so small that deltas and catch-up transfers are split.</summary>
     SmallMessages,
+
+    /// <summary>Links have so little bandwidth that messages queue up: those of one node, or those that a partition had blocked.</summary>
+    SlowLink,
 }

@@ -3,6 +3,10 @@ namespace PresenceTracker.Simulator.Faults;
 /// <summary>Injects network partitions and link delays.</summary>
 internal sealed class NetworkFaults(SimulatedCluster cluster, Prng prng)
 {
+    // The workload's presences are few and small. At these rates, catching up takes seconds.
+    private const int BytesPerSecondMin = 2_000;
+    private const int BytesPerSecondMax = 20_000;
+
     // A shorter partition would look like ordinary message loss.
     private static readonly TimeSpan PartitionMin = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan PartitionMax = TimeSpan.FromSeconds(14);
@@ -39,6 +43,10 @@ internal sealed class NetworkFaults(SimulatedCluster cluster, Prng prng)
             case FaultKind.SwizzleClog:
                 Swizzle();
                 return true;
+            case FaultKind.SlowLink:
+                var slow = prng.Next(cluster.Options.Nodes);
+                Throttle(Enumerable.Range(0, cluster.Options.Nodes).Select(other => (slow, other)));
+                return true;
             default:
                 return false;
         }
@@ -66,11 +74,20 @@ internal sealed class NetworkFaults(SimulatedCluster cluster, Prng prng)
         cluster.Events.After(length, () =>
         {
             var hasLasted = links.Count(link => cluster.Network.Unblock(link.left, link.right, countedAs)) > 0;
+            if (cluster.Options.Faults.Contains(FaultKind.SlowLink))
+                Throttle(links);
             if (hasLasted && kind == FaultKind.LongPartition)
             {
                 cluster.Coverage.Add(kind);
             }
         });
+    }
+
+    private void Throttle(IEnumerable<(int From, int To)> links)
+    {
+        var (bytesPerSecond, duration) = (prng.Between(BytesPerSecondMin, BytesPerSecondMax), prng.Between(PartitionMin, PartitionMax));
+        foreach (var (from, to) in links)
+            cluster.Network.Throttle(from, to, bytesPerSecond, duration);
     }
 
     // FoundationDB's swizzle-clogging: block the links of several nodes one by one, and unblock them in a different order.

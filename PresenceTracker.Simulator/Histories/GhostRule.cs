@@ -2,7 +2,7 @@ namespace PresenceTracker.Simulator.Histories;
 
 /// <summary>
 /// Checks a history for ghost presences. Every listed presence was tracked, and has the same content on all nodes. It disappears soon after
-/// it is ended or updated or its node stops, unless a fault affected the nodes involved.
+/// it is ended or updated or its node stops, unless a fault affected the nodes involved. No fault allows it to join again.
 /// </summary>
 internal static class GhostRule
 {
@@ -25,6 +25,7 @@ internal static class GhostRule
                 .. NeverTracked(history, shown),
                 .. InconsistentRefs(shown),
                 .. ended.Violations,
+                .. RejoinedAfterPartition(history, shown),
                 .. ListedAfterNodeStopped(history, shown, end),
             ],
         };
@@ -47,6 +48,22 @@ internal static class GhostRule
                 same.Select(one => (one.Session.Topic, one.Presence.Key, one.Presence.Number, one.Presence.Holder)).Distinct().Count() > 1
             )
             .Select(same => $"one ref is shown as {string.Join(" and as ", same.Select(one => $"{one.Presence}").Distinct())}");
+
+    /// <summary>Finds a presence that left its holder's list before a partition healed, and then came back on the other side.</summary>
+    private static IEnumerable<string> RejoinedAfterPartition(
+        History history,
+        List<(WatchSession Session, ShownPresence Presence)> shown
+    ) =>
+        from same in shown.GroupBy(one => one.Presence.Ref)
+        let endedAt = same.Where(one => one.Session.Node == one.Presence.Holder)
+            .Max(one => one.Presence.Until ?? (TimeSpan?)TimeSpan.MaxValue)
+        from again in same
+        where same.Any(earlier => earlier.Session == again.Session && earlier.Presence.Until < again.Presence.From)
+        where
+            history
+                .DisturbancesAmong(again.Session.Node, again.Presence.Holder)
+                .Any(one => one.Kind == DisturbanceKind.Isolate && endedAt < one.Span.To - Tolerance && one.Span.To <= again.Presence.From)
+        select $"node {again.Session.Node} shows {again.Presence} again at {again.Presence.From}, though its holder ended it at {endedAt}";
 
     private static RuleResult ListedAfterEnd(History history, List<(WatchSession Session, ShownPresence Presence)> shown, TimeSpan end)
     {

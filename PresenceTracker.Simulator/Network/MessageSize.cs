@@ -15,12 +15,24 @@ internal static class MessageSize
     private const int FlagBytes = 2;
     private const int HashBytes = 8;
     private const int BucketBytes = 3;
+    private const int SmallMessageBytes = 100;
 
     /// <summary>Shard, epoch and context as varints; a node is written once, but counted with each of its contexts.</summary>
     private const int ContextBytes = 30;
 
     // A shard's epoch consists of three numbers, plus a Protobuf tag and length.
     private const int EpochBytes = 30;
+
+    /// <summary>Returns the size of a message on a slow link. A kind without a defined bound counts as a small message.</summary>
+    public static int Estimate(Envelope envelope) =>
+        envelope switch
+        {
+            GossipEnvelope gossip => Of(gossip.Sender, gossip.Message),
+            OverlayEnvelope overlay => Of(overlay.Sender, overlay.Message),
+            BroadcastEnvelope broadcast => Of(broadcast.Sender, broadcast.Message),
+            MembershipEnvelope membership => Of(membership.From.Address, membership.Message),
+            _ => SmallMessageBytes,
+        };
 
     public static int Of(NodeId sender, GossipMessage message) =>
         NodeBytes(sender)
@@ -33,6 +45,7 @@ internal static class MessageSize
             GossipMessage.DigestBuckets buckets => (2 * NumberBytes) + FlagBytes + (HashBytes * buckets.Hashes.Length),
             GossipMessage.DigestContexts contexts => (3 * NumberBytes)
                 + (2 * FlagBytes)
+                + (contexts.Subject is { } subject ? ReplicaBytes(subject) : 0)
                 + (BucketBytes * contexts.Buckets.Length)
                 + contexts.Contexts.Sum(context => ContextBytes + NodeBytes(context.Replica.Node)),
             GossipMessage.Pull pull => (4 * NumberBytes) + ReplicaBytes(pull.Replica),

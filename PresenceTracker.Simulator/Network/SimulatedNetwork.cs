@@ -1,8 +1,8 @@
 namespace PresenceTracker.Simulator.Network;
 
 /// <summary>
-/// A network whose one-way links can delay, lose, duplicate, reorder and block messages. A message is delivered to every process that is at
-/// the destination address when it arrives.
+/// A network whose one-way links can delay, throttle, lose, duplicate, reorder and block messages. A message is delivered to every process
+/// that is at the destination address when it arrives.
 /// </summary>
 internal sealed class SimulatedNetwork
 {
@@ -16,6 +16,7 @@ internal sealed class SimulatedNetwork
     private readonly double[,] _skew;
     private readonly MonotonicTime[,] _lastArrival;
     private readonly (MonotonicTime Until, FaultKind Fault)[,] _holds;
+    private readonly LookupTable<(int From, int To), SlowLink> _slowLinks = new();
     private bool _faultsStopped;
 
     public SimulatedNetwork(SimulatedCluster cluster, Prng prng)
@@ -67,6 +68,16 @@ internal sealed class SimulatedNetwork
             return;
         }
 
+        if (_slowLinks.TryGet((from.Slot, to), out var link) && _cluster.Events.Now < link.Until)
+        {
+            var wait = link.Enqueue(MessageSize.Estimate(envelope), _cluster.Events.Now);
+            _cluster.Coverage.Add(FaultKind.SlowLink);
+            RecordDisruption(from.Slot, to, _cluster.Events.Now + wait.GetValueOrDefault());
+            if (wait is null)
+                return;
+            extra += wait.Value;
+        }
+
         Dispatch(from, to, envelope, extra);
         if (!_faultsStopped && _prng.Chance(_cluster.Options.Duplication))
         {
@@ -93,11 +104,19 @@ internal sealed class SimulatedNetwork
             _holds[from, to] = (until, fault);
     }
 
+    /// <summary>Limits the bandwidth in one direction. Has no effect after the fault phase.</summary>
+    public void Throttle(int from, int to, int bytesPerSecond, TimeSpan duration)
+    {
+        if (!_faultsStopped)
+            _slowLinks[(from, to)] = new SlowLink(bytesPerSecond, _cluster.Events.Now + duration);
+    }
+
     /// <summary>Heals all links. Messages in flight still arrive.</summary>
     public void StopFaults()
     {
         _faultsStopped = true;
         Array.Clear(_holds);
+        _slowLinks.Clear();
         for (var from = 0; from < _cluster.Options.Nodes; from++)
         {
             for (var to = 0; to < _cluster.Options.Nodes; to++)

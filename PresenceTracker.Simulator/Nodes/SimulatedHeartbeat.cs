@@ -23,6 +23,9 @@ internal sealed class SimulatedHeartbeat(SimulatedNode node, NodeId self, Prng p
             case GossipEffect.ReportViolation(var violation, _):
                 Node.Cluster.Coverage.Add($"violation {violation}");
                 break;
+            case GossipEffect.ReportPause:
+                Node.Cluster.Coverage.Add("pause detected");
+                break;
             default:
                 base.Execute(effect);
                 break;

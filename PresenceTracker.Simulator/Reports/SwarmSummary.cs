@@ -35,6 +35,9 @@ internal sealed class SwarmSummary(IReadOnlyList<string> faults, TimeSpan conver
     /// </summary>
     public bool HasPassed => Failed == 0 && (Runs < RunsForStatistics || (Missed.Count == 0 && ConvergesInTime));
 
+    /// <summary>Returns the sum of a coverage counter over all runs.</summary>
+    public long CountOf(string what) => _coverage.Of(what);
+
     public void Add(RunReport report)
     {
         Runs++;

@@ -11,7 +11,17 @@ public sealed class ClientsTests
 
     [Fact]
     [Trait(Suite.Name, Suite.Integration)]
-    public void Twenty_seeds_pass_every_checker_and_inject_every_kind_of_fault() => Assert.Equal([], Run(seeds: 20).Missed);
+    [HasLongForm]
+    public void More_seeds_pass_every_checker_and_inject_every_kind_of_fault()
+    {
+        var summary = Run(seeds: LongTests.AreOn ? 20 : 5);
+
+        Assert.Equal([], summary.Missed);
+        Assert.InRange(CheckedFraction("seconds for which a node had to list a key"), 0.7, 1);
+        Assert.InRange(CheckedFraction("seconds for which a node must not list an ended presence"), 0.6, 1);
+
+        double CheckedFraction(string time) => (double)summary.CountOf($"{time}, judged") / summary.CountOf(time);
+    }
 
     [Fact]
     public void Same_seed_produces_the_same_trace() =>

@@ -302,6 +302,19 @@ public sealed class HistoryRulesTests
         );
     }
 
+    [Theory]
+    [InlineData(25, 1)]
+    [InlineData(31, 0)]
+    public void Presence_that_ended_during_a_partition_must_not_join_again_even_briefly(double endedAt, int violations)
+    {
+        Track("eve", meta: 1, At(10), node: 0);
+        Watch(node: 0).Joins(at: 10, "eve", 1).Leaves(endedAt, "eve", 1);
+        Watch(node: 1).Joins(at: 10, "eve", 1).Leaves(at: 20, "eve", 1).Joins(at: 31, "eve", 1).Leaves(at: 31.1, "eve", 1);
+        _history.Add(new Disturbance(DisturbanceKind.Isolate, 0, null, new Span(At(12), At(30))));
+
+        Assert.Equal(violations, GhostRule.Check(_history, End).Violations.Count);
+    }
+
     [Fact]
     public void Same_ref_with_different_holders_is_a_violation()
     {

@@ -1,3 +1,5 @@
+using Akka.Event;
+using PresenceTracker.Diagnostics;
 using PresenceTracker.Protocol.Collections;
 using PresenceTracker.Protocol.Gossip;
 using PresenceTracker.Protocol.Node;
@@ -69,6 +71,9 @@ internal sealed class HeartbeatActor : PartActor
                 break;
             case GossipEffect.ReportViolation(var violation, var from):
                 Runtime.Metrics.GossipViolated(violation, from);
+                break;
+            case GossipEffect.ReportPause(var duration):
+                Context.GetLogger().AsLogger().NodePaused((long)duration.TotalSeconds);
                 break;
             default:
                 base.Execute(effect);

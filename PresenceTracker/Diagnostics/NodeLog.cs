@@ -69,8 +69,16 @@ internal static partial class NodeLog
     [LoggerMessage(1017, LogLevel.Warning, "Node {Node} is down: it is not responding, so its presences are hidden")]
     public static partial void PeerDown(this ILogger log, string node);
 
-    [LoggerMessage(1018, LogLevel.Information, "Node {Node} is back, and its presences are shown again")]
+    [LoggerMessage(1018, LogLevel.Information, "Node {Node} is back, and its presences are shown again once they are up to date")]
     public static partial void PeerReturned(this ILogger log, string node);
+
+    [LoggerMessage(
+        1043,
+        LogLevel.Warning,
+        "This node was paused for about {Seconds} s, so other nodes may have marked it down. "
+            + "Check for a suspended process or virtual machine, CPU starvation, or a long garbage collection."
+    )]
+    public static partial void NodePaused(this ILogger log, long seconds);
 
     [LoggerMessage(1019, LogLevel.Information, "Node {Node} has left")]
     public static partial void PeerLeft(this ILogger log, string node);

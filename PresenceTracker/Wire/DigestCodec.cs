@@ -40,6 +40,7 @@ internal static class DigestCodec
             Synced = digest.Synced,
             Question = digest.Question,
             AnswerTo = digest.AnswerTo,
+            Subject = digest.Subject is { } subject ? NamesCodec.Encode(subject, sender) : null,
         };
         var before = -1;
         foreach (var bucket in digest.Buckets)
@@ -115,6 +116,11 @@ internal static class DigestCodec
                 fields.Number(Schema.DigestContexts.QuestionFieldNumber),
                 fields.Number(Schema.DigestContexts.AnswerToFieldNumber)
             )
+            {
+                Subject = fields.Has(Schema.DigestContexts.SubjectFieldNumber)
+                    ? NamesCodec.DecodeReplica(fields.Bytes(Schema.DigestContexts.SubjectFieldNumber), from)
+                    : null,
+            }
         );
     }
 

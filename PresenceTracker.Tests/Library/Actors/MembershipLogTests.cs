@@ -18,6 +18,17 @@ public sealed class MembershipLogTests() : VirtualTimeTest("akka.loglevel = WARN
         await log.WaitForAsync("Node 127.0.0.1:2 is down: it is not responding, so its presences are hidden");
     }
 
+    [Fact]
+    public async Task A_pause_of_this_node_is_logged_with_its_duration()
+    {
+        await Tracker.Ready;
+        using var log = new WarningLog(Sys);
+
+        await AdvanceAsync(TimeSpan.FromSeconds(45));
+
+        await log.ExpectNextAsync("This node was paused for about 45 s");
+    }
+
     /// <summary>In a rolling deployment, a new node contacts some members before they know that it has joined.</summary>
     [Fact]
     public async Task A_node_admitted_to_the_Akka_Cluster_within_30_seconds_causes_no_warning()
@@ -25,7 +36,10 @@ public sealed class MembershipLogTests() : VirtualTimeTest("akka.loglevel = WARN
         var nodes = new MembershipLog(Sys);
         using var log = new WarningLog(Sys);
         ReportBothOutsideCluster();
-        Clock.Advance(TimeSpan.FromSeconds(29));
+
+        // One long step would be logged as a pause.
+        for (var second = 0; second < 29; second++)
+            await AdvanceAsync(TimeSpan.FromSeconds(1));
         ReportBothOutsideCluster();
         nodes.OnAdmitted(["new:1"]);
         Clock.Advance(TimeSpan.FromSeconds(1));

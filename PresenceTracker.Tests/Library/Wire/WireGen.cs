@@ -419,6 +419,7 @@ internal static class WireGen
         from buckets in Gen.Int[0, (WireLimits.ShardsMax * bucketsPerShard) - 1].Array[0, 20]
         from contexts in Gen.Select(replica, Number.Where(context => context > 0)).Array[0, 30]
         from flags in Gen.Select(Gen.Bool, Gen.Bool)
+        from subject in replica.Array[0, 1]
         from tokens in Gen.Select(Number, Number)
         select (GossipMessage)
             new GossipMessage.DigestContexts(
@@ -429,7 +430,10 @@ internal static class WireGen
                 flags.Item2,
                 tokens.Item1,
                 tokens.Item2
-            );
+            )
+            {
+                Subject = subject.FirstOrDefault(),
+            };
 
     private static Gen<ReplicaChanges> ChangesOf(ReplicaId replica) =>
         from start in Gen.OneOf(Gen.ULong[0, 5], Gen.ULong[0, ulong.MaxValue / 2])

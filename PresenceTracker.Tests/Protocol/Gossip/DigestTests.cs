@@ -291,46 +291,31 @@ public sealed class DigestTests
     }
 
     [Fact]
-    public void Contexts_of_a_new_peer_are_reported_once_after_its_first_digest_is_complete()
+    public void Context_of_a_returned_peer_is_reported_once_and_only_from_the_answer_to_the_request()
     {
-        var core = Synced();
-        core.AddReplica(Replica(B, shard: 0), context: 5);
-        core.Feed(new GossipInput.PeerUp(B));
-        var other = Synced(options: null, D);
-        other.AddReplica(Replica(B, shard: 0), context: 9);
-        other.AddReplica(Replica(B, shard: 1), context: 3);
-        other.AddReplica(Replica(B, shard: 2), context: 6);
-        core.AddReplica(Replica(B, shard: 2), context: 6);
+        var core = WithReplica(Replica(B), context: 5, B);
+        var request = new GossipInput.ContextRequested(Replica(B), Token: 7, IsRetry: false);
+        var question = core.Feed(request).Sent<GossipMessage.DigestContexts>(B).Single().Question;
+        core.Feed(request with { IsRetry = true });
+        var digest = Contexts(bucket: 0, new(Replica(B), 9), new(Replica(C), 4));
 
-        Assert.Empty(core.Receive(B, BucketsOf(other, from: D)).OfType<GossipEffect.ShowWhenCaughtUp>());
-        Assert.Empty(Read(0, new(Replica(B, shard: 0), 9), new(Replica(C), 4)).OfType<GossipEffect.ShowWhenCaughtUp>());
-        var target = Assert.Single(Read(1, new ReplicaContext(Replica(B, shard: 1), 3)).OfType<GossipEffect.ShowWhenCaughtUp>());
+        Assert.Empty(Targets(new GossipMessage.DigestEqual(Synced: true)));
+        Assert.Empty(Targets(digest));
+        var target = Assert.Single(Targets(digest with { AnswerTo = question }));
+        Assert.Equal((B, 7UL, new ReplicaContext(Replica(B), 9)), (target.Node, target.Token, Assert.Single(target.Contexts)));
+        Assert.Empty(Targets(digest with { AnswerTo = question }));
 
-        Assert.Equal(B, target.Node);
-        Assert.Equal<ReplicaContext>(
-            [new(Replica(B, shard: 0), 9), new(Replica(B, shard: 1), 3), new(Replica(B, shard: 2), 6)],
-            target.Contexts
-        );
-        Assert.Empty(Read(1, new ReplicaContext(Replica(B, shard: 1), 4)).OfType<GossipEffect.ShowWhenCaughtUp>());
-
-        List<GossipEffect> Read(int bucket, params ReplicaContext[] contexts) => core.Receive(B, Contexts(bucket, contexts));
+        IEnumerable<GossipEffect.ShowWhenCaughtUp> Targets(GossipMessage message) =>
+            core.Receive(B, message).OfType<GossipEffect.ShowWhenCaughtUp>();
     }
 
     [Fact]
-    public void Contexts_of_a_returned_peer_are_reported_again_even_if_its_root_hash_is_equal()
+    public void Request_to_relay_a_question_about_an_unknown_shard_is_a_violation()
     {
-        var core = WithReplica(Replica(B, shard: 0), context: 5, B);
-        core.AddReplica(Replica(B, shard: 1), context: 0);
-        core.AddReplica(Replica(C), context: 7);
-        core.Feed(new GossipInput.PeerGone(B));
-        core.Feed(new GossipInput.PeerUp(B));
+        var core = Synced(options: null, B, C);
+        var request = new GossipMessage.DigestContexts(1, [], [], Reply: false, Synced: true) { Subject = Replica(C, shard: 200) };
 
-        var effects = core.Receive(B, new GossipMessage.DigestRoot(RootOf(core, D), LastPush: 0, Synced: true));
-
-        Assert.Equal<ReplicaContext>(
-            [new(Replica(B, shard: 0), 5)],
-            Assert.Single(effects.OfType<GossipEffect.ShowWhenCaughtUp>()).Contexts
-        );
+        Assert.Equal([GossipViolation.MalformedDigest], core.Receive(B, request).Violations());
     }
 
     private static NodeId[] ManyNodes(int count) =>

@@ -10,6 +10,7 @@ internal sealed class CoreDriver : TimedCore<ReplicationInput, ReplicationEffect
 
     private readonly ReplicationCore _core;
     private ulong _token;
+    private GossipInput.ContextRequested? _request;
 
     public CoreDriver(int epoch = 0, PublishedState? before = null, ReplicationOptions? options = null)
     {
@@ -68,7 +69,19 @@ internal sealed class CoreDriver : TimedCore<ReplicationInput, ReplicationEffect
         );
     }
 
-    protected override void Handle(ReplicationInput input, List<ReplicationEffect> effects) => _core.Handle(input, Now, effects);
+    /// <summary>Builds the peer's answer to the core's latest request for its context.</summary>
+    public GossipEffect.ShowWhenCaughtUp Answer(ulong context) =>
+        new(_request!.Replica.Node, context == 0 ? [] : [new ReplicaContext(_request.Replica, context)]) { Token = _request.Token };
+
+    /// <summary>Lets the returned peer report its context, and returns the diffs that follow.</summary>
+    public List<TopicDiff> ReportContext(ulong context) => Diffs([.. Feed(Answer(context)), .. Advance(TimeSpan.Zero)]);
+
+    protected override void Handle(ReplicationInput input, List<ReplicationEffect> effects)
+    {
+        _core.Handle(input, Now, effects);
+        var inputs = effects.OfType<ReplicationEffect.TellGossip>().Select(tell => tell.Input);
+        _request = inputs.OfType<GossipInput.ContextRequested>().LastOrDefault() ?? _request;
+    }
 
     protected override (ReplicationInput Fired, TimeSpan After)? TimerOf(ReplicationEffect effect) =>
         effect is ReplicationEffect.ScheduleTimer(var timer, var after) ? (new ReplicationInput.TimerFired(timer), after) : null;

@@ -58,15 +58,12 @@ public sealed class HeldPresenceTests
         Assert.Empty(Diffs(_core.Advance(2 * Grace)));
     }
 
-    /// <summary>
-    /// A returned node's presences are shown to readers after at most one second, even if some of its data has not arrived yet.
-    /// </summary>
     [Fact]
     public void Held_presence_stays_listed_if_its_update_arrives_after_the_node_is_shown()
     {
         _core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
         DeliverChunk(from: 0, to: 2, Bob);
-        _core.Advance(TimeSpan.FromSeconds(2));
+        _core.ReportContext(2);
 
         var late = PeerPresence("ann", dot: 5, "r5");
         var updated = DeliverChunk(from: 2, to: 10, late);
@@ -94,16 +91,9 @@ public sealed class HeldPresenceTests
         _core.Feed(new MembershipEffect.NodeRemoved(Other, LeaveReason.NodeDown));
         Assert.Empty(Diffs(_core.Advance(TimeSpan.FromMinutes(1))));
         _core.Feed(new MembershipEffect.NodeUp(PeerRecord));
+        var snapshot = new ReplicaChanges(PeerReplica, From: 0, To: 3, AsOf: 3, LatestVersion: 3, [Bob], Removals: default);
 
-        var left = Diffs(
-            _core.Feed(
-                new GossipEffect.DeliverChanges(
-                    new ReplicaChanges(PeerReplica, From: 0, To: 3, AsOf: 3, LatestVersion: 3, [Bob], Removals: default),
-                    Other,
-                    PushNumber: 2
-                )
-            )
-        );
+        var left = AdvanceUntilShown(Diffs(_core.Feed(new GossipEffect.DeliverChanges(snapshot, Other, PushNumber: 2))));
 
         Assert.Equal([(Ann, LeaveReason.Unobserved)], left.SelectMany(diff => diff.Leaves));
         Assert.Empty(Diffs(_core.Advance(2 * Grace)));
@@ -116,7 +106,7 @@ public sealed class HeldPresenceTests
         _core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
         DeliverDelta(from: 2, to: 4, [phone, PeerPresence("ann", dot: 4, "r4")], [new Removal(Sequence: 4, Ann.Dot, RemovalCause.Updated)]);
 
-        var shown = Diffs(_core.Advance(TimeSpan.FromSeconds(2)));
+        var shown = _core.ReportContext(4);
 
         Assert.Equal([phone], shown.SelectMany(diff => diff.Joins));
         Assert.Empty(shown.SelectMany(diff => diff.Leaves));
@@ -174,9 +164,9 @@ public sealed class HeldPresenceTests
     [Fact]
     public void Held_presences_leave_if_their_node_returns_with_a_restarted_empty_shard()
     {
-        var left = Diffs(
-            _core.Feed(new MembershipEffect.NodeReturned(new NodeRecord(Other, 0, [new ShardEpoch(Shard: 0, Epoch: 1, CompleteAt: 0)])))
-        );
+        _core.Feed(new MembershipEffect.NodeReturned(new NodeRecord(Other, 0, [new ShardEpoch(Shard: 0, Epoch: 1, CompleteAt: 0)])));
+
+        var left = _core.ReportContext(0);
 
         Assert.Equal(["ann", "bob"], left.SelectMany(diff => diff.KeysLeft).Order());
     }
@@ -207,7 +197,7 @@ public sealed class HeldPresenceTests
     public void Untracked_presence_leaves_after_a_second_outage_interrupted_its_update()
     {
         _core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
-        _core.Advance(TimeSpan.FromSeconds(2));
+        _core.ReportContext(2);
         DeliverChunk(from: 0, to: 2, Bob);
         _core.Feed(new MembershipEffect.NodeDown(Other));
         _core.Advance(TimeSpan.FromMinutes(1));
@@ -245,7 +235,7 @@ public sealed class HeldPresenceTests
                 PushNumber: 2
             )
         );
-        var left = Diffs(core.Advance(TimeSpan.FromSeconds(2)));
+        var left = core.ReportContext(2);
 
         Assert.Equal([(ann, LeaveReason.Unobserved)], left.SelectMany(diff => diff.Leaves));
     }
@@ -257,8 +247,7 @@ public sealed class HeldPresenceTests
         var lease = new Presence(PeerReplica, 3, new PresenceId(Room, "ann", "lease:bot"), "r3", Meta.Empty, Grace, term: 1);
         _core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
         DeliverDelta(from: 2, to: 3, [lease], []);
-        _core.Feed(new GossipEffect.ShowWhenCaughtUp(Other, [new ReplicaContext(PeerReplica, 3)]));
-        _core.Advance(TimeSpan.Zero);
+        _core.ReportContext(3);
         _core.Feed(new MembershipEffect.NodeDown(Other));
         _core.Advance(TimeSpan.Zero);
 
@@ -283,8 +272,7 @@ public sealed class HeldPresenceTests
         );
         _core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
         DeliverDelta(from: 2, to: 3, [first], []);
-        _core.Feed(new GossipEffect.ShowWhenCaughtUp(Other, [new ReplicaContext(PeerReplica, 3)]));
-        _core.Advance(TimeSpan.Zero);
+        _core.ReportContext(3);
         _core.Write(track);
         if (hasEnded)
             _core.Write(new WriteOperation.EndLease(id));
@@ -354,8 +342,8 @@ public sealed class HeldPresenceTests
         Assert.Equal([third], PushLease(third, term: 2).OfType<ReplicationEffect.ResendLeaseEnds>().Select(repeat => repeat.Holder));
     }
 
-    /// <summary>Advances time until the returned node is shown, which takes at most a second, and appends the resulting diffs.</summary>
-    private List<TopicDiff> AdvanceUntilShown(List<TopicDiff> before) => [.. before, .. Diffs(_core.Advance(TimeSpan.FromSeconds(2)))];
+    /// <summary>Reports a context that the core has reached, so that the node is shown, and appends the resulting diffs.</summary>
+    private List<TopicDiff> AdvanceUntilShown(List<TopicDiff> before) => [.. before, .. _core.ReportContext(2)];
 
     private List<TopicDiff> DeliverChunk(ulong from, ulong to, Presence entry) =>
         Diffs(

@@ -102,25 +102,29 @@ public sealed class ReplicationCoreTests
     }
 
     [Fact]
-    public void Returned_node_is_shown_after_its_first_digest_or_one_second_after_its_latest_return()
+    public void Returned_node_is_shown_only_at_the_context_that_it_reported_after_its_latest_return()
     {
         var core = WithPeer();
         core.Feed(PeerChanges(from: 0, to: 1));
         FailAndReturn(core);
-        Assert.Equal(
-            ["peer's 1"],
-            Joined([
-                .. core.Feed(new GossipEffect.ShowWhenCaughtUp(Other, [new ReplicaContext(PeerReplica, 1)])),
-                .. core.Advance(TimeSpan.Zero),
-            ])
-        );
-
-        FailAndReturn(core);
-        core.Advance(TimeSpan.FromMilliseconds(900));
+        var outdated = core.Answer(context: 1);
         FailAndReturn(core);
 
-        Assert.Empty(Joined(core.Advance(TimeSpan.FromMilliseconds(999))));
-        Assert.Equal(["peer's 1"], Joined(core.Advance(TimeSpan.FromMilliseconds(1))));
+        Assert.Empty(Joined([.. core.Feed(outdated), .. core.Advance(TimeSpan.FromMinutes(1))]));
+        Assert.Empty(Joined([.. core.Feed(core.Answer(context: 2)), .. core.Advance(TimeSpan.FromMinutes(1))]));
+        core.Feed(PeerChanges(from: 1, to: 2, latestVersion: 1_000));
+        Assert.Equal(["peer's 1", "peer's 2"], Joined(core.Advance(TimeSpan.Zero)));
+    }
+
+    [Fact]
+    public void Context_of_a_returned_node_is_requested_at_the_configured_interval_until_it_arrives()
+    {
+        var core = WithPeer(options: new ReplicationOptions { ShowReturnedAfter = TimeSpan.FromSeconds(5) });
+        FailAndReturn(core);
+
+        Assert.Equal(2, GossipInputs(core.Advance(TimeSpan.FromSeconds(11))).OfType<GossipInput.ContextRequested>().Count());
+        core.ReportContext(0);
+        Assert.Empty(core.Advance(TimeSpan.FromMinutes(1)));
     }
 
     [Fact]
@@ -250,7 +254,7 @@ public sealed class ReplicationCoreTests
         var hidden = core.Advance(TimeSpan.Zero);
         core.Feed(new MembershipEffect.NodeReturned(PeerRecord));
         core.Feed(PeerChanges(from: 0, to: 2, latestVersion: 3));
-        var shown = core.Feed(new GossipEffect.ShowWhenCaughtUp(Other, [new ReplicaContext(PeerReplica, 2)]));
+        var shown = core.Feed(core.Answer(context: 2));
 
         Assert.Empty(Joined(late));
         Assert.Equal(["peer's 2"], Diffs(hidden).SelectMany(diff => diff.KeysLeft));

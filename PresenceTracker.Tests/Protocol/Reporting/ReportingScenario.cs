@@ -2,6 +2,7 @@ using PresenceTracker.Protocol.Reporting;
 using PresenceTracker.Simulator;
 using PresenceTracker.Simulator.Checkers;
 using PresenceTracker.Simulator.Faults;
+using PresenceTracker.Simulator.Network;
 using PresenceTracker.Simulator.Nodes;
 using PresenceTracker.Simulator.Reporting;
 
@@ -61,7 +62,17 @@ internal sealed class ReportingScenario : Checker
 
     private int FirstResets { get; }
 
+    /// <summary>The keys of all joins that the nodes have published to their readers.</summary>
+    public List<string> JoinedKeys { get; } = [];
+
+    public SimulatedNetwork Network => _cluster.Network;
+
     public SimulatedNode this[int slot] => _cluster.At(slot).Single();
+
+    public long ResetsOf(ResetCause cause) => _cluster.Coverage.Of($"reset: {cause}");
+
+    public override void Published(SimulatedNode node, int shard, PublishedView before, ChangeBatch batch, bool isRelease) =>
+        JoinedKeys.AddRange(batch.Diffs.SelectMany(diff => diff.Joins).Select(presence => presence.Key));
 
     public override void Reported(SimulatedNode node, KeyEvent report) => Reports.Add((node.Slot, report));
 
@@ -108,11 +119,11 @@ internal sealed class ReportingScenario : Checker
     }
 
     /// <summary>Tracks the key in every room.</summary>
-    public void Join(int slot, string key, TimeSpan leaveGrace = default) =>
+    public void Join(int slot, string key, TimeSpan leaveGrace = default, Meta? meta = null) =>
         Write(slot, key, id => new WriteOperation.Track(
             id,
             this[slot].NextRef(),
-            Meta.Empty,
+            meta ?? Meta.Empty,
             leaveGrace,
             OrUpdate: false,
             Since: _cluster.UnixMillisecondsOf(slot) / 1000
@@ -124,6 +135,9 @@ internal sealed class ReportingScenario : Checker
     public void Isolate(int slot) => EachLinkOf(slot, (from, to) => _cluster.Network.Block(from, to, FaultKind.Partition));
 
     public void Heal(int slot) => EachLinkOf(slot, (from, to) => _cluster.Network.Unblock(from, to, FaultKind.Partition));
+
+    public void Throttle(int slot, int bytesPerSecond) =>
+        EachLinkOf(slot, (from, to) => Network.Throttle(from, to, bytesPerSecond, TimeSpan.FromHours(1)));
 
     /// <summary>Asserts that, 30 s from now, the receiver and every node have exactly these keys in every room.</summary>
     public void AssertConverges(params string[] keys)
@@ -138,7 +152,8 @@ internal sealed class ReportingScenario : Checker
         Assert.Equal(expected, OnlineAtReceiver.Order());
     }
 
-    private void Write(int slot, string key, Func<PresenceId, WriteOperation> operation)
+    /// <summary>Runs an operation on the key in every room.</summary>
+    public void Write(int slot, string key, Func<PresenceId, WriteOperation> operation)
     {
         var node = this[slot];
         foreach (var id in Enumerable.Range(0, Rooms).Select(room => new PresenceId($"room:{room}", key, $"connection:{slot}")))

@@ -32,6 +32,24 @@ public sealed class ReportingTests
     }
 
     [Fact]
+    public void Restart_during_a_partition_causes_a_reset_on_its_side_and_another_when_the_sides_merge()
+    {
+        var cluster = new ReportingScenario(nodes: 3);
+        cluster.Join(2, "ann");
+        cluster.Isolate(2);
+        cluster.Pass(seconds: 15);
+        cluster.Replace(0);
+        cluster.Pass(seconds: 15);
+        Assert.Equal(1, cluster.ResetsOf(ResetCause.BacklogLost));
+        Assert.Empty(cluster.OnlineAtReceiver);
+
+        cluster.Heal(2);
+
+        cluster.AssertConverges("ann");
+        Assert.Equal(1, cluster.ResetsOf(ResetCause.ClustersMerged) + cluster.ResetsOf(ResetCause.ReporterLost));
+    }
+
+    [Fact]
     public void Without_faults_a_join_reaches_the_receiver_within_100_ms()
     {
         var cluster = new ReportingScenario(nodes: 3);

@@ -67,7 +67,7 @@ internal sealed class LawMembership(LawWorld world)
             case LawPeerState.Removed:
                 node.Set.NodeUp(received);
                 node.RecordAutomaticRemovals(RemovalCause.Replaced);
-                peer.State = LawPeerState.Up;
+                peer.State = node.Set.AwaitingTarget(received.Node) is null ? LawPeerState.Up : LawPeerState.Returning;
                 return;
             case LawPeerState.Down:
                 ApplyRecordChange(node, known, received);
@@ -87,7 +87,7 @@ internal sealed class LawMembership(LawWorld world)
     }
 
     /// <summary>
-    /// Shows a returned node, either once its data has arrived or at once, as after a timeout. The node may be down again by now.
+    /// Shows a returned node, either once its data has arrived or at once. The node may be down again by now.
     /// </summary>
     public void Show(LawNode node, LawNode other, int choice)
     {

@@ -1,0 +1,92 @@
+namespace PresenceTracker.Protocol.Gossip;
+
+/// <summary>
+/// Asks a node that was down for its current context (the number of its latest operation) in one shard. Only the answer to such a request
+/// is known to be current: any other digest may have waited in a buffer since before the outage, and a third node may be behind too.
+/// </summary>
+/// <remarks>
+/// The request is an ordinary request for one bucket, which every release answers. The direct link may stay broken, so a retry also asks
+/// other peers to relay the request, like an indirect probe in SWIM.
+/// </remarks>
+internal sealed class ContextRequests(GossipState state, SyncRule sync)
+{
+    public void Request(GossipInput.ContextRequested wanted, List<GossipEffect> effects)
+    {
+        if (state.Peers.Get(wanted.Replica.Node) is not { } owner)
+            return;
+
+        var request = Open(owner, wanted.Replica, requester: null, wanted.Token);
+        Send(request, effects);
+        if (!wanted.IsRetry)
+            return;
+
+        foreach (var relay in state.Peers.Choose(state.Options.FanOut, peer => peer != owner && !peer.IsSuspect))
+            effects.Add(new GossipEffect.SendMessage(relay.Id, RelayMessage(request, []) with { Question = request.Question }));
+    }
+
+    /// <summary>
+    /// Call this for a peer's first root hash. It sends one when it marks this node up, and has dropped the requests that came before.
+    /// </summary>
+    public void Resend(Peer peer, List<GossipEffect> effects)
+    {
+        foreach (var request in peer.ContextRequests)
+            Send(request, effects);
+    }
+
+    /// <summary>Handles a request to relay, or a relayed answer.</summary>
+    public void OnRelayMessage(Peer from, ReplicaId subject, GossipMessage.DigestContexts message, List<GossipEffect> effects)
+    {
+        if (state.Peers.Get(subject.Node) is not { } owner)
+            return;
+
+        if (message.AnswerTo == 0)
+            Send(Open(owner, subject, from.Id, message.Question), effects);
+        else
+            OnContexts(owner, message, effects);
+    }
+
+    /// <summary>Completes the request that the message answers, if there is one.</summary>
+    public void OnContexts(Peer owner, GossipMessage.DigestContexts message, List<GossipEffect> effects)
+    {
+        if (owner.ContextRequests.Find(open => open.Question == message.AnswerTo) is not { } request)
+            return;
+
+        owner.ContextRequests.Remove(request);
+        var shard = request.Replica.Shard;
+        var own = message.Contexts.RemoveAll(entry => entry.Replica.Shard != shard || entry.Replica.Node.Address != owner.Id.Address);
+        if (request.Requester is null)
+            effects.Add(new GossipEffect.ShowWhenCaughtUp(owner.Id, own) { Shard = shard, Token = request.Token });
+        else if (state.Peers.Get(request.Requester) is not null)
+            effects.Add(new GossipEffect.SendMessage(request.Requester, RelayMessage(request, own) with { AnswerTo = request.Token }));
+    }
+
+    private ContextRequest Open(Peer owner, ReplicaId replica, NodeId? requester, ulong token)
+    {
+        // A retry keeps its question, because the answer may take longer than the retry interval.
+        var requests = owner.ContextRequests;
+        if (requests.Find(open => open.Replica == replica && open.Requester == requester && open.Token == token) is { } retried)
+            return retried;
+
+        requests.RemoveAll(open => open.Replica.Shard == replica.Shard && open.Requester?.Address == requester?.Address);
+        requests.Add(new ContextRequest(replica, requester, token, state.Tokens.Next()));
+        return requests[^1];
+    }
+
+    private void Send(ContextRequest request, List<GossipEffect> effects)
+    {
+        var replica = request.Replica;
+        var grid = BucketGrid.PerNode(state.Options.ShardCount, state.Peers.Count + 1);
+        var bucket = grid.IndexOf(replica.Shard, StableHash.Of(replica.Node.Address));
+        var (buckets, contexts) = DigestPage.Take(state.Contexts, grid, [bucket], first: 0, state.Options.DigestBytesMax);
+        var digest = new GossipMessage.DigestContexts(grid.BucketsPerShard, buckets, contexts, Reply: true, sync.IsSynced);
+        effects.Add(new GossipEffect.SendMessage(replica.Node, digest with { Question = request.Question, Subject = replica }));
+    }
+
+    private GossipMessage.DigestContexts RelayMessage(ContextRequest request, ImmutableArray<ReplicaContext> contexts) =>
+        new(BucketsPerShard: 1, Buckets: [], contexts, Reply: false, sync.IsSynced) { Subject = request.Replica };
+}
+
+/// <param name="Requester">The peer for which this node relays the request; null for a shard of this node.</param>
+/// <param name="Token">Identifies the request to the requester.</param>
+/// <param name="Question">Identifies the answer of the replica's node.</param>
+internal sealed record ContextRequest(ReplicaId Replica, NodeId? Requester, ulong Token, ulong Question);

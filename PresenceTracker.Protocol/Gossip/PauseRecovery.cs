@@ -1,0 +1,65 @@
+namespace PresenceTracker.Protocol.Gossip;
+
+/// <summary>
+/// Detects that this process was paused. Its own presences are then outdated until it has handled the connections that closed and the
+/// leases that ended meanwhile. So are the changes that waited in its socket buffers.
+/// </summary>
+/// <remarks>
+/// The gossip detects this itself, because it can receive those buffers before a notification from the failure detector.
+/// </remarks>
+/// <param name="tickInterval">The longest time between two inputs of a running gossip core.</param>
+internal sealed class PauseRecovery(TimeSpan tickInterval)
+{
+    // No failure detector preset marks a node down sooner.
+    private static readonly TimeSpan PauseMin = TimeSpan.FromSeconds(3);
+
+    // An estimate of the time that a node needs for its overdue timers and its socket buffers. It ends just before peers retry.
+    private static readonly TimeSpan BacklogTime = TimeSpan.FromMilliseconds(900);
+
+    // Each extension is sent to every shard.
+    private static readonly TimeSpan ExtensionMin = TimeSpan.FromMilliseconds(100);
+
+    // A later return or disconnect is not attributed to the pause, so that a node whose clients keep leaving is shown too.
+    private static readonly TimeSpan ReturnsWithin = TimeSpan.FromSeconds(10);
+
+    private MonotonicTime? _lastInputAt;
+    private MonotonicTime? _resumedAt;
+    private MonotonicTime? _withholdsUntil;
+    private TimeSpan _duration;
+
+    public void OnInput(MonotonicTime now, List<GossipEffect> effects)
+    {
+        if (now - _lastInputAt is { } silence && silence > tickInterval + PauseMin)
+        {
+            (_resumedAt, _duration, _withholdsUntil) = (now, silence, null);
+            effects.Add(new GossipEffect.ReportPause(silence));
+        }
+
+        _lastInputAt = now;
+    }
+
+    /// <summary>Whether a message that arrives now may have been sent during the pause.</summary>
+    public bool IsReadingBacklog(MonotonicTime now) => now - _resumedAt < BacklogTime;
+
+    /// <summary>Handles a request for this node's context, which proves that a peer had marked this node down.</summary>
+    /// <returns>False if it is too early to answer. The peer retries.</returns>
+    public bool TryAdmitRequest(MonotonicTime now, List<GossipEffect> effects)
+    {
+        if (_withholdsUntil is null && now - _resumedAt < ReturnsWithin)
+            Withhold(now, effects);
+        return !(now < _withholdsUntil);
+    }
+
+    /// <summary>Keeps withholding answers, because a node with thousands of clients needs seconds to find all closed connections.</summary>
+    public void OnLostConnectionFound(MonotonicTime now, List<GossipEffect> effects)
+    {
+        if (now + BacklogTime - _withholdsUntil >= ExtensionMin && now - _resumedAt < ReturnsWithin)
+            Withhold(now, effects);
+    }
+
+    private void Withhold(MonotonicTime now, List<GossipEffect> effects)
+    {
+        _withholdsUntil = now + BacklogTime;
+        effects.Add(new GossipEffect.EndLeaveGraces(_duration, _withholdsUntil.Value));
+    }
+}
