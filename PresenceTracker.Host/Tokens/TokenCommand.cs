@@ -49,7 +49,10 @@ internal static class TokenCommand
 
         // The server would reject a token without its required claims.
         foreach (var rules in settings.RequiredClaims.Where(rule => !rule.IsNegated).GroupBy(rule => rule.Name))
-            payload[rules.Key] ??= new JsonArray([.. rules.Select(rule => JsonValue.Create(rule.Value ?? "test"))]);
+            payload[rules.Key] ??=
+                rules.Key == settings.PresenceClaim
+                    ? new JsonObject()
+                    : new JsonArray([.. rules.Select(rule => JsonValue.Create(rule.Value ?? "test"))]);
 
         var key = new SymmetricSecurityKey(Encoding.UTF8.GetBytes(secret));
         return new JsonWebTokenHandler { SetDefaultTimesOnTokenCreation = false }.CreateToken(

@@ -7,7 +7,7 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.SignalR.Access;
 
 /// <summary>
-/// Decides every client request, on every endpoint: reserved names, bans, anonymous access and then the application's authorizer. Each
+/// Decides every client request, on every endpoint: reserved names, the caller's bans, anonymous access and then the authorizer. Each
 /// check returns the reason for a refusal, or null. Thread-safe.
 /// </summary>
 /// <remarks>Checks stop waiting when their token is canceled, so an authorizer that hangs cannot keep a connection open.</remarks>

@@ -21,7 +21,6 @@ public static class PresenceHubEndpointRouteBuilderExtensions
     /// <remarks>
     /// Connections close when their authentication expires: see <see cref="PresenceHubOptions.CloseOnAuthenticationExpiration"/>.
     /// </remarks>
-    /// <exception cref="InvalidOperationException"><c>AddSignalR().AddPresence()</c> has not been called.</exception>
     public static HubEndpointConventionBuilder MapPresenceHub(this IEndpointRouteBuilder endpoints, string pattern = "/hubs/presence") =>
         MapPresenceHub(endpoints, pattern, _ => { });
 
@@ -30,14 +29,13 @@ public static class PresenceHubEndpointRouteBuilderExtensions
     /// For example <c>options => options.AllowStatefulReconnects = true</c>. While such a connection has no socket, its presences stay
     /// listed for the leave grace. They are listed again when it resumes.
     /// </param>
-    /// <exception cref="InvalidOperationException"><c>AddSignalR().AddPresence()</c> has not been called.</exception>
     public static HubEndpointConventionBuilder MapPresenceHub(
         this IEndpointRouteBuilder endpoints,
         string pattern,
         Action<HttpConnectionDispatcherOptions> configure
     )
     {
-        endpoints.Require<HubPresence>("AddSignalR().AddPresence()");
+        endpoints.LogIfMissing<HubPresence>("AddSignalR().AddPresence()");
         var presence = endpoints.ServiceProvider.GetRequiredService<IOptions<PresenceHubOptions>>().Value;
         var usesAzure = AzureSignalRGuards.IsServiceInUse(endpoints.ServiceProvider);
         var canRenewTokens = false;

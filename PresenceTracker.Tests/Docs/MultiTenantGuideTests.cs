@@ -98,6 +98,9 @@ public sealed class MultiTenantGuideTests(HelpDeskCluster cluster) : IClassFixtu
         var (acme, globex) = (UserOf("acme", "seen"), UserOf("globex", "seen"));
         await using var client = await ConnectAsync(acme);
         await client.CallAsync("Join", acme.Topic, null, null);
+        await using var other = await ConnectAsync(globex);
+        Assert.Equal("""{"acme:seen":true}""", $"{await client.CallAsync("IsOnline", new List<string> { acme.Key })}");
+        Assert.Equal("""{"globex:seen":false}""", $"{await other.CallAsync("IsOnline", new List<string> { globex.Key })}");
         Assert.Null(await LastSeenAsync(globex));
 
         await client.CallAsync("Leave", acme.Topic);
@@ -198,7 +201,22 @@ public sealed class MultiTenantGuideTests(HelpDeskCluster cluster) : IClassFixtu
         await using var customer = await ConnectToDeskAsync(UserOf("globex", "2"));
         await Expect.UntilAsync(() => events.Count == 3, "the customer to come online");
 
-        Assert.Equal(["""globex:agent-1 ["globex:agent-1"]""", """acme:agent-1 ["acme:agent-1"]""", "globex:agent-1 globex:2"], events);
+        // Each client receives its events in order, so any leaked event precedes these two.
+        await Moderator.TrackAsync("acme:online", "acme:last", Owner.Connection("last"));
+        await Expect.UntilAsync(() => events.Contains("acme:agent-1 acme:last"), "the last event of acme");
+        await Moderator.TrackAsync("globex:online", "globex:last", Owner.Connection("last"));
+        await Expect.UntilAsync(() => events.Contains("globex:agent-1 globex:last"), "the last event of globex");
+
+        Assert.Equal(
+            [
+                """globex:agent-1 ["globex:agent-1"]""",
+                """acme:agent-1 ["acme:agent-1"]""",
+                "globex:agent-1 globex:2",
+                "acme:agent-1 acme:last",
+                "globex:agent-1 globex:last",
+            ],
+            events
+        );
 
         async Task<HubConnection> ConnectToDeskAsync(Visitor user)
         {

@@ -88,7 +88,7 @@ public sealed class TokenCheckTests
     [Fact]
     public async Task The_token_command_adds_the_required_claims()
     {
-        string[] options = ["--jwt-required-claims", "scp,role=a,role=b,app.verified=true,sts!=pending"];
+        string[] options = ["--jwt-required-claims", "presence,scp,role=a,role=b,app.verified=true,sts!=pending"];
 
         var token = TokenCommand.Run(["--user", "ann", "--jwt-secret", TestJwts.Secret, .. options]);
 

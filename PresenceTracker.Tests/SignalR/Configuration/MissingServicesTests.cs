@@ -1,18 +1,29 @@
 using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Logging;
 
 namespace PresenceTracker.Tests.SignalR.Configuration;
 
 public sealed class MissingServicesTests
 {
     [Fact]
-    public void Each_Map_call_names_its_missing_Add_call()
+    public void A_Map_call_names_its_missing_Add_call()
     {
         using var app = Build(services => services.AddPresenceTracker().AddSignalR());
 
-        AssertFails(() => app.MapPresenceHub(), "MapPresenceHub", "AddSignalR().AddPresence()");
         AssertFails(() => app.MapPresenceSocket(), "MapPresenceSocket", "AddSignalR().AddPresence()");
         AssertFails(() => app.MapPresenceApi(), "MapPresenceApi", "AddPresenceApi()");
         AssertFails(() => app.MapPresencePage(), "MapPresencePage", "AddPresenceApi()");
+    }
+
+    [Fact]
+    public void The_hub_logs_its_missing_Add_call_and_lets_the_application_start()
+    {
+        using var log = new RecordingLoggerProvider("PresenceTracker");
+        using var app = Build(services => services.AddSingleton<ILoggerProvider>(log).AddSignalR());
+
+        app.MapPresenceHub();
+
+        Assert.Single(log.Entries, entry => entry.Level == LogLevel.Error && entry.Text.Contains("Call AddSignalR().AddPresence()"));
     }
 
     [Fact]

@@ -187,6 +187,19 @@ public sealed class UserTrackingTests : WebServerTest
     }
 
     [Fact]
+    public async Task A_topic_selector_that_throws_is_called_again()
+    {
+        var calls = 0;
+        var app = await StartAsync(NoGrace, configure: options =>
+            options.TopicSelector = _ => ++calls == 1 ? throw new InvalidOperationException("No tenant yet.") : "acme:online"
+        );
+
+        await ConnectAsync(app, "ann", "list ann");
+
+        Assert.Equal(["acme:online"], app.Tracker.TopicsOf("ann"));
+    }
+
+    [Fact]
     public void A_reserved_topic_is_rejected_and_the_options_of_the_hub_are_kept()
     {
         var services = new ServiceCollection().AddLogging();
