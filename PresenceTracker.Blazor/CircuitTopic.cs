@@ -95,6 +95,7 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
         }
         catch (PresenceException failure)
         {
+            _session.OnRefused(Refusal.Of(failure), topic, key);
             page.NotListed(failure, LogText.Escape(key), LogText.Escape(topic));
         }
     }

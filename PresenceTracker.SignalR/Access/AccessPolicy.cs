@@ -25,7 +25,7 @@ internal sealed class AccessPolicy(
 
     public static readonly Refusal Anonymous = new(PresenceErrorCode.Unauthenticated, "This request requires authentication.");
 
-    /// <summary>Set if the application's code chooses the topics and keys. The authorizer then only decides on visibility.</summary>
+    /// <summary>Set if the application's code chooses the topics and keys. Joins and lists then do not ask the authorizer.</summary>
     public bool TrustsTopics { get; init; }
 
     /// <summary>Whether the application has registered an authorizer.</summary>

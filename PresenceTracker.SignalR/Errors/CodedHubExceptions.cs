@@ -35,6 +35,12 @@ internal static class CodedHubExceptions
             _ => new InternalErrorHubException(message),
         };
 
+    /// <summary>An application's own <see cref="HubException"/> counts as a denial.</summary>
+    public static PresenceErrorCode CodeOf(Exception failure) =>
+        Enum.TryParse(failure.GetType().Name.Replace(nameof(HubException), ""), out PresenceErrorCode code)
+            ? code
+            : PresenceErrorCode.Forbidden;
+
     private sealed class InvalidRequestHubException(string message) : HubException(message);
 
     private sealed class InvalidMetaHubException(string message) : HubException(message);

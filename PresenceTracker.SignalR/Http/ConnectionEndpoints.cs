@@ -42,7 +42,7 @@ internal static class ConnectionEndpoints
 }
 
 /// <param name="Count">The number of connections. At most 20 are listed.</param>
-/// <param name="Rejections">The last 20, newest first.</param>
+/// <param name="Rejections">Up to 20: the user's own before those of other clients with the key, and newest first.</param>
 /// <param name="Unanswered">The nodes whose connections and rejections are missing.</param>
 internal sealed record UserReport(
     string Key,

@@ -50,6 +50,7 @@ internal sealed class StreamClient : ISessionClient
         }
         catch (PresenceRefusedException failure) when (failure.Code == PresenceErrorCode.Unavailable)
         {
+            Session.OnRefused(Refusal.Of(failure), topic);
             return new EventStreamRetry(Refusal.Of(failure));
         }
     }

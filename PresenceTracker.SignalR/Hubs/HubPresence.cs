@@ -224,17 +224,13 @@ public sealed partial class HubPresence
             // Not an error of the server, and SignalR would log it as one.
             throw Refusal.ConnectionClosed.ToHubException();
         }
-        catch (Exception failure) when (failure is not HubException)
+        catch (Exception failure)
         {
-            // SignalR logs an unexpected exception, such as the authorizer's.
+            // SignalR logs any other exception, such as the authorizer's, and sends the message of a HubException.
             var refusal = Refusal.Of(failure);
-            _rejections.Refused(
-                connection.ConnectionId,
-                connection.UserIdentifier,
-                refusal ?? Refusal.Internal,
-                subject.Topic,
-                subject.Key
-            );
+            var recorded = refusal
+                ?? (failure is HubException ? new(CodedHubExceptions.CodeOf(failure), failure.Message) : Refusal.Internal);
+            _rejections.Refused(connection.ConnectionId, connection.UserIdentifier, recorded, subject.Topic, subject.Key);
             if (refusal is null)
                 throw;
             throw refusal.ToHubException();

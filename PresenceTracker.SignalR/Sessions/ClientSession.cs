@@ -162,10 +162,17 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
     public async Task CloseClientAsync(Refusal reason)
     {
         Outbox.Close();
-        Registry.Rejections.Closed(this, reason);
         try
         {
-            await Client.CloseAsync(reason);
+            try
+            {
+                Registry.Rejections.Closed(this, reason);
+            }
+            finally
+            {
+                // Even if the application's logger has thrown.
+                await Client.CloseAsync(reason);
+            }
         }
         catch (Exception failure)
         {

@@ -210,7 +210,7 @@ internal sealed partial class SocketSession : IPresenceClient
         }
         catch (Exception refused) when (Refusal.Of(refused) is { } refusal)
         {
-            Session.OnRefused(refusal, frame.Topic, RequestedKey());
+            Session.OnRefused(refusal, channel?.Room ?? frame.Topic, RequestedKey());
             await RefuseAsync(frame, refusal);
         }
         catch (OperationCanceledException) when (Aborted.IsCancellationRequested)
@@ -221,7 +221,7 @@ internal sealed partial class SocketSession : IPresenceClient
         {
             // For example, the application's authorizer has thrown.
             LogFault(failure, LogText.Escape(frame.Event));
-            Session.OnRefused(Refusal.Internal, frame.Topic, RequestedKey());
+            Session.OnRefused(Refusal.Internal, channel?.Room ?? frame.Topic, RequestedKey());
             await RefuseAsync(frame, frame.Event == Join ? Refusal.Internal with { Message = "join crashed" } : Refusal.Internal);
         }
 

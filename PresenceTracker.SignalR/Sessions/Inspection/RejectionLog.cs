@@ -10,12 +10,13 @@ namespace PresenceTracker.SignalR.Sessions.Inspection;
 /// </summary>
 internal sealed partial class RejectionLog(SessionRegistry sessions, ILogger logger)
 {
-    private const int UsersMax = 1_000;
+    private const int UsersMax = 500;
     private const int PerUserMax = 8;
     private const int TextLengthMax = 256;
 
-    // By user ID or, for an anonymous client, by connection, so that a client cannot push out the entries of a key that it names.
-    private readonly OrderedDictionary<(bool IsUser, string Id), List<Rejection>> _leastRecentFirst = [];
+    // Both start with the least recent. They are not by key, and are separate, so that anonymous clients cannot push out a user's entries.
+    private readonly OrderedDictionary<string, List<Rejection>> _byUser = [];
+    private readonly OrderedDictionary<string, List<Rejection>> _byAnonymousConnection = [];
 
     /// <summary>Records that a request to connect is rejected, and writes the response.</summary>
     public static Task RejectAsync(HttpContext context, Refusal reason)
@@ -67,8 +68,8 @@ internal sealed partial class RejectionLog(SessionRegistry sessions, ILogger log
     public List<Rejection> Find(string key, ICollection<string> connections)
     {
         key = Shorten(key)!;
-        lock (_leastRecentFirst)
-            return [.. _leastRecentFirst.Values.SelectMany(entries => entries).Where(Matches)];
+        lock (_byUser)
+            return [.. _byUser.Values.Concat(_byAnonymousConnection.Values).SelectMany(entries => entries).Where(Matches)];
 
         bool Matches(Rejection entry) => entry.UserId == key || entry.Key == key || connections.Contains(entry.Connection);
     }
@@ -89,12 +90,12 @@ internal sealed partial class RejectionLog(SessionRegistry sessions, ILogger log
         if (logger.IsEnabled(LogLevel.Debug))
             Log(action, Escape(entry.UserId), Escape(entry.Key), Escape(entry.Topic), connection, reason.Code, Escape(text));
 
-        var user = (userId is not null, entry.UserId ?? connection);
-        lock (_leastRecentFirst)
+        var (table, user) = entry.UserId is null ? (_byAnonymousConnection, connection) : (_byUser, entry.UserId);
+        lock (_byUser)
         {
-            if (!_leastRecentFirst.Remove(user, out var entries) && _leastRecentFirst.Count == UsersMax)
-                _leastRecentFirst.RemoveAt(0);
-            _leastRecentFirst.Add(user, entries ??= []);
+            if (!table.Remove(user, out var entries) && table.Count == UsersMax)
+                table.RemoveAt(0);
+            table.Add(user, entries ??= []);
 
             // A client that retries must not push out the first cause.
             var same = entries.Find(other =>

@@ -23,21 +23,41 @@ internal sealed class UserInspector
     /// <returns>What the nodes have found, and the addresses of those that did not answer.</returns>
     public async Task<(Findings Found, string[] Unanswered)> InspectAsync(string key, CancellationToken cancellationToken)
     {
-        var (nodes, timeout) = (_sessions.Tracker.Nodes, _sessions.Options.InspectionTimeout);
-        var answers = await Task.WhenAll(
-            nodes.Select(async node =>
-                node.State == NodeState.Down ? null : (await _queries.AskAsync(node.Node, new(key), timeout, cancellationToken))?.Found
-            )
-        );
+        var nodes = _sessions.Tracker.Nodes;
+        var answers = await Task.WhenAll(nodes.Select(node => AskAsync(node, key, cancellationToken)));
         var all = answers.OfType<Findings>().ToList();
         return (
-            Limit(all.Sum(found => found.Count), all.SelectMany(found => found.Connections), all.SelectMany(found => found.Rejections)),
+            Limit(
+                key,
+                all.Sum(found => found.Count),
+                all.SelectMany(found => found.Connections),
+                all.SelectMany(found => found.Rejections)
+            ),
             [.. nodes.Where((_, index) => answers[index] is null).Select(node => node.Node.Address).Distinct()]
         );
     }
 
-    private static Findings Limit(int count, IEnumerable<ConnectionRow> connections, IEnumerable<Rejection> rejections) =>
-        new(count, [.. connections.Take(ConnectionsMax)], [.. rejections.OrderByDescending(entry => entry.At).Take(RejectionsMax)]);
+    // Any client can ask for a key, and must not push that user's own entries out of the report.
+    private static Findings Limit(string key, int count, IEnumerable<ConnectionRow> connections, IEnumerable<Rejection> rejections) =>
+        new(
+            count,
+            [.. connections.OrderBy(connection => connection.UserId != key).Take(ConnectionsMax)],
+            [.. rejections.OrderBy(entry => entry.UserId != key).ThenByDescending(entry => entry.At).Take(RejectionsMax)]
+        );
+
+    private async Task<Findings?> AskAsync(NodeStatus node, string key, CancellationToken cancellationToken)
+    {
+        try
+        {
+            var timeout = _sessions.Options.InspectionTimeout;
+            return node.State == NodeState.Down ? null : (await _queries.AskAsync(node.Node, new(key), timeout, cancellationToken))?.Found;
+        }
+        catch (LimitExceededException)
+        {
+            // The queue to that node is full.
+            return null;
+        }
+    }
 
     private async Task StartAsync()
     {
@@ -51,13 +71,16 @@ internal sealed class UserInspector
         }
     }
 
-    // A scan, because an index of keys would cost every join memory and time for the sake of a rare request.
+    // A scan, because an index of keys would cost every join memory and time for the sake of an operator.
     private Findings FindHere(string key)
     {
         var rejected = _sessions.Rejections.Find(key, []).Select(entry => entry.Connection).ToHashSet();
         var found = _sessions.All.Where(session => rejected.Contains(session.Id) || session.Driver.Read(UsesKey)).ToList();
         var rejections = _sessions.Rejections.Find(key, found.Select(session => session.Id).ToHashSet());
-        return Limit(found.Count, found.OrderBy(session => session.Id, StringComparer.Ordinal).Select(ConnectionRow.Of), rejections);
+        var first = found
+            .OrderBy(session => !session.Driver.Core.UserIds.Contains(key))
+            .ThenBy(session => session.Id, StringComparer.Ordinal);
+        return Limit(key, found.Count, first.Take(ConnectionsMax).Select(ConnectionRow.Of), rejections);
 
         bool UsesKey(SessionCore core) =>
             core.UserIds.Contains(key) || core.Slots.Values.Any(slot => SubscriptionRow.SpecOf(slot)?.Key == key);

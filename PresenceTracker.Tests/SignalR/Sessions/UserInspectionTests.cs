@@ -89,9 +89,28 @@ public sealed class UserInspectionTests : InspectionTest
         Assert.Contains(Log.Entries, line => line.Text.Contains(@"first\u000aline", StringComparison.Ordinal));
 
         var rejections = App.Services.GetRequiredService<SessionRegistry>().Rejections;
-        for (var user = 0; user < 1_000; user++)
+        Time.Advance(TimeSpan.FromSeconds(1));
+        for (var anonymous = 0; anonymous < 1_000; anonymous++)
+            rejections.Refused($"connection-{anonymous}", userId: null, new(PresenceErrorCode.Forbidden, ""), A, key: "bob");
+        Assert.Contains("realtime:first\nline", Column((await InspectAsync("bob"))["rejections"], "topic"));
+
+        for (var user = 0; user < 500; user++)
             rejections.Refused("connection", $"user-{user}", new(PresenceErrorCode.Forbidden, ""), A, key: null);
-        Assert.Empty((await InspectAsync("bob"))["rejections"]!.AsArray());
+        Assert.DoesNotContain("bob", Column((await InspectAsync("bob"))["rejections"], "userId"));
+    }
+
+    [Fact]
+    public async Task A_key_that_is_not_the_user_ID_finds_the_connection_and_the_bans_of_its_user()
+    {
+        await StartBothAsync();
+        await Operator.Tracker.BanAsync("bob", TimeSpan.FromDays(7), "spam", B);
+        var bob = await ConnectAsync(ClientProtocol.Hub, "bob");
+        await bob.SucceedsAsync(bob.CallAsync(A, "Join", "nickname", null));
+
+        var report = await InspectAsync("nickname");
+
+        Assert.Equal(["bob"], Column(report["connections"], "userId"));
+        Assert.Equal([B], Column(report["bans"], "topic"));
     }
 
     [Fact]
@@ -103,7 +122,12 @@ public sealed class UserInspectionTests : InspectionTest
         var session = App.Services.GetRequiredService<SessionRegistry>().All.Single();
 
         // The node cannot read the session while this holds its lock.
-        var report = await Task.Run(() => session.Driver.Read(_ => InspectAsync("bob").GetAwaiter().GetResult()));
+        var report = await Task.Factory.StartNew(
+            () => session.Driver.Read(_ => InspectAsync("bob").GetAwaiter().GetResult()),
+            default,
+            TaskCreationOptions.LongRunning,
+            TaskScheduler.Default
+        );
 
         Assert.Equal($"[\"{Tracker.Self.Address}\"]", report["unanswered"]!.ToJsonString());
         Assert.Equal(0, (int)report["count"]!);
