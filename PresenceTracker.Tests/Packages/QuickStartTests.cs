@@ -30,7 +30,7 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
         await CheckBackendAsync(programs, Path.Combine(tools, "presence-tracker"));
     }
 
-    [BrowserFact]
+    [LongFact]
     public async Task Tutorials_work_when_built_from_a_clone_of_the_repository()
     {
         using var folder = new TestFolder();
