@@ -75,7 +75,7 @@ public sealed class UserInspectionTests : InspectionTest
     {
         await StartBothAsync();
         for (var tab = 0; tab < 21; tab++)
-            await ConnectAsync(ClientProtocol.Hub, "bob");
+            await ConnectAsync(ClientProtocol.Hub, "bob", A);
         var bob = await ConnectAsync(ClientProtocol.Phoenix, "bob");
         await bob.ReplyAsync(bob.JoinAsync(Forbid("first\nline")));
         for (var call = 0; call < 30; call++)
