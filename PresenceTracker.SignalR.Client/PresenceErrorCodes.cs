@@ -68,4 +68,7 @@ public static class PresenceErrorCodes
 
     /// <summary>A newer login of the same user has ended this session. Connect again only if the user asks for it.</summary>
     public const string Replaced = nameof(Replaced);
+
+    /// <summary>A later connection of the same client has taken over. The client reconnects.</summary>
+    public const string Superseded = nameof(Superseded);
 }

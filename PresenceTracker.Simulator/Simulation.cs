@@ -73,6 +73,7 @@ internal sealed class Simulation
                 new MembershipChecker(),
                 new LeaseChecker(),
                 new LoginChecker(),
+                new AttemptChecker(),
                 new IdleChecker(),
                 new OverlayChecker(),
                 new AnswerChecker(),
@@ -128,6 +129,7 @@ internal sealed class Simulation
         _cluster.Workload.Start();
         _cluster.BanModerator.Start();
         new LoginWorkload(_cluster).Start();
+        new ReconnectWorkload(_cluster).Start();
         _cluster.Receiver.StartFaults();
         Advance(StartsWithin + _cluster.Options.FaultPhaseDuration, Second);
         _cluster.Workload.Stop();

@@ -114,7 +114,8 @@ public sealed partial class Tracker
             request.LeaveGrace,
             orUpdate: true,
             cancellationToken,
-            request.IsInvisible
+            request.IsInvisible,
+            request.Attempt
         );
 
     private IEnumerable<Presence> GetInvisibleByOwner(string owner) =>

@@ -1,6 +1,7 @@
 using PresenceTracker.Actors;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Owners;
+using PresenceTracker.Protocol.Logins;
 using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker;
@@ -329,7 +330,8 @@ public sealed partial class Tracker
         TimeSpan? leaveGrace,
         bool orUpdate,
         CancellationToken cancellationToken,
-        bool? isInvisible = null
+        bool? isInvisible = null,
+        ClientAttempt attempt = default
     )
     {
         // Not async, to save an allocation and a continuation. Validation errors must still fail the task instead of being thrown.
@@ -337,7 +339,7 @@ public sealed partial class Tracker
         try
         {
             var request = _check.ValidateAndApplyDefaults(
-                new TrackRequest(topic, key, owner, CreateMeta(meta), leaveGrace) { IsInvisible = isInvisible }
+                new TrackRequest(topic, key, owner, CreateMeta(meta), leaveGrace) { IsInvisible = isInvisible, Attempt = attempt }
             );
             if (Settings.PresencesMax > 0)
                 CheckCapacity([request]);

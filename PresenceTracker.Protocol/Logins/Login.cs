@@ -1,11 +1,13 @@
 namespace PresenceTracker.Protocol.Logins;
 
 /// <summary>A session of a key on this node. Its presences carry its stamp, a timestamp that orders the key's logins.</summary>
-/// <param name="sessionsMax">The login ends when the key has this many newer ones.</param>
+/// <param name="sessionsMax">The login ends when the key has this many newer ones. 0 for no limit.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Login(string key, LoginId id, int sessionsMax)
 {
     private volatile bool _isReplaced;
+    private volatile bool _isSuperseded;
+    private volatile bool _isEnded;
 
     public string Key { get; } = key;
 
@@ -20,6 +22,19 @@ public sealed class Login(string key, LoginId id, int sessionsMax)
         internal set => _isReplaced = value;
     }
 
+    /// <summary>Whether this node has listed a later attempt of the same client, which is final. Any thread can read it.</summary>
+    public bool IsSuperseded
+    {
+        get => _isSuperseded;
+        internal set => _isSuperseded = value;
+    }
+
+    internal bool IsEnded
+    {
+        get => _isEnded;
+        set => _isEnded = value;
+    }
+
     /// <summary>Since when the login has been listed and connected; null if it is not.</summary>
     internal MonotonicTime? ActiveSince { get; set; }
 
@@ -31,13 +46,23 @@ public sealed class Login(string key, LoginId id, int sessionsMax)
     public override string ToString() => $"{Key} {Id}";
 }
 
-/// <summary>The position of a login in the total order of logins. The process id orders those with equal stamps.</summary>
+/// <summary>The position of a login in the total order of logins. The client and process id order those with equal stamps.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public readonly record struct LoginId(long Stamp, ulong ProcessId)
+public readonly record struct LoginId(long Stamp, ulong ProcessId, ClientAttempt Attempt = default)
 {
-    public static LoginId Of(Presence presence) => new(presence.LoginStamp, presence.Node.Incarnation.ProcessId);
+    /// <summary>Equal for the logins that count as one session: those of one client.</summary>
+    public (long, ulong) Session => Attempt.Client == 0 ? (Stamp, ProcessId) : (0, Attempt.Client);
 
-    public bool IsNewerThan(LoginId other) => Stamp != other.Stamp ? Stamp > other.Stamp : ProcessId > other.ProcessId;
+    internal (long, ulong, ulong) Position => (Stamp, Attempt.Client, ProcessId);
+
+    private (uint, uint, ulong) AttemptOrder => (Attempt.Number, Attempt.Arrival, ProcessId);
+
+    public static LoginId Of(Presence presence) => new(presence.LoginStamp, presence.Node.Incarnation.ProcessId, presence.Attempt);
+
+    public bool IsNewerThan(LoginId other) => Position.CompareTo(other.Position) > 0;
+
+    /// <summary>Whether this is a later connection of the same client to the same endpoint.</summary>
+    public bool Supersedes(LoginId other) => Attempt.CompetesWith(other.Attempt) && AttemptOrder.CompareTo(other.AttemptOrder) > 0;
 }
 
 /// <summary>The progress of confirming that a login is replaced, or of removing its presences. It is checked periodically.</summary>

@@ -24,6 +24,10 @@ public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource sou
     // Long enough for a crashed shard to restart. If it stays down, the owner is notified although its presence is still listed.
     private static readonly TimeSpan RemovalWaitMax = TimeSpan.FromSeconds(5);
 
+    // A superseded connection stays open while its successor takes over at least one topic in each interval, up to the maximum.
+    private static readonly TimeSpan TakeoverInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan TakeoverMax = TimeSpan.FromSeconds(10);
+
     private ulong _lastQuery;
 
     /// <summary>Whether the change adds or removes a presence of a login. If so, send <see cref="LoginInput.KeyChanged"/>.</summary>
@@ -35,6 +39,9 @@ public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource sou
         {
             case LoginInput.KeyChanged(var key):
                 Review(key, context);
+                break;
+            case LoginInput.Superseded superseded:
+                CloseAfterTakeover(superseded, context);
                 break;
             case LoginInput.CheckDue due:
                 Check(due, context);
@@ -51,6 +58,19 @@ public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource sou
         }
     }
 
+    private void CloseAfterTakeover(LoginInput.Superseded check, IPartContext context)
+    {
+        var login = check.Login;
+        if (login.IsEnded)
+            return;
+
+        var count = source.PresencesOf(login.Key).Count(presence => LoginId.Of(presence) == login.Id);
+        if (count < check.PresenceCount && check.Waited < TakeoverMax)
+            context.Schedule(new LoginInput.Superseded(login, count, check.Waited + TakeoverInterval), TakeoverInterval);
+        else
+            context.Execute(new LoginEffect.CloseSuperseded(login));
+    }
+
     /// <summary>Brings the key's local logins up to date with what is listed.</summary>
     /// <returns>The presences of the key's logins on all nodes, with the newest login first.</returns>
     private ILookup<LoginId, Presence> Review(string key, IPartContext context)
@@ -58,7 +78,7 @@ public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource sou
         var listed = source
             .PresencesOf(key)
             .Where(presence => presence.LoginStamp != 0)
-            .OrderByDescending(presence => (presence.LoginStamp, presence.Node.Incarnation.ProcessId))
+            .OrderByDescending(presence => LoginId.Of(presence).Position)
             .ToLookup(LoginId.Of);
         foreach (var login in source.LoginsOf(key))
         {
@@ -74,9 +94,9 @@ public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource sou
     private void Review(Login login, ILookup<LoginId, Presence> listed, IPartContext context)
     {
         // A login without a connection could not be notified. It is replaced when it resumes.
-        var isActive = listed[login.Id].Any(presence => source.IsConnected(presence.Owner));
+        var isActive = !login.IsSuperseded && listed[login.Id].Any(presence => source.IsConnected(presence.Owner));
         login.ActiveSince = isActive ? login.ActiveSince ?? context.Now : null;
-        if (!isActive || NewerThan(login, listed).Take(login.SessionsMax).Count() < login.SessionsMax)
+        if (!isActive || NewerThan(login, listed).DistinctBy(other => other.Session).Take(login.SessionsMax).Count() < login.SessionsMax)
         {
             login.Conflict = null;
             return;
@@ -146,7 +166,7 @@ public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource sou
         [
             .. from login in source.LoginsOf(key)
             where login.ActiveSince is not null && !login.IsReplaced
-            select new ActiveLogin(login.Id.Stamp, now - login.ActiveSince!.Value),
+            select new ActiveLogin(login.Id.Stamp, now - login.ActiveSince!.Value, login.Id.Attempt),
         ];
 
     private void OnAnswer(ulong sender, LoginMessage answer, IPartContext context)
@@ -157,11 +177,13 @@ public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource sou
             return;
 
         var now = context.Now;
-        var active = answer.Active!.Value.Select(other => (Id: new LoginId(other.Stamp, sender), ActiveSince: now + -other.Age));
+        var active = answer.Active!.Value.Select(other =>
+            (Id: new LoginId(other.Stamp, sender, other.Attempt), ActiveSince: now + -other.Age)
+        );
         conflict.Confirmed.RemoveAll(other => other.Id.ProcessId == sender);
-        conflict.Confirmed.AddRange(active.IntersectBy(conflict.Candidates, other => other.Id));
-        conflict.Confirmed.RemoveAll(other => !listed.Contains(other.Id));
-        if (conflict.Confirmed.Count < login.SessionsMax)
+        conflict.Confirmed.AddRange(active.Where(other => Replaces(other.Id, login) && Includes(conflict.Candidates, other.Id)));
+        conflict.Confirmed.RemoveAll(other => !Includes(listed.Select(presences => presences.Key), other.Id));
+        if (conflict.Confirmed.DistinctBy(other => other.Id.Session).Count() < login.SessionsMax)
             return;
 
         var beganAt = conflict.Confirmed.Select(other => other.ActiveSince).Append(activeSince).Max();
@@ -193,8 +215,15 @@ public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource sou
         }
     }
 
+    /// <summary>A client is as new as its newest login, so it never replaces itself.</summary>
     private static IEnumerable<LoginId> NewerThan(Login login, ILookup<LoginId, Presence> listed) =>
-        listed.Select(other => other.Key).TakeWhile(other => other.IsNewerThan(login.Id));
+        listed.Select(other => other.Key).TakeWhile(other => Replaces(other, login));
+
+    private static bool Replaces(LoginId other, Login login) => other.IsNewerThan(login.Id) && other.Session != login.Id.Session;
+
+    // A node of release 0.4 serves copies of presences without their attempt.
+    private static bool Includes(IEnumerable<LoginId> listed, LoginId id) =>
+        listed.Any(other => other == id || other == id with { Attempt = default });
 
     private static bool IsInAllTopicsOf(IEnumerable<Presence> newer, IEnumerable<Presence> older) =>
         !older.ExceptBy(newer.Select(presence => presence.Topic), presence => presence.Topic).Any();

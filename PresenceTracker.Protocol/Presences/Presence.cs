@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using PresenceTracker.Protocol.Logins;
 
 namespace PresenceTracker.Protocol.Presences;
 
@@ -14,8 +15,9 @@ public sealed class Presence
     // Field tags, lengths, Dot, LeaveGrace and Term on the wire, rounded up: see presence.proto.
     private const int EncodedOverheadBytes = 48;
 
-    // Stored in place of a term, to indicate that a login stamp follows. Only leases have terms, and they have no logins.
-    private const int LoginMarker = -1;
+    // Stored in place of a term, negated, to indicate what follows it. Only leases have terms, and they have no logins.
+    private const int StampFlag = 1;
+    private const int AttemptFlag = 2;
 
     // Ref, owner and meta in UTF-8, one after the other. No other presence shares them. There may be millions of presences, and three
     // objects would take twice the memory. The term, if any, precedes the meta: few presences have one, and a field would cost every
@@ -155,16 +157,29 @@ public sealed class Presence
     [EditorBrowsable(EditorBrowsableState.Never)]
     public long LoginStamp
     {
-        get => TermOrMarker == LoginMarker ? BinaryPrimitives.ReadInt64LittleEndian(_text.AsSpan(TermStart + sizeof(int))) : 0;
+        get => Has(StampFlag) ? BinaryPrimitives.ReadInt64LittleEndian(_text.AsSpan(TermStart + sizeof(int))) : 0;
         init
         {
             if (value == 0)
                 return;
 
-            Span<byte> stamp = stackalloc byte[sizeof(int) + sizeof(long)];
-            BinaryPrimitives.WriteInt32LittleEndian(stamp, LoginMarker);
-            BinaryPrimitives.WriteInt64LittleEndian(stamp[sizeof(int)..], value);
-            _text = [.. _text.AsSpan(0, TermStart), .. stamp, .. _text.AsSpan(MetaStart)];
+            _text = TextWithLogin(value, Attempt);
+            _refBytesAndTermFlag = (short)~RefBytes;
+        }
+    }
+
+    /// <summary>The connection that tracked the presence, if its client has an ID. It must not be sent to clients.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    [JsonIgnore]
+    public ClientAttempt Attempt
+    {
+        get => Has(AttemptFlag) ? ClientAttempt.Read(_text.AsSpan(MetaStart - ClientAttempt.Bytes)) : default;
+        init
+        {
+            if (value.Client == 0)
+                return;
+
+            _text = TextWithLogin(LoginStamp, value);
             _refBytesAndTermFlag = (short)~RefBytes;
         }
     }
@@ -196,7 +211,11 @@ public sealed class Presence
 
     /// <summary>An upper bound of the bytes that this presence takes in a message.</summary>
     internal int EncodedBytesMax =>
-        EncodedOverheadBytes + Encoding.UTF8.GetByteCount(Topic) + Encoding.UTF8.GetByteCount(Key) + _text.Length - TermBytes;
+        EncodedOverheadBytes
+        + Encoding.UTF8.GetByteCount(Topic)
+        + Encoding.UTF8.GetByteCount(Key)
+        + _text.Length
+        - (Has(AttemptFlag) ? 0 : TermBytes);
 
     private int RefBytes => _refBytesAndTermFlag < 0 ? ~_refBytesAndTermFlag : _refBytesAndTermFlag;
 
@@ -208,7 +227,7 @@ public sealed class Presence
 
     private int TermStart => RefBytes + OwnerBytes;
 
-    private int MetaStart => TermStart + TermBytes + (TermOrMarker == LoginMarker ? sizeof(long) : 0);
+    private int MetaStart => TermStart + TermBytes + (Has(StampFlag) ? sizeof(long) : 0) + (Has(AttemptFlag) ? ClientAttempt.Bytes : 0);
 
     /// <summary>Returns whether <paramref name="owner"/> equals <see cref="Owner"/>.</summary>
     public bool IsOwnedBy(string owner) =>
@@ -246,5 +265,27 @@ public sealed class Presence
     {
         Topic = topic;
         Key = key;
+    }
+
+    private bool Has(int flag) => TermOrMarker is < 0 and var marker && (-marker & flag) != 0;
+
+    private byte[] TextWithLogin(long stamp, ClientAttempt attempt)
+    {
+        Span<byte> login = stackalloc byte[sizeof(int) + sizeof(long) + ClientAttempt.Bytes];
+        var (flags, length) = (0, sizeof(int));
+        if (stamp != 0)
+        {
+            BinaryPrimitives.WriteInt64LittleEndian(login[length..], stamp);
+            (flags, length) = (StampFlag, length + sizeof(long));
+        }
+
+        if (attempt.Client != 0)
+        {
+            attempt.Write(login[length..]);
+            (flags, length) = (flags | AttemptFlag, length + ClientAttempt.Bytes);
+        }
+
+        BinaryPrimitives.WriteInt32LittleEndian(login, -flags);
+        return [.. _text.AsSpan(0, TermStart), .. login[..length], .. _text.AsSpan(MetaStart)];
     }
 }

@@ -97,13 +97,13 @@ internal static class ChangesMerge
             return;
         }
 
-        if (isShown && removal.Cause == RemovalCause.Replaced && now is not null)
+        if (isShown && removal.Cause is RemovalCause.Replaced or RemovalCause.Superseded && now is not null)
         {
-            listing.LeaveOrAwaitSuccessor(presence, now.Value);
+            listing.LeaveOrAwaitSuccessor(presence, hasReconnected: removal.Cause == RemovalCause.Superseded, now.Value);
         }
         else if (isShown || listing.IsInLeaveGrace(presence))
         {
-            VisibilityChanges.Leave(replica, listing, presence, (LeaveReason)removal.Cause, removal.Text);
+            VisibilityChanges.Leave(replica, listing, presence, Removal.ReasonOf(removal.Cause), removal.Text);
         }
 
         replica.Departures.MarkDead(presence, removal.Sequence);

@@ -3,6 +3,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// <summary>
 /// Decides which presences readers see. That includes held presences, which stay listed for a leave grace after their connection or node
 /// is lost. If several nodes hold the same lease, each node ends its own presence once it lists a newer one.
+/// Of a client with an ID, only the latest attempt is listed in each topic.
 /// </summary>
 /// <remarks>A dot is the sequence number of the operation that last wrote a presence.</remarks>
 /// <param name="self">Identifies the presences that this run of the local shard writes.</param>
@@ -18,6 +19,8 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
     private readonly ReadableState _readable = new(version);
     private readonly Holds _holds = new();
+    private readonly ListedAttempts _attempts = new();
+    private readonly SuppressedPresences _suppressed = new();
 
     // Other nodes' presences of leases for which a newer holder is or was listed too. Their own node ends them. If that node is gone, they
     // leave without a hold.
@@ -25,7 +28,11 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
     public ulong Version => _readable.Version;
 
-    public MonotonicTime? NextDelayedLeave => _holds.NextDeadline;
+    public MonotonicTime? NextDelayedLeave =>
+        _suppressed.NextDeadline is { } deadline && !(_holds.NextDeadline < deadline) ? deadline : _holds.NextDeadline;
+
+    /// <inheritdoc cref="ListedAttempts.HasLaterThan"/>
+    public bool HasLaterAttemptThan(Presence presence) => _attempts.HasLaterThan(presence);
 
     /// <summary>
     /// Lists a presence. It replaces held presences of the same topic, key and visibility, except those in their leave grace that are
@@ -33,7 +40,14 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     /// </summary>
     public void Join(Presence presence)
     {
-        if (_holds.CountOf(presence.Topic, presence.Key) == 0)
+        if (_attempts.HasLaterThan(presence))
+        {
+            _suppressed.Add(presence);
+            return;
+        }
+
+        // A client that replaces its own presence leaves those of the user's other devices alone, which may be reconnecting too.
+        if (_holds.CountOf(presence.Topic, presence.Key) == 0 || _attempts.HasEarlierThan(presence))
         {
             _readable.Join(presence);
         }
@@ -42,27 +56,35 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
             JoinInPlaceOfHeld(presence);
         }
 
+        KeepLatestAttempt(presence);
         ResolveLeaseConflict(presence);
     }
 
     /// <param name="text">The reason text for <see cref="LeaveReason.Removed"/>.</param>
     public void Leave(Presence presence, LeaveReason reason, string? text = null)
     {
+        if (_suppressed.Remove(presence))
+            return;
+
         _holds.Remove(presence, out _);
         _superseded.Remove(presence);
+        _attempts.Remove(presence);
         _readable.Leave(presence, reason, text);
     }
 
     /// <summary>
     /// Another node has ended its presence in favor of a successor. The successor may come from a third node and arrive later, so the
-    /// last presence of a key waits for it.
+    /// last presence of a key waits for it, as does one whose own client has reconnected.
     /// </summary>
-    public void LeaveOrAwaitSuccessor(Presence presence, MonotonicTime now)
+    public void LeaveOrAwaitSuccessor(Presence presence, bool hasReconnected, MonotonicTime now)
     {
-        if (_readable.IsLastOfKey(presence) && !_superseded.Contains(presence))
+        if (_suppressed.Remove(presence))
+            return;
+
+        if (hasReconnected || (_readable.IsLastOfKey(presence) && !_superseded.Contains(presence)))
         {
             // The successor of a replaced login is known to exist, so it is worth the full wait.
-            var waitMin = presence.LoginStamp == 0 ? SuccessorWaitMin : SuccessorWaitMax;
+            var waitMin = presence.LoginStamp == 0 && !hasReconnected ? SuccessorWaitMin : SuccessorWaitMax;
             var wait = TimeSpan.FromTicks(Math.Clamp(presence.LeaveGrace.Ticks, waitMin.Ticks, SuccessorWaitMax.Ticks));
             _holds.Add(presence, now + wait, LeaveReason.Replaced);
         }
@@ -91,16 +113,17 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     public void Update(Presence previous, Presence presence)
     {
         _holds.Move(previous, presence);
-        _superseded.Remove(previous);
-        _readable.Exchange(previous, presence);
+        ExchangeListed(previous, presence);
     }
 
     /// <summary>Replaces a listed presence with its new version in one step. The new version is not held.</summary>
     public void Exchange(Presence previous, Presence presence)
     {
+        if (_suppressed.TryMove(previous, presence))
+            return;
+
         _holds.Remove(previous, out _);
-        _superseded.Remove(previous);
-        _readable.Exchange(previous, presence);
+        ExchangeListed(previous, presence);
         ResolveLeaseConflict(presence);
     }
 
@@ -126,6 +149,9 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     /// <param name="hidden">Supplies the leave reason, which may change before the grace ends.</param>
     public void LeaveOrHold(Presence presence, Visibility hidden, MonotonicTime now)
     {
+        if (_suppressed.Remove(presence))
+            return;
+
         if (presence.LeaveGrace > TimeSpan.Zero && !_superseded.Contains(presence))
         {
             _holds.Add(presence, now + presence.LeaveGrace + (presence.Term == 0 ? hidden.ExtraGrace : TimeSpan.Zero), hidden);
@@ -163,9 +189,39 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         {
             End(presence, reason);
         }
+
+        _suppressed.TakeExpired(now).ForEach(Join);
     }
 
     public ChangeBatch CompleteBatch() => _readable.CompleteBatch();
+
+    private void ExchangeListed(Presence previous, Presence presence)
+    {
+        _superseded.Remove(previous);
+        _attempts.Remove(previous);
+        _readable.Exchange(previous, presence);
+        KeepLatestAttempt(presence);
+    }
+
+    /// <summary>Runs after <paramref name="presence"/> is listed, in the same batch, so that readers never see its client twice.</summary>
+    private void KeepLatestAttempt(Presence presence)
+    {
+        if (_attempts.Add(presence) is not var (earlier, later))
+            return;
+
+        // The reason must not reveal that the user has come back invisibly.
+        var cause = later.IsInvisible && !earlier.IsInvisible ? RemovalCause.Untracked : RemovalCause.Superseded;
+        if (earlier.Replica == self)
+        {
+            untrackOwn(earlier.Id, cause);
+            return;
+        }
+
+        var isLive = !_holds.Contains(earlier);
+        Leave(earlier, Removal.ReasonOf(cause));
+        if (isLive)
+            _suppressed.Add(earlier);
+    }
 
     private void JoinInPlaceOfHeld(Presence presence)
     {

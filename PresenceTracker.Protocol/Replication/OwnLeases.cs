@@ -90,7 +90,8 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
             presence.Term,
             presence.SinceUnixSeconds,
             presence.IsInvisible,
-            presence.LoginStamp
+            presence.LoginStamp,
+            presence.Attempt
         );
         if (presence.Term > 0)
         {

@@ -1,3 +1,4 @@
+using PresenceTracker.Protocol.Logins;
 using PresenceTracker.Protocol.Membership;
 
 namespace PresenceTracker.Protocol.Replication;
@@ -107,7 +108,8 @@ public sealed class PresenceSet
     /// <summary>
     /// Lists a presence of this node. If the owner already tracks the key in the topic, this only cancels a running leave grace. If
     /// another node has a newer presence of the same lease, the local presence ends in the same batch, and
-    /// <see cref="ChangeBatch.EndedAutomatically"/> reports it.
+    /// <see cref="ChangeBatch.EndedAutomatically"/> reports it. So it does if a later attempt of the client is listed, but then nothing
+    /// is written, and the status is <see cref="TrackStatus.NotTracked"/>.
     /// </summary>
     /// <param name="term">For a lease, <see cref="NextTerm"/> or the term that it had before a crash. 0 for other owners.</param>
     /// <param name="since">As <see cref="Presence.SinceUnixSeconds"/>.</param>
@@ -119,7 +121,8 @@ public sealed class PresenceSet
         int term = 0,
         long since = 0,
         bool isInvisible = false,
-        long loginStamp = 0
+        long loginStamp = 0,
+        ClientAttempt attempt = default
     )
     {
         if (_self.Get(id) is { } existing)
@@ -133,7 +136,14 @@ public sealed class PresenceSet
             SinceUnixSeconds = since,
             IsInvisible = isInvisible,
             LoginStamp = loginStamp,
+            Attempt = attempt,
         };
+        if (_listing.HasLaterAttemptThan(presence))
+        {
+            _endedAutomatically.Add(id);
+            return new TrackResult(TrackStatus.NotTracked, null);
+        }
+
         InsertOwn(presence);
         CompleteOperation(presence.Dot);
         _listing.Join(presence);
@@ -180,7 +190,8 @@ public sealed class PresenceSet
             term,
             track.Since,
             track.IsInvisible == true,
-            track.LoginStamp
+            track.LoginStamp,
+            track.Attempt
         );
         if (result.Status != TrackStatus.AlreadyTracked)
             return result;
@@ -189,6 +200,10 @@ public sealed class PresenceSet
         var grace = track is { OrUpdate: true, IsLease: true } ? track.LeaveGrace : existing.LeaveGrace;
         if (track.IsInvisible is { } isInvisible && isInvisible != existing.IsInvisible)
             return ToggleVisibility(existing, track.Ref, track.OrUpdate ? track.Meta : existing.Meta, grace, track.Since);
+
+        // The connection has sent its client ID after it was tracked.
+        if (track is { OrUpdate: true, Attempt.Client: not 0 } && existing.Attempt.Client == 0)
+            return Replace(existing, track.Ref, track.Meta, grace, login: track);
 
         return track.OrUpdate ? Update(track.Id, track.Ref, track.Meta, leaveGrace: grace) : result;
     }
@@ -217,7 +232,7 @@ public sealed class PresenceSet
         var sequence = NextSequence();
         RemoveOwn(existing);
         _self.Log.Append(new Removal(sequence, existing.Dot, cause) { Text = text });
-        _listing.Leave(existing, (LeaveReason)cause, text);
+        _listing.Leave(existing, Removal.ReasonOf(cause), text);
         CompleteOperation(sequence);
         return new TrackResult(TrackStatus.Untracked, null);
     }
@@ -368,19 +383,20 @@ public sealed class PresenceSet
         return batch with { EndedAutomatically = ended };
     }
 
-    private TrackResult Replace(Presence existing, string @ref, Meta meta, TimeSpan leaveGrace)
+    private TrackResult Replace(Presence existing, string @ref, Meta meta, TimeSpan leaveGrace, WriteOperation.Track? login = null)
     {
         var presence = new Presence(Self, NextSequence(), existing.Id, @ref, meta, leaveGrace, existing.Term)
         {
             SinceUnixSeconds = existing.SinceUnixSeconds,
             IsInvisible = existing.IsInvisible,
-            LoginStamp = existing.LoginStamp,
+            LoginStamp = login?.LoginStamp ?? existing.LoginStamp,
+            Attempt = login?.Attempt ?? existing.Attempt,
         };
         RemoveOwn(existing);
         InsertOwn(presence);
         _self.Log.Append(new Removal(presence.Dot, existing.Dot, RemovalCause.Updated));
-        _listing.Update(existing, presence);
         CompleteOperation(presence.Dot);
+        _listing.Update(existing, presence);
         return new TrackResult(TrackStatus.Updated, @ref);
     }
 
@@ -400,6 +416,7 @@ public sealed class PresenceSet
             SinceUnixSeconds = since,
             IsInvisible = !existing.IsInvisible,
             LoginStamp = existing.LoginStamp,
+            Attempt = existing.Attempt,
         };
         InsertOwn(toggled);
         _listing.Update(existing, toggled);

@@ -27,6 +27,9 @@ public readonly record struct Removal(ulong Sequence, ulong Removed, RemovalCaus
 
     /// <summary>The most bytes that this removal takes on the wire.</summary>
     public int EncodedBytes => Text is null ? EncodedBytesMax : EncodedBytesMax + TextOverheadBytes + Encoding.UTF8.GetByteCount(Text);
+
+    internal static LeaveReason ReasonOf(RemovalCause cause) =>
+        cause == RemovalCause.Superseded ? LeaveReason.Replaced : (LeaveReason)cause;
 }
 
 /// <summary>Why a dot is no longer live: it was superseded by an update, or its presence left.</summary>
@@ -40,4 +43,7 @@ public enum RemovalCause
     ConnectionLost = LeaveReason.ConnectionLost,
     LeaseExpired = LeaveReason.LeaseExpired,
     Removed = LeaveReason.Removed,
+
+    /// <summary>A later attempt of the same client has joined the topic. Readers see <see cref="LeaveReason.Replaced"/>.</summary>
+    Superseded = 100,
 }

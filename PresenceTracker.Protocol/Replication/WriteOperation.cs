@@ -1,3 +1,5 @@
+using PresenceTracker.Protocol.Logins;
+
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>An operation that a caller may request on one presence of this node.</summary>
@@ -41,6 +43,9 @@ public abstract record WriteOperation(PresenceId Id)
 
         /// <summary>As <see cref="Presence.LoginStamp"/>, for a presence that is new.</summary>
         public long LoginStamp { get; init; }
+
+        /// <summary>As <see cref="Presence.Attempt"/>, for a presence that is new.</summary>
+        public ClientAttempt Attempt { get; init; }
     }
 
     /// <summary>Renews a lease for another node. Nothing changes if this node does not hold the lease.</summary>

@@ -9,15 +9,18 @@ internal sealed class ReturningPresences
     // A join normally reaches every node within milliseconds, and its time is rounded down to a second.
     private const int LateJoinSeconds = 3;
 
+    // Up to twice as many refs are remembered, at about 100 bytes each.
+    private const int GenerationSize = 10_000;
+
     // The refs (version ids) of listed presences whose leave has been reported before, under its shared id.
     private readonly LookupTable<string, bool> _returned = new();
 
     // The refs that may return, each with whether the shared id of its leave is used.
-    private readonly RecentRefs _ended = new();
+    private readonly RecentTable<string, bool> _ended = new(GenerationSize);
 
     // A restarted shard may load a presence that has since been updated or removed. These are frequent, so they must not displace the refs
     // above.
-    private readonly RecentRefs _outdated = new();
+    private readonly RecentTable<string, bool> _outdated = new(GenerationSize);
 
     /// <summary>Whether the presence was tracked long before this node saw it join, so that it may have been reported already.</summary>
     public static bool IsLateJoin(KeyEvent seen) =>
@@ -51,23 +54,5 @@ internal sealed class ReturningPresences
         if (isLeaveIdUsed)
             _returned[presence.Ref] = true;
         return true;
-    }
-
-    private sealed class RecentRefs
-    {
-        // Up to twice as many refs are remembered, at about 100 bytes each.
-        private const int GenerationSize = 10_000;
-
-        private LookupTable<string, bool> _current = new();
-        private LookupTable<string, bool> _earlier = new();
-
-        public bool? Find(string @ref) => _current.TryGet(@ref, out var value) || _earlier.TryGet(@ref, out value) ? value : null;
-
-        public void Add(string @ref, bool value)
-        {
-            if (_current.Count >= GenerationSize)
-                (_current, _earlier) = (new LookupTable<string, bool>(), _current);
-            _current[@ref] = value;
-        }
     }
 }

@@ -32,6 +32,7 @@ internal static class CodedHubExceptions
             PresenceErrorCode.Unavailable => new UnavailableHubException(message),
             PresenceErrorCode.Timeout => new TimeoutHubException(message),
             PresenceErrorCode.Replaced => new ReplacedHubException(message),
+            PresenceErrorCode.Superseded => new SupersededHubException(message),
             _ => new InternalErrorHubException(message),
         };
 
@@ -80,6 +81,8 @@ internal static class CodedHubExceptions
     private sealed class TimeoutHubException(string message) : HubException(message);
 
     private sealed class ReplacedHubException(string message) : HubException(message);
+
+    private sealed class SupersededHubException(string message) : HubException(message);
 
     private sealed class InternalErrorHubException(string message) : HubException(message);
 }

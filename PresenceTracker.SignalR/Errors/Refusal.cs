@@ -45,7 +45,8 @@ internal sealed record Refusal(PresenceErrorCode Code, string Message)
             PresenceErrorCode.Forbidden or PresenceErrorCode.Banned or PresenceErrorCode.ReservedName or PresenceErrorCode.Disconnected =>
                 StatusCodes.Status403Forbidden,
             PresenceErrorCode.NotFound => StatusCodes.Status404NotFound,
-            PresenceErrorCode.NotJoined or PresenceErrorCode.AlreadyJoined or PresenceErrorCode.Replaced => StatusCodes.Status409Conflict,
+            PresenceErrorCode.NotJoined or PresenceErrorCode.AlreadyJoined or PresenceErrorCode.Replaced or PresenceErrorCode.Superseded =>
+                StatusCodes.Status409Conflict,
             PresenceErrorCode.TooLarge => StatusCodes.Status413PayloadTooLarge,
             PresenceErrorCode.RateLimited => StatusCodes.Status429TooManyRequests,
             PresenceErrorCode.SlowConsumer or PresenceErrorCode.Overloaded or PresenceErrorCode.Unavailable or PresenceErrorCode.Timeout =>

@@ -18,6 +18,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
     private readonly ClientActivity? _activity = ClientActivity.Current;
     private readonly DirectUpgrade? _upgrade;
     private volatile bool _isClosing;
+    private bool _hasInvalidUrl;
 
     public HubClient(
         HubConnectionContext connection,
@@ -157,6 +158,15 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
     public Task ReportUpdateRejectedAsync(string topic, Refusal reason) =>
         NotifyAsync("presence_update_rejected", topic, PresencePayload.Notice(reason)).AsTask();
 
+    /// <summary>Closes the connection without an automatic reconnect, which would use the same URL.</summary>
+    public void RejectUrl(Refusal reason)
+    {
+        _hasInvalidUrl = true;
+        Session.Close(reason);
+    }
+
+    public Task ReportLoginAsync(string place) => NotifyAsync("presence_login", place).AsTask();
+
     public Task ReportViewClosedAsync(string id, Refusal reason) =>
         NotifyAsync("presence_view_closed", id, PresencePayload.Notice(reason)).AsTask();
 
@@ -169,7 +179,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
             reason = reason with { Code = PresenceErrorCode.Banned };
 
         // A SignalR client reconnects automatically only if the server allows it.
-        var mayReconnect = !isBanned && reason.Code != PresenceErrorCode.Replaced;
+        var mayReconnect = !isBanned && !_hasInvalidUrl && reason.Code != PresenceErrorCode.Replaced;
 
         // Does not wait for a client that has stopped reading.
         await SendReasonAsync().WaitAsync(CloseTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -24,7 +24,7 @@ internal sealed class HubConnections(
         StringComparer.Ordinal
     );
 
-    public void Add(HubConnectionContext connection)
+    public void Add(HubConnectionContext connection, Type hubType)
     {
         var client = new HubClient(connection, HubCredentials.Of(connection.GetHttpContext(), api.Value), tracker, sessions, feeds, policy);
         var presences = client.Presences;
@@ -38,6 +38,7 @@ internal sealed class HubConnections(
         if (connection.Protocol.Name != "blazorpack")
         {
             presences.Session.Start();
+            HubClientIds.ReadFromRequest(client, hubType);
             connection
                 .Features.Get<IConnectionHeartbeatFeature>()
                 ?.OnHeartbeat(static client => ((HubClient)client).CheckIdentity(), client);

@@ -173,6 +173,11 @@ public sealed partial class HubPresence
     internal Task<string> JoinAsClientAsync(HubCallerContext connection, string topic, string? key, JsonElement? meta) =>
         CallAsync(connection, (topic, key), () => Of(connection).JoinAsync(topic, key, PresenceHub.MetaOf(meta)));
 
+    internal Task IdentifyClientAsync(HubCallerContext connection, Type hubType, string? identity) =>
+        CallAsync(connection, default, () =>
+            HubClientIds.IdentifyOpenConnectionAsync(_connections.OfAnyProtocol(connection), hubType, identity ?? "")
+        );
+
     internal Task WatchAsClientAsync(HubCallerContext connection, string topic) => WatchListAsync(connection, topic, CallOrigin.Client);
 
     internal Task<string> UpdateAsClientAsync(HubCallerContext connection, string topic, JsonElement? meta) =>

@@ -116,6 +116,14 @@ public class PresenceHub(HubPresence presence) : Hub
         return Task.CompletedTask;
     }
 
+    /// <summary>
+    /// Gives this connection a client ID, if its URL could not carry one. Its presences supersede those of the client's earlier
+    /// connections. Hub filters do not see this call.
+    /// </summary>
+    /// <param name="identity"><c>ID</c>, <c>ID.ATTEMPT</c> or <c>ID.ATTEMPT.PLACE</c>.</param>
+    [HubMethodName(MethodAliasProtocol.Prefix + nameof(IdentifyPresenceClient))]
+    public Task IdentifyPresenceClient(string identity) => presence.IdentifyClientAsync(Context, GetType(), identity);
+
     internal static Meta MetaOf(JsonElement? meta) =>
         meta is { ValueKind: not JsonValueKind.Null } given ? Metas.Parse(JsonMarshal.GetRawUtf8Value(given)) : Meta.Empty;
 

@@ -15,7 +15,7 @@ internal sealed class PresenceHubLifetimeManager<THub>(HubLifetimeManager<THub> 
 {
     public override Task OnConnectedAsync(HubConnectionContext connection)
     {
-        connections.Value.Add(connection);
+        connections.Value.Add(connection, typeof(THub));
         return inner.OnConnectedAsync(connection);
     }
 

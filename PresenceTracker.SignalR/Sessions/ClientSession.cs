@@ -42,7 +42,9 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
 
     public RejectedKeyFinder RejectedKeys => LazyInitializer.EnsureInitialized(ref _rejectedKeys, () => new(this));
 
-    public SessionLogins Logins => _logins ??= new(this);
+    public SessionLogins Logins => _logins ?? LazyInitializer.EnsureInitialized(ref _logins, () => new(this));
+
+    public bool HasClientId => _logins?.Identity is not null;
 
     public SessionAuthorizer Authorizer => new(this);
 

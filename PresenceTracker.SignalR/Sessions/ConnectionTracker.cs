@@ -43,6 +43,9 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
             await tracker.Synced.WaitAsync(cancellationToken);
 
         var (request, closed) = (RequestOf(session, attempt), new HashSet<string>(StringComparer.Ordinal));
+        if (hasLimits && session.HasClientId)
+            request = request with { Attempt = session.Logins.ClaimFor(request.Key).Attempt };
+
         SemaphoreSlim[] locks = hasLimits ? [LockOf(_keyLocks, request.Key), LockOf(_topicLocks, request.Topic)] : [];
         var admission = new Admission(ClosesOldest ? [LockOf(_sessionLocks, session.Id), .. locks] : locks);
         for (var waited = TimeSpan.Zero; ; waited += RetryInterval)
@@ -106,11 +109,11 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
 
     private async Task<string?> TrackAsync(ClientSession session, TrackRequest request)
     {
-        if (ClosesOldest)
-            session.Logins.LogIn(request.Key, request.Owner, options.ConnectionsPerKeyMax!.Value);
         try
         {
-            return (await tracker.TrackOrUpdateAsync(request).ConfigureAwait(false)).Ref;
+            return ClosesOldest || session.HasClientId
+                ? await session.Logins.TrackAsync(request, ClosesOldest ? options.ConnectionsPerKeyMax : null).ConfigureAwait(false)
+                : (await tracker.TrackOrUpdateAsync(request).ConfigureAwait(false)).Ref;
         }
         catch (LoginReplacedException)
         {
@@ -136,8 +139,8 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
     /// <returns>The limit that the connection would exceed, or null.</returns>
     private ExceededLimit? FindExceededLimit(TrackRequest request, HashSet<string> closed)
     {
-        var (topic, key, owner, _, _) = request;
-        if ((RejectAtConnections ?? options.TopicsPerKeyMax) is not null && FindExceededKeyLimit(topic, key, owner, closed) is { } exceeded)
+        var (topic, key, _, _, _) = request;
+        if ((RejectAtConnections ?? options.TopicsPerKeyMax) is not null && FindExceededKeyLimit(request, closed) is { } exceeded)
             return exceeded;
 
         return request.IsInvisible == true && tracker.ListInvisible(topic).Contains(key) ? null : FindExceededRoomLimit(topic, key);
@@ -152,16 +155,27 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
             : null;
     }
 
-    private ExceededLimit? FindExceededKeyLimit(string topic, string key, Owner owner, HashSet<string> closed)
+    private ExceededLimit? FindExceededKeyLimit(TrackRequest request, HashSet<string> closed)
     {
+        var (topic, key, owner, _, _) = request;
         var present = tracker.GetAllByKey(key);
         var others = present.Where(presence => !presence.IsOwnedBy(owner.Id) && !closed.Contains(presence.Owner)).ToList();
+
+        // What the application tracks directly for a connection has no attempt, but belongs to the same client.
+        var attempts = others
+            .Where(presence => presence.Attempt.Client != 0)
+            .ToLookup(presence => presence.Owner, presence => presence.Attempt);
+        ClientAttempt AttemptOf(Presence presence) => attempts[presence.Owner].FirstOrDefault();
+        string DeviceOf(Presence presence) => AttemptOf(presence).Client is not 0 and var client ? $"{client}" : presence.Owner;
+
+        // The client's earlier connection is about to end. Those to other hubs stay, but are the same device.
+        others.RemoveAll(presence => AttemptOf(presence).CompetesWith(request.Attempt));
+        var otherDevices = others.FindAll(presence => !AttemptOf(presence).HasSameClient(request.Attempt));
         if (ClosesOldest)
-            RemoveSessionsToBeReplaced(others);
+            others.RemoveAll(PresencesToBeReplaced(otherDevices).Contains);
         if (
             RejectAtConnections is { } connectionsMax
-            && others.Where(OpenConnections.HasConnection).Select(presence => presence.Owner).Distinct(StringComparer.Ordinal).Count()
-                >= connectionsMax
+            && otherDevices.Where(OpenConnections.HasConnection).DistinctBy(DeviceOf).Count() >= connectionsMax
         )
         {
             return new ExceededLimit("connections of a key", connectionsMax, nameof(PresenceHubOptions.ConnectionsPerKeyMax), others);
@@ -180,11 +194,11 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
     }
 
     /// <summary>A new login must not be rejected because of the topics of the sessions that it replaces.</summary>
-    private void RemoveSessionsToBeReplaced(List<Presence> others)
+    private HashSet<Presence> PresencesToBeReplaced(List<Presence> others)
     {
-        var logins = others.Select(LoginId.Of).Where(login => login.Stamp != 0).Distinct().OrderByDescending(login => login.Stamp);
-        var replaced = logins.Skip(options.ConnectionsPerKeyMax!.Value - 1).ToHashSet();
-        others.RemoveAll(presence => replaced.Contains(LoginId.Of(presence)));
+        var logins = others.Where(presence => presence.LoginStamp != 0).OrderByDescending(presence => presence.LoginStamp);
+        var sessions = logins.GroupBy(presence => LoginId.Of(presence).Session);
+        return [.. sessions.Skip(options.ConnectionsPerKeyMax!.Value - 1).SelectMany(presences => presences)];
     }
 
     private sealed class Admission(SemaphoreSlim[] locks) : IDisposable

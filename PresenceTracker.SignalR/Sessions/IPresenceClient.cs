@@ -8,6 +8,12 @@ internal interface IPresenceClient : ISessionClient, IFeedClient
     /// <summary>Whether the client has requested the join time (<c>phx_since</c>) of each presence.</summary>
     bool WantsJoinTimes => false;
 
+    /// <summary>Whether this node has asked the client to open a connection to another node.</summary>
+    bool IsAskedToMove => false;
+
+    /// <summary>Sends the client its place in the order of logins, for its next connection.</summary>
+    Task ReportLoginAsync(string place) => Task.CompletedTask;
+
     /// <summary>How long the presence stays listed after the connection breaks; null for the configured leave grace.</summary>
     TimeSpan? LeaveGraceOf(string topic, string key) => null;
 

@@ -33,7 +33,8 @@ internal sealed class MessageSend(
     private async Task<object?> AuthorizeAsync(Grant? grant, CancellationToken token)
     {
         // A presence that only the server has tracked supplies the sender's key only if the client itself could join with its key.
-        var presence = grant is not null && session.Registry.IsListed(grant.Spec) ? grant : null;
+        var presence =
+            grant is not null && (session.Registry.IsListed(grant.Spec) || session.Logins.IsTakenOver(grant.Spec)) ? grant : null;
         var key = presence is { Spec.HasClientJoined: true }
             ? presence.Spec.Key
             : await FindKeyAsync(presence?.Spec.Key ?? fallbackKey, token);

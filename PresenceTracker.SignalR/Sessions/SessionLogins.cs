@@ -4,39 +4,131 @@ using PresenceTracker.Protocol.Logins;
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>
-/// With the policy CloseOldest, a session has a login for each of its keys, and closes when one of them is replaced. A login records when
-/// the session began to use the key, so that all nodes agree on the oldest session. Only the session's effects use it.
+/// With a client ID or the policy CloseOldest, a session has a login for each of its keys, and closes when one of them is superseded or
+/// replaced. A login records when the client began to use the key, so that all nodes agree on the oldest session. Thread-safe.
 /// </summary>
 internal sealed class SessionLogins(ClientSession session) : IDisposable
 {
     public static readonly Refusal Replaced = new(PresenceErrorCode.Replaced, LoginReplacedException.Text);
+    private static readonly Refusal Superseded = new(
+        PresenceErrorCode.Superseded,
+        "A later connection with the same client ID has taken over."
+    );
 
+    private readonly Lock _gate = new();
     private readonly List<PresenceLogin> _logins = [];
 
-    /// <summary>Call it before each track call, after the session's previous one has completed.</summary>
-    public void LogIn(string key, Owner owner, int sessionsMax)
+    // One entry for each track call in progress. Its login is in use although it may have no presence yet.
+    private readonly List<Login> _tracking = [];
+
+    // The logins that began before the client sent its ID. The next track call of the key begins them again.
+    private PresenceLogin[] _unidentified = [];
+
+    public ClientIdentity? Identity { get; private set; }
+
+    private IPresenceClient Client => (IPresenceClient)session.Client;
+
+    /// <returns>False if the connection has this ID already.</returns>
+    /// <exception cref="PresenceRefusedException">The connection has another client ID.</exception>
+    public bool Identify(ClientIdentity identity)
     {
-        if (_logins.Find(login => login.State.Key == key) is { } existing)
+        lock (_gate)
         {
-            session.Tracker.Logins.AddOwner(existing, owner);
-            return;
+            if (Identity?.Id == identity.Id)
+                return false;
+            if (Identity is not null)
+                Refusal.Invalid("This connection already has another client ID. Open a new connection to change it.").Throw();
+
+            (Identity, _unidentified) = (identity, [.. _logins]);
+            return true;
+        }
+    }
+
+    public LoginClaim ClaimFor(string key) => Identity?.ClaimFor(session.Client.Caller.UserId, key) ?? default;
+
+    /// <param name="sessionsMax">Null for no limit. With a limit, the session's previous track call must have completed.</param>
+    /// <returns>The ref of the presence.</returns>
+    public async Task<string> TrackAsync(TrackRequest request, int? sessionsMax)
+    {
+        Login login;
+        lock (_gate)
+            _tracking.Add(login = LogIn(request.Key, request.Owner, sessionsMax));
+        try
+        {
+            // The shard may know of a later attempt before the login does, and then tracks nothing.
+            var result = login.IsSuperseded
+                ? null
+                : (await session.Tracker.TrackOrUpdateAsync(request with { Attempt = login.Id.Attempt }).ConfigureAwait(false)).Ref;
+            return result ?? throw Superseded.ToException();
+        }
+        finally
+        {
+            lock (_gate)
+                _tracking.Remove(login);
+        }
+    }
+
+    /// <summary>Whether another connection of this client is listed in place of the subscription's presence.</summary>
+    public bool IsTakenOver(SubscriptionSpec spec) =>
+        spec.Owner is not null
+        && ClaimFor(spec.Key!).Attempt is { Client: not 0 } attempt
+        && session.Tracker.GetAllByKey(spec.Topic!, spec.Key!).Exists(presence => presence.Attempt.CompetesWith(attempt));
+
+    public void Dispose()
+    {
+        lock (_gate)
+            _logins.ForEach(login => login.Dispose());
+    }
+
+    private Login LogIn(string key, Owner owner, int? sessionsMax)
+    {
+        var registry = session.Tracker.Logins;
+        if (Array.Find(_unidentified, login => login.State.Key == key && !login.State.IsReplaced) is { } earlier && _logins.Remove(earlier))
+            earlier.Dispose();
+
+        if (_logins.Find(login => login.State.Key == key || login.State.IsSuperseded) is { } existing)
+        {
+            if (sessionsMax is not null)
+                registry.AddOwner(existing, owner);
+            return existing.State;
         }
 
         // A client that keeps changing its key must not accumulate logins.
-        foreach (var unused in _logins.FindAll(login => !login.State.IsReplaced && !HasPresence(login.State)))
+        foreach (var unused in _logins.FindAll(login => !IsInUse(login.State)))
         {
             unused.Dispose();
             _logins.Remove(unused);
         }
 
-        _logins.Add(session.Tracker.Logins.GetOrAdd(key, owner, sessionsMax));
-        session.Registry.Background.Observe(nameof(ClientSession), CloseWhenReplacedAsync(_logins[^1]));
+        var claim = ClaimFor(key);
+        var added = sessionsMax is { } max
+            ? registry.GetOrAdd(key, owner, max, claim, CloseSuperseded)
+            : registry.AddUnlimited(key, claim, CloseSuperseded);
+        _logins.Add(added);
+        if (sessionsMax is null)
+            return added.State;
+
+        session.Registry.Background.Observe(nameof(ClientSession), CloseWhenReplacedAsync(added));
+        if (Identity?.Attempt is not null)
+        {
+            Identity = Identity.WithPlaceOf(added.State.Id);
+            session.Registry.Background.Observe(nameof(ClientSession), Client.ReportLoginAsync(Identity.Place));
+        }
+
+        return added.State;
     }
 
-    public void Dispose() => _logins.ForEach(login => login.Dispose());
+    private bool IsInUse(Login login) =>
+        login.IsReplaced
+        || _tracking.Contains(login)
+        || session.Tracker.Logins.PresencesOf(login.Key).Any(presence => LoginId.Of(presence) == login.Id);
 
-    private bool HasPresence(Login login) =>
-        session.Tracker.Logins.PresencesOf(login.Key).Any(presence => LoginId.Of(presence) == login.Id);
+    // A client that is moving still reads from this connection, and closes it when the new one has all of its subscriptions.
+    private void CloseSuperseded()
+    {
+        if (!Client.IsAskedToMove)
+            session.Registry.Background.Observe(nameof(ClientSession), Task.Run(() => session.Close(Superseded)));
+    }
 
     private async Task CloseWhenReplacedAsync(PresenceLogin login)
     {

@@ -30,7 +30,10 @@ internal abstract class Checker
     public virtual void OwnersDisconnected(SimulatedNode node, ImmutableArray<PresenceId> ids) { }
 
     /// <summary>A client has logged in, and is about to track its presence.</summary>
-    public virtual void LoggedIn(Client client) { }
+    public virtual void LoggedIn(Client client, LoginClaim claim) { }
+
+    /// <summary>A node closes a connection, because its client has a later one.</summary>
+    public virtual void LoginSuperseded(Client client) { }
 
     /// <summary>A client is notified that newer logins have replaced its own.</summary>
     public virtual void LoginReplaced(Client client) { }

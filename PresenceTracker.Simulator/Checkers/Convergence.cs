@@ -39,6 +39,7 @@ internal static class Convergence
         }
 
         return LoginChecker.ExceededLimit(cluster)
+            ?? AttemptChecker.OutdatedConnection(cluster)
             ?? (readers ?? nodes).Select(node => MissingPresence(node, expected)).FirstOrDefault(missing => missing is not null);
     }
 

@@ -32,6 +32,7 @@ internal sealed class GhostChecker : Checker
                 || entry.Presence.LeaveGrace != presence.LeaveGrace
                 || entry.Presence.Term != presence.Term
                 || entry.Presence.LoginStamp != presence.LoginStamp
+                || entry.Presence.Attempt != presence.Attempt
                 || !entry.Presence.Meta.Utf8.Span.SequenceEqual(presence.Meta.Utf8.Span)
                 || entry.Node.ProcessId != presence.Node.Incarnation.ProcessId
             )

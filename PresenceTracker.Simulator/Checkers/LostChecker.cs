@@ -35,7 +35,7 @@ internal sealed class LostChecker : Checker
                 continue;
             }
 
-            if (change.Kind == PresenceEventKind.Left)
+            if (change.Kind == PresenceEventKind.Left && !IsTakenOver(change.Presence, batch))
             {
                 RequireValidReason(node, shard, change.Presence, isUpdated: false, $"left {node} ({change.Reason})");
             }
@@ -45,6 +45,15 @@ internal sealed class LostChecker : Checker
             }
         }
     }
+
+    private static bool IsTakenOver(Presence left, ChangeBatch batch) =>
+        left.Attempt.Client != 0
+        && batch.AllDiffs.Any(diff =>
+            diff.Topic == left.Topic
+            && diff.Events.Any(change =>
+                change.Kind == PresenceEventKind.Joined && AttemptChecker.IsLater(change.Presence.Attempt, left.Attempt)
+            )
+        );
 
     private static bool IsOwn(SimulatedNode node, PresenceEvent change) =>
         node.Cluster.Truth.Find((change.Previous ?? change.Presence).Ref)?.Node == node;

@@ -38,5 +38,6 @@ internal sealed record GossipEnvelope(SimulatedNode From, NodeId Sender, GossipM
             SinceUnixSeconds = entry.SinceUnixSeconds,
             IsInvisible = entry.IsInvisible,
             LoginStamp = entry.LoginStamp,
+            Attempt = entry.Attempt,
         };
 }

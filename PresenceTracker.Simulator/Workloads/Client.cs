@@ -18,6 +18,12 @@ internal sealed class Client(SimulatedNode node, SimulatedOwner owner, Immutable
     /// <summary>The login that the presences belong to, if any.</summary>
     public Login? Login { get; init; }
 
+    /// <summary>Whether its device has made a later connection attempt, so that this connection will time out.</summary>
+    public bool IsAbandoned { get; set; }
+
+    /// <summary>Whether its node has listed a later attempt, and therefore has to close this connection without a timeout.</summary>
+    public bool HasListedSuccessor { get; set; }
+
     public bool IsBusy { get; private set; }
 
     /// <summary>Whether the pending request is a renewal, which does not change the expected presences.</summary>
@@ -42,7 +48,8 @@ internal sealed class Client(SimulatedNode node, SimulatedOwner owner, Immutable
             {
                 for (var i = 0; i < ids.Length; i++)
                 {
-                    _live[ids[i]] = results[i].Presence!.Meta;
+                    // The shard rejects an attempt that is superseded. For any other, the checkers report the missing presence.
+                    _live[ids[i]] = results[i].Presence?.Meta ?? metas[i];
                 }
             }
         );
@@ -158,6 +165,7 @@ internal sealed class Client(SimulatedNode node, SimulatedOwner owner, Immutable
         {
             IsInvisible = node.Cluster.Workload.NextInvisibility(),
             LoginStamp = Login?.Id.Stamp ?? 0,
+            Attempt = Login?.Id.Attempt ?? default,
         };
 
     private void Send(Func<ImmutableArray<WriteOperation>> operations, Action<ImmutableArray<WriteResult>> completed)

@@ -6,6 +6,7 @@ internal sealed class Truth
     private readonly SortedDictionary<string, TruthEntry> _byRef = new(StringComparer.Ordinal);
     private readonly SortedDictionary<PresenceId, List<TruthEntry>> _byId = new(PresenceIdOrder.Instance);
     private readonly SortedDictionary<ulong, SortedDictionary<PresenceId, string>> _current = [];
+    private readonly SortedDictionary<string, uint> _highestAttempts = new(StringComparer.Ordinal);
     private bool _isStopped;
 
     public TruthEntry? Find(string @ref) => _byRef.GetValueOrDefault(@ref);
@@ -69,8 +70,8 @@ internal sealed class Truth
     }
 
     /// <summary>
-    /// Whether the node may end the presence without a request: its owner is gone, or another node has taken over its lease. A takeover
-    /// counts even if the new holder has since ended the lease.
+    /// Whether the node may end the presence without a request: its owner is gone, its client has reconnected, or another node has taken
+    /// over its lease. A takeover counts even if the new holder has since ended the lease.
     /// </summary>
     public bool MayEnd(SimulatedNode node, PresenceId id)
     {
@@ -78,8 +79,14 @@ internal sealed class Truth
             return true;
 
         var own = _byRef[@ref];
-        return own.IsDisconnected || _byId[id].Exists(other => other.Presence.IsNewerThan(own.Presence));
+        return own.IsDisconnected || IsSuperseded(own.Presence) || _byId[id].Exists(other => other.Presence.IsNewerThan(own.Presence));
     }
+
+    /// <summary>Whether a higher attempt of the same client has joined the presence's topic.</summary>
+    public bool IsSuperseded(Presence presence) =>
+        presence.Attempt.Client != 0 && _highestAttempts[ClientInTopic(presence)] > presence.Attempt.Number;
+
+    private static string ClientInTopic(Presence presence) => $"{presence.Attempt.Client} {presence.Attempt.Endpoint} {presence.Topic}";
 
     private static bool? RequestedInvisibility(WriteOperation operation) =>
         operation switch
@@ -94,6 +101,8 @@ internal sealed class Truth
     {
         Ended(node, presence.Id);
         var entry = new TruthEntry(node, presence);
+        if (presence.Attempt.Client != 0 && presence.Attempt.Number >= _highestAttempts.GetValueOrDefault(ClientInTopic(presence)))
+            _highestAttempts[ClientInTopic(presence)] = presence.Attempt.Number;
         _byRef.Add(presence.Ref, entry);
         _byId.TryAdd(presence.Id, []);
         _byId[presence.Id].Add(entry);

@@ -17,6 +17,7 @@ public sealed class ReleasedApplicationTests(PackageFolder packages) : WebServer
     [
         new("EnablePresenceNotices", _ => [], Accepted, Accepted),
         new("EnableConcurrentPresenceCalls", _ => [], Accepted, Accepted),
+        new("IdentifyPresenceClient", _ => ["0123456789abcdef"], Accepted, Accepted),
         new("Watch", name => [name]),
         new("WatchCount", name => [name]),
         new("List", name => [name]),

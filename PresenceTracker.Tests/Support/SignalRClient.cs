@@ -8,6 +8,7 @@ internal sealed class SignalRClient : IAsyncDisposable
     private readonly HubConnection _connection;
     private readonly Channel<HubEvent> _events = Channel.CreateUnbounded<HubEvent>();
     private readonly TaskCompletionSource<Exception?> _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<string> _loginPlace = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     private SignalRClient(Uri hub)
     {
@@ -23,6 +24,7 @@ internal sealed class SignalRClient : IAsyncDisposable
         }
 
         _connection.On<string>("said", text => _events.Writer.TryWrite(new HubEvent("said", text, default)));
+        _connection.On<string>("presence_login", place => _loginPlace.TrySetResult(place));
         _connection.Closed += why =>
         {
             _events.Writer.TryComplete();
@@ -64,6 +66,8 @@ internal sealed class SignalRClient : IAsyncDisposable
         Assert.Equal((HubEvent.State, topic), (state.Name, state.Topic));
         return state;
     }
+
+    public Task<string> LoginPlaceAsync() => _loginPlace.Task.InTime();
 
     public Task<HubEvent> NextAsync() => _events.Reader.ReadAsync().AsTask().InTime();
 

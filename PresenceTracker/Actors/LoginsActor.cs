@@ -11,7 +11,7 @@ internal sealed class LoginsActor(NodeRuntime runtime) : PartActor(runtime, Part
 {
     private readonly LoginsPart _part = new(runtime.StartedAs.Incarnation.ProcessId, runtime.Settings.ShardCount, runtime.Logins);
 
-    // Opened at the first login.
+    // Opened at the first login that has a limit.
     private NodeChannel? _channel;
 
     public override void Execute(object effect)
@@ -23,6 +23,9 @@ internal sealed class LoginsActor(NodeRuntime runtime) : PartActor(runtime, Part
                 break;
             case LoginEffect.NotifyOwner(var replaced):
                 Runtime.Logins.Find(replaced.Key).FirstOrDefault(login => login.State == replaced)?.NotifyReplaced();
+                break;
+            case LoginEffect.CloseSuperseded(var superseded):
+                Runtime.Logins.CloseSuperseded(superseded);
                 break;
             default:
                 base.Execute(effect);
@@ -38,9 +41,12 @@ internal sealed class LoginsActor(NodeRuntime runtime) : PartActor(runtime, Part
         }
         else if (ValidateMessageType(message))
         {
-            _channel ??= OpenChannel();
             if (message is LoginInput.KeyChanged(var key))
+            {
+                _channel ??= OpenChannel();
                 WatchOwners(key);
+            }
+
             _part.Receive(message, this);
         }
     }

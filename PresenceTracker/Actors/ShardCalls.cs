@@ -11,8 +11,10 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     private const int BatchMax = 1_000;
 
     /// <param name="request">Its leave grace must be filled in.</param>
-    public WriteOperation TrackOf(TrackRequest request, bool orUpdate) =>
-        new WriteOperation.Track(
+    public WriteOperation TrackOf(TrackRequest request, bool orUpdate)
+    {
+        var login = runtime.Logins.OnTracking(request.Key, request.Owner);
+        return new WriteOperation.Track(
             new PresenceId(request.Topic, request.Key, request.Owner.Id),
             runtime.Refs.Next(),
             request.Meta,
@@ -24,8 +26,10 @@ internal sealed class ShardCalls(NodeRuntime runtime)
         )
         {
             IsInvisible = request.IsInvisible,
-            LoginStamp = runtime.Logins.OnTracking(request.Key, request.Owner),
+            LoginStamp = login?.Stamp ?? 0,
+            Attempt = login?.Attempt ?? request.Attempt,
         };
+    }
 
     public WriteOperation UpdateOf(PresenceId id, Meta meta, string? expectedRef = null, TimeSpan lease = default) =>
         new WriteOperation.Update(id, runtime.Refs.Next(), meta, expectedRef, lease);

@@ -68,4 +68,7 @@ public enum PresenceErrorCode
 
     /// <summary>A newer login of the same user has ended this session. Connect again only if the user asks for it. HTTP 409.</summary>
     Replaced = 21,
+
+    /// <summary>A later connection with the same client ID has taken over. Use that one, or connect again. HTTP 409.</summary>
+    Superseded = 22,
 }

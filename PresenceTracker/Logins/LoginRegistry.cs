@@ -15,17 +15,20 @@ namespace PresenceTracker.Logins;
 internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<Presence>> presencesOf) : ILoginSource
 {
     private readonly Lock _gate = new();
-    private readonly LoginClock _clock = new();
+    private readonly Dictionary<Login, Action> _closeSuperseded = [];
     private readonly Dictionary<string, List<PresenceLogin>> _byKey = new(StringComparer.Ordinal);
     private readonly Dictionary<string, OwnerLogins> _byOwner = new(StringComparer.Ordinal);
 
     // Keeps the lock out of the track calls of an application that has no logins.
     private volatile bool _isUsed;
 
+    private LoginIssuer Issuer => field ??= new(node.StartedAs.Incarnation.ProcessId, login => Tell(new LoginInput.Superseded(login)));
+
     private MonotonicTime Now => new(node.Clock.GetElapsedTime(startingTimestamp: 0).Ticks);
 
     /// <summary>Returns the owner's login of the key, and begins one if there is none.</summary>
-    public PresenceLogin GetOrAdd(string key, Owner owner, int sessionsMax)
+    /// <param name="closeSuperseded">Closes the connection after a later attempt has taken over. It must not block.</param>
+    public PresenceLogin GetOrAdd(string key, Owner owner, int sessionsMax, LoginClaim claim = default, Action? closeSuperseded = null)
     {
         _isUsed = true;
         lock (_gate)
@@ -34,9 +37,13 @@ internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<
                 return existing;
 
             // The presences of a restarted actor outlive the login that it has disposed, and the session continues.
-            var stamp = TrackedBy(owner.Id, key).FirstOrDefault(presence => presence.LoginStamp != 0)?.LoginStamp
-                ?? _clock.Next(node.Clock.GetUtcNow().UtcTicks, Now, presencesOf(key));
-            var state = new Login(key, new LoginId(stamp, node.StartedAs.Incarnation.ProcessId), sessionsMax);
+            var tracked = TrackedBy(owner.Id, key).FirstOrDefault(presence => presence.LoginStamp != 0);
+            if (tracked is not null && claim.Stamp == 0)
+                claim = claim with { Stamp = tracked.LoginStamp };
+            var state =
+                tracked is not null && claim.Attempt.Client == 0
+                    ? new Login(key, LoginId.Of(tracked), sessionsMax)
+                    : Begin(key, sessionsMax, claim, closeSuperseded);
             var login = new PresenceLogin(this, state, (owner as Owner.ActorOwner)?.Ref);
             if (!_byKey.TryGetValue(key, out var logins))
                 _byKey[key] = logins = [];
@@ -45,6 +52,20 @@ internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<
             NotifyChanged(key);
             return login;
         }
+    }
+
+    /// <summary>Begins a login that only a later attempt of its client can end. Until then, it causes no work for any actor.</summary>
+    /// <inheritdoc cref="GetOrAdd" path="/param[@name='closeSuperseded']"/>
+    public PresenceLogin AddUnlimited(string key, LoginClaim claim, Action closeSuperseded)
+    {
+        lock (_gate)
+            return new PresenceLogin(this, Begin(key, sessionsMax: 0, claim, closeSuperseded), actor: null);
+    }
+
+    public void CloseSuperseded(Login login)
+    {
+        lock (_gate)
+            _closeSuperseded.GetValueOrDefault(login)?.Invoke();
     }
 
     /// <summary>
@@ -70,6 +91,8 @@ internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<
     {
         lock (_gate)
         {
+            Issuer.End(login.State);
+            _closeSuperseded.Remove(login.State);
             if (_byKey.TryGetValue(login.State.Key, out var logins) && logins.Remove(login) && logins.Count == 0)
                 _byKey.Remove(login.State.Key);
             foreach (var owner in login.OwnerIds.ToList())
@@ -84,17 +107,17 @@ internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<
     }
 
     /// <summary>Records a track call, which proves that the owner is connected.</summary>
-    /// <returns>The login stamp for the presence; 0 if the owner has no login of the key.</returns>
+    /// <returns>The owner's login of the key; null if it has none.</returns>
     /// <exception cref="LoginReplacedException">The login has been replaced.</exception>
-    public long OnTracking(string key, Owner owner)
+    public LoginId? OnTracking(string key, Owner owner)
     {
         if (!_isUsed)
-            return 0;
+            return null;
 
         lock (_gate)
         {
             var login = SetConnected(owner, isConnected: true)?.ByKey.GetValueOrDefault(key)?.State;
-            return login is { IsReplaced: true } ? throw new LoginReplacedException() : login?.Id.Stamp ?? 0;
+            return login is { IsReplaced: true } ? throw new LoginReplacedException() : login?.Id;
         }
     }
 
@@ -136,16 +159,25 @@ internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<
             return _byOwner.GetValueOrDefault(owner)?.IsConnected == true;
     }
 
+    private Login Begin(string key, int sessionsMax, LoginClaim claim, Action? closeSuperseded)
+    {
+        Presence[] listed = sessionsMax == 0 ? [] : [.. presencesOf(key)];
+        var login = Issuer.Begin(key, sessionsMax, claim, listed, node.Clock.GetUtcNow().UtcTicks, Now);
+        if (closeSuperseded is not null)
+            _closeSuperseded[login] = closeSuperseded;
+        return login;
+    }
+
     private void OnPublished(TopicDiff diff)
     {
         foreach (var change in diff.Events)
         {
-            if (!LoginsPart.AffectsLogins(change))
+            if (!LoginIssuer.IsRelevant(change))
                 continue;
 
             lock (_gate)
             {
-                _clock.Observe(change.Presence.LoginStamp, Now);
+                Issuer.Observe(change, Now);
                 if (_byKey.ContainsKey(change.Presence.Key))
                     NotifyChanged(change.Presence.Key);
             }
@@ -172,10 +204,12 @@ internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<
             _byOwner.Remove(owner);
     }
 
-    private void NotifyChanged(string key)
+    private void NotifyChanged(string key) => Tell(new LoginInput.KeyChanged(key));
+
+    private void Tell(LoginInput input)
     {
         if (!node.Stopped.IsCompleted)
-            node[Part.Logins].Tell(new LoginInput.KeyChanged(key), ActorRefs.NoSender);
+            node[Part.Logins].Tell(input, ActorRefs.NoSender);
     }
 
     private sealed class OwnerLogins

@@ -1,4 +1,5 @@
 using PresenceTracker.Owners;
+using PresenceTracker.Protocol.Logins;
 
 namespace PresenceTracker;
 
@@ -13,4 +14,7 @@ public sealed record TrackRequest(string Topic, string Key, Owner Owner, Meta Me
     /// presence keeps its visibility and a new one is visible.
     /// </summary>
     public bool? IsInvisible { get; init; }
+
+    /// <summary>The connection of a client that has an ID. A login of the owner takes precedence.</summary>
+    internal ClientAttempt Attempt { get; init; }
 }

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Text;
 using Google.Protobuf;
+using PresenceTracker.Protocol.Logins;
 using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Wire;
@@ -132,6 +133,10 @@ internal static class ChangesCodec
             encoded.Cause = (uint)RemovalCause.Untracked;
             encoded.RemovedFor = removal.Text ?? "";
         }
+        else if (removal.Cause == RemovalCause.Superseded)
+        {
+            (encoded.Cause, encoded.IsSuperseded) = ((uint)RemovalCause.Replaced, true);
+        }
 
         return encoded;
     }
@@ -151,6 +156,13 @@ internal static class ChangesCodec
             Term = (uint)entry.Term,
             LoginStamp = (ulong)entry.LoginStamp,
         };
+        if (entry.Attempt is { Client: not 0 } attempt)
+        {
+            var bytes = new byte[ClientAttempt.Bytes];
+            attempt.Write(bytes);
+            encoded.ClientAttempt = UnsafeByteOperations.UnsafeWrap(bytes);
+        }
+
         // The first join time is relative to the node's incarnation counter, which is about its start time in Unix seconds.
         var sinceStep = unchecked((int)(entry.SinceUnixSeconds - (sinceBefore ?? (long)entry.Node.Incarnation.Counter)));
         if (sinceBefore is null ? entry.SinceUnixSeconds > 0 : sinceStep != 0)
@@ -200,6 +212,7 @@ internal static class ChangesCodec
         var grace = 0;
         var term = 0;
         ulong loginStamp = 0;
+        ClientAttempt attempt = default;
         Meta? meta = null;
         var reader = new FieldReader(message);
         while (reader.Next())
@@ -239,6 +252,9 @@ internal static class ChangesCodec
                 case Schema.Entry.LoginStampFieldNumber:
                     loginStamp = reader.Number();
                     break;
+                case Schema.Entry.ClientAttemptFieldNumber:
+                    attempt = DecodeAttempt(reader.Bytes());
+                    break;
                 case Schema.Entry.SinceStepFieldNumber:
                     // The 32-bit time wraps around.
                     since = unchecked((since ?? (uint)replica.Node.Incarnation.Counter) + (uint)reader.SignedNumber());
@@ -246,7 +262,7 @@ internal static class ChangesCodec
             }
         }
 
-        if (loginStamp > long.MaxValue || (loginStamp > 0 && term > 0))
+        if (loginStamp > long.MaxValue || ((loginStamp > 0 || attempt.Client != 0) && term > 0))
             throw new WireFormatException("a login stamp is out of range, or belongs to a lease");
 
         dot = Step(dot, step, to, "the dot of an entry");
@@ -266,8 +282,14 @@ internal static class ChangesCodec
             SinceUnixSeconds = since.Value,
             IsInvisible = isInvisible,
             LoginStamp = (long)loginStamp,
+            Attempt = attempt,
         };
     }
+
+    private static ClientAttempt DecodeAttempt(ReadOnlySpan<byte> bytes) =>
+        bytes.Length == ClientAttempt.Bytes
+            ? ClientAttempt.Read(bytes)
+            : throw new WireFormatException($"a client attempt has {bytes.Length} bytes instead of {ClientAttempt.Bytes}");
 
     private static ReadOnlySpan<byte> OwnerOf(ReadOnlySpan<byte> connection, Span<byte> owner)
     {
@@ -291,6 +313,7 @@ internal static class ChangesCodec
         ulong step = 0;
         ulong distance = 0;
         var cause = 0;
+        var isSuperseded = false;
         string? text = null;
         var reader = new FieldReader(message);
         while (reader.Next())
@@ -306,6 +329,9 @@ internal static class ChangesCodec
                 case Schema.Removal.CauseFieldNumber:
                     cause = reader.Number(0, (int)RemovalCause.LeaseExpired, "the cause of a removal");
                     break;
+                case Schema.Removal.IsSupersededFieldNumber:
+                    isSuperseded = reader.Flag();
+                    break;
                 case Schema.Removal.RemovedForFieldNumber:
                     text = reader.Text(WireLimits.RemovalTextBytesMax, "the reason of a removal");
                     break;
@@ -317,6 +343,9 @@ internal static class ChangesCodec
         {
             throw new WireFormatException("a removed dot is not below its removal");
         }
+
+        if (isSuperseded && cause == (int)RemovalCause.Replaced)
+            cause = (int)RemovalCause.Superseded;
 
         // A removal reason is invalid for an update, because the presence continues.
         return text is null || cause != (int)RemovalCause.Updated

@@ -42,11 +42,11 @@ internal sealed class HubRoutes
 
     private HubRoute CreateRoute(MethodInfo method, PresenceHubOptions options)
     {
-        // These two belong to the connection, like its handshake, so filters do not see them.
+        // These belong to the connection, like its handshake, so filters do not see them.
         var row = PresenceMethods.ByName[method.Name];
         if (method.Name == nameof(PresenceHub.RenewPresenceToken))
             return new(row, MayOverlap: true, RenewTokenAsync);
-        if (method.Name == nameof(PresenceHub.EnableConcurrentPresenceCalls))
+        if (method.Name is nameof(PresenceHub.EnableConcurrentPresenceCalls) or nameof(PresenceHub.IdentifyPresenceClient))
             return new(row, MayOverlap: false, InvokeAsync);
 
         // Code written for one call at a time can be bypassed by concurrent calls, for example if it counts a connection's rooms.

@@ -54,6 +54,7 @@ internal static class PresenceMethods
             [nameof(PresenceHub.SecondsSinceSeen)] = OfKeys,
             [nameof(PresenceHub.EnablePresenceNotices)] = new(Subjects: null),
             [nameof(PresenceHub.EnableConcurrentPresenceCalls)] = new(Subjects: null),
+            [nameof(PresenceHub.IdentifyPresenceClient)] = new(Subjects: null),
             [nameof(PresenceHub.RenewPresenceToken)] = new(_ => [Subject.Token]),
             [nameof(PresenceHub.UnwatchPresenceView)] = new(arguments => [(Subject.View, arguments[0])]),
             [nameof(PresenceHub.TrackPresence)] = OfTopic with

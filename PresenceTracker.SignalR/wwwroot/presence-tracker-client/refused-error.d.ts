@@ -1,5 +1,5 @@
 /** Why the server rejected a call or ended a subscription. A newer server can send codes that are not listed here. */
-export type PresenceErrorCode = "InvalidRequest" | "InvalidMeta" | "InvalidPayload" | "LimitExceeded" | "TooLarge" | "Unauthenticated" | "TokenExpired" | "Forbidden" | "Banned" | "ReservedName" | "Disconnected" | "NotFound" | "NotJoined" | "AlreadyJoined" | "RateLimited" | "SlowConsumer" | "Overloaded" | "Unavailable" | "Timeout" | "InternalError" | "Replaced" | (string & {});
+export type PresenceErrorCode = "InvalidRequest" | "InvalidMeta" | "InvalidPayload" | "LimitExceeded" | "TooLarge" | "Unauthenticated" | "TokenExpired" | "Forbidden" | "Banned" | "ReservedName" | "Disconnected" | "NotFound" | "NotJoined" | "AlreadyJoined" | "RateLimited" | "SlowConsumer" | "Overloaded" | "Unavailable" | "Timeout" | "InternalError" | "Replaced" | "Superseded" | (string & {});
 /** Why the server ended a subscription, rejected a key, or is closing the connection. */
 export interface Notice {
     code: string;

@@ -476,6 +476,7 @@ internal static class WireGen
                     SinceUnixSeconds = entry.Lease.Grace,
                     IsInvisible = dot % 3 == 0,
                     LoginStamp = dot % 2 == 0 && entry.Lease.Term == 0 ? entry.Lease.Grace : 0,
+                    Attempt = dot % 5 < 2 && entry.Lease.Term == 0 ? new(dot, Endpoint: 1, Number: 2, uint.MaxValue) : default,
                 }
             );
         }

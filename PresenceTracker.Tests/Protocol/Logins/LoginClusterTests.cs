@@ -1,3 +1,4 @@
+using PresenceTracker.Protocol.Logins;
 using PresenceTracker.Simulator;
 using PresenceTracker.Simulator.Checkers;
 using PresenceTracker.Simulator.Faults;
@@ -9,7 +10,10 @@ namespace PresenceTracker.Tests.Protocol.Logins;
 /// <summary>Which session of an account is replaced, on three complete nodes with virtual time.</summary>
 public sealed class LoginClusterTests
 {
-    private readonly SimulatedCluster _cluster = new(SwarmOptions.Default(seed: 1, nodes: 3, shards: 4), [new LoginChecker()]);
+    private readonly SimulatedCluster _cluster = new(
+        SwarmOptions.Default(seed: 1, nodes: 3, shards: 4),
+        [new LoginChecker(), new AttemptChecker()]
+    );
     private readonly List<SimulatedNode> _nodes;
 
     public LoginClusterTests()
@@ -122,6 +126,63 @@ public sealed class LoginClusterTests
 
         Assert.Equal((true, false), (old.IsEnded, newer.IsEnded));
     }
+
+    [Fact]
+    public void Simultaneous_connections_of_one_client_to_two_hubs_both_stay()
+    {
+        var (chat, game) = (Connect(node: 0, attempt: 1), Connect(node: 1, attempt: 1, endpoint: 1));
+
+        Pass(seconds: 10);
+
+        Assert.Equal((false, false), (chat.IsEnded, game.IsEnded));
+    }
+
+    [Fact]
+    public void A_client_with_two_connections_counts_once_toward_the_limit()
+    {
+        var phone = LogIn(node: 2, sessionsMax: 2);
+        Connect(node: 0, attempt: 1, sessionsMax: 2);
+        Connect(node: 1, attempt: 1, endpoint: 1, sessionsMax: 2);
+
+        Pass(seconds: 10);
+
+        Assert.False(phone.IsEnded);
+    }
+
+    [Fact]
+    public void A_lower_attempt_that_logs_in_later_during_a_partition_ends_when_it_heals()
+    {
+        IsolateLastNode();
+        var higher = Connect(node: 0, attempt: 2);
+        Pass(seconds: 20);
+        var lower = Connect(node: 2, attempt: 1);
+        Pass(seconds: 1);
+
+        _cluster.Network.StopFaults();
+        for (var step = 0; step < 3_000; step++)
+        {
+            Pass(seconds: 0.01);
+            Assert.All(_nodes, node => Assert.Single(node.Logins.PresencesOf("ann")));
+        }
+
+        Assert.Equal((true, false), (lower.IsEnded, higher.IsEnded));
+    }
+
+    [Fact]
+    public void Without_attempt_numbers_the_later_connection_wins_despite_its_slow_clock()
+    {
+        _cluster.SetWallClock(1, TimeSpan.FromMinutes(1));
+        Connect(node: 1, attempt: 0);
+        Pass(seconds: 0.5);
+
+        var later = Connect(node: 0, attempt: 0);
+        Pass(seconds: 0.5);
+
+        Assert.All(_nodes, node => Assert.Equal(later.Owner.Id, Assert.Single(node.Logins.PresencesOf("ann")).Owner));
+    }
+
+    private SimulatedClient Connect(int node, uint attempt, uint endpoint = 0, int sessionsMax = 1) =>
+        _nodes[node].Logins.LogIn("lobby", "ann", sessionsMax, TimeSpan.Zero, new LoginClaim(new(Client: 7, endpoint, attempt)));
 
     /// <summary>Logs in to a topic that only this node's sessions use, and lets the presence replicate.</summary>
     private SimulatedClient LogIn(int node, int sessionsMax = 1)

@@ -69,18 +69,60 @@ public sealed class ReplacedPresenceTests
         Assert.Equal(["ann"], End(before, RemovalCause.Replaced).SelectMany(diff => diff.KeysLeft));
     }
 
-    private static Presence Connection(ReplicaId replica) =>
-        new(replica, 1, new PresenceId(Room, "ann", $"connection:{replica.Node.Address}"), replica.Node.Address, Meta.Empty, Grace);
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_reconnect_is_one_diff_although_the_user_has_another_device(bool isEndFirst)
+    {
+        var fourth = new ReplicaId(new NodeId("127.0.0.1:4", new Incarnation(1, 4)), 0, 0);
+        _core.Feed(new MembershipEffect.NodeUp(new NodeRecord(fourth.Node, 0, [])));
+        Join(Connection(fourth));
+        var (before, after) = (Connection(PeerReplica, attempt: 1), Connection(Third, attempt: 2));
+
+        var diff = Assert.Single(Move(before, after, isEndFirst, RemovalCause.Superseded));
+
+        Assert.Equal([PresenceEvent.Joined(after), PresenceEvent.Left(before, LeaveReason.Replaced)], diff.Events.AsEnumerable());
+    }
+
+    [Fact]
+    public void A_lower_attempt_is_listed_only_if_it_long_outlives_the_higher_one()
+    {
+        var (lower, higher) = (Connection(PeerReplica, attempt: 1), Connection(Third, attempt: 2));
+        Join(higher);
+
+        Assert.Empty(Join(lower));
+        Assert.Equal(["ann"], End(higher, RemovalCause.Untracked).SelectMany(diff => diff.KeysLeft));
+        Assert.Empty(Diffs(_core.Advance(TimeSpan.FromSeconds(44))));
+        Assert.Equal([PresenceEvent.Joined(lower)], Diffs(_core.Advance(TimeSpan.FromSeconds(46))).SelectMany(diff => diff.Events));
+    }
+
+    [Fact]
+    public void An_invisible_reconnect_looks_like_an_ordinary_leave()
+    {
+        var before = Connection(PeerReplica, attempt: 1);
+        Join(before);
+
+        var diffs = Join(Connection(Third, attempt: 2, isInvisible: true));
+
+        Assert.Equal([PresenceEvent.Left(before, LeaveReason.Untracked)], diffs.SelectMany(diff => diff.Events));
+    }
+
+    private static Presence Connection(ReplicaId replica, uint attempt = 0, bool isInvisible = false) =>
+        new(replica, 1, new PresenceId(Room, "ann", $"connection:{replica.Node.Address}"), replica.Node.Address, Meta.Empty, Grace)
+        {
+            Attempt = attempt == 0 ? default : new(Client: 7, Endpoint: 0, attempt),
+            IsInvisible = isInvisible,
+        };
 
     private static Presence Lease(ReplicaId replica, int term) =>
         new(replica, 1, new PresenceId(Room, "ann", "lease:http"), replica.Node.Address, Meta.Empty, TimeSpan.Zero, term);
 
-    private List<TopicDiff> Move(Presence before, Presence after, bool isEndFirst)
+    private List<TopicDiff> Move(Presence before, Presence after, bool isEndFirst, RemovalCause cause = RemovalCause.Replaced)
     {
         Join(before);
         List<TopicDiff> diffs = isEndFirst
-            ? [.. End(before, RemovalCause.Replaced), .. Diffs(_core.Advance(TimeSpan.FromMilliseconds(200))), .. Join(after)]
-            : [.. Join(after), .. End(before, RemovalCause.Replaced)];
+            ? [.. End(before, cause), .. Diffs(_core.Advance(TimeSpan.FromMilliseconds(200))), .. Join(after)]
+            : [.. Join(after), .. End(before, cause)];
         Assert.Empty(Diffs(_core.Advance(2 * Grace)));
         return diffs;
     }

@@ -24,7 +24,15 @@ internal static class AccessTable
 
     /// <summary>These methods need no access check of their own, because they open no subscription.</summary>
     public static string[] HubMethodsWithoutAccess { get; } =
-    ["Update", "Leave", "UnlistenToTopic", "UnwatchPresenceView", "EnablePresenceNotices", "EnableConcurrentPresenceCalls"];
+    [
+        "Update",
+        "Leave",
+        "UnlistenToTopic",
+        "UnwatchPresenceView",
+        "EnablePresenceNotices",
+        "EnableConcurrentPresenceCalls",
+        "IdentifyPresenceClient",
+    ];
 
     /// <summary>Routes that serve no presence data.</summary>
     public static string[] RoutesWithoutAccess { get; } =

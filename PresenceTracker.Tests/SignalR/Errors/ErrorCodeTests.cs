@@ -11,7 +11,7 @@ public sealed class ErrorCodeTests
         Assert.Equal(
             "InvalidRequest=400 InvalidMeta=400 InvalidPayload=400 LimitExceeded=400 TooLarge=413 Unauthenticated=401 TokenExpired=401 "
                 + "Forbidden=403 Banned=403 ReservedName=403 Disconnected=403 NotFound=404 NotJoined=409 AlreadyJoined=409 RateLimited=429 "
-                + "SlowConsumer=503 Overloaded=503 Unavailable=503 Timeout=503 InternalError=500 Replaced=409",
+                + "SlowConsumer=503 Overloaded=503 Unavailable=503 Timeout=503 InternalError=500 Replaced=409 Superseded=409",
             string.Join(' ', Enum.GetValues<PresenceErrorCode>().Select(code => $"{code}={new Refusal(code, "").Status}"))
         );
 

@@ -21,6 +21,7 @@ export type PresenceErrorCode =
   | "Timeout"
   | "InternalError"
   | "Replaced"
+  | "Superseded"
   | (string & {});
 
 /** Why the server ended a subscription, rejected a key, or is closing the connection. */

@@ -1,0 +1,44 @@
+using PresenceTracker.Protocol.Logins;
+
+namespace PresenceTracker.Protocol.Replication;
+
+/// <summary>The listed presence of each client that has an ID, by topic and endpoint. A key can have too many presences to scan.</summary>
+internal sealed class ListedAttempts
+{
+    private readonly LookupSet<Presence> _listed = new(
+        EqualityComparer<Presence>.Create(
+            (left, right) => left!.Attempt.CompetesWith(right!.Attempt) && left.Topic == right.Topic && left.Key == right.Key,
+            presence => presence.Attempt.Client.GetHashCode() ^ StringComparer.Ordinal.GetHashCode(presence.Topic)
+        )
+    );
+
+    /// <summary>Whether a later attempt of the same client is listed in the presence's topic.</summary>
+    public bool HasLaterThan(Presence presence) => Find(presence) is { } listed && Supersedes(listed, presence);
+
+    public bool HasEarlierThan(Presence presence) => Find(presence) is { } listed && Supersedes(presence, listed);
+
+    /// <returns>Both presences, if the client is now listed twice.</returns>
+    public (Presence Earlier, Presence Later)? Add(Presence presence)
+    {
+        if (presence.Attempt.Client == 0 || _listed.Add(presence))
+            return null;
+
+        var listed = Find(presence)!;
+        if (Supersedes(listed, presence))
+            return (presence, listed);
+
+        _listed.Remove(listed);
+        _listed.Add(presence);
+        return Supersedes(presence, listed) ? (listed, presence) : null;
+    }
+
+    public void Remove(Presence presence)
+    {
+        if (Find(presence) == presence)
+            _listed.Remove(presence);
+    }
+
+    private static bool Supersedes(Presence presence, Presence other) => LoginId.Of(presence).Supersedes(LoginId.Of(other));
+
+    private Presence? Find(Presence presence) => presence.Attempt.Client != 0 && _listed.TryGet(presence, out var listed) ? listed : null;
+}
