@@ -56,6 +56,9 @@ internal static class ScenariosCommand
             "a multiple of 10 up to 18000",
             count => count is >= 0 and <= 18_000 && count % 10 == 0
         );
+        var servers = NumberOption("--servers", "The number of servers in the deploy benchmarks.", 3, "1 to 10", count =>
+            count is >= 1 and <= 10
+        );
         var host = new Option<FileInfo>("--host") { Description = "The Host's DLL for the deploy benchmark. Default: it is published." };
         var baseline = new Option<FileInfo>("--baseline-host") { Description = "The DLL of the 0.4.0 Host, for the deploy benchmark." };
         var command = new Command("scenarios", "Runs the end-to-end benchmarks. The exit code is 0 if all targets are met.")
@@ -67,6 +70,7 @@ internal static class ScenariosCommand
             connections,
             hold,
             clients,
+            servers,
             host.AcceptExistingOnly(),
             baseline.AcceptExistingOnly(),
             json,
@@ -85,10 +89,15 @@ internal static class ScenariosCommand
                             new DeployScenario(
                                 isApplication: false,
                                 Clients(parsed) ?? DeployScenario.HostClientsDefault,
+                                parsed.GetValue(servers),
                                 parsed.GetValue(host)?.FullName,
                                 parsed.GetValue(baseline)?.FullName
                             ),
-                            new DeployScenario(isApplication: true, Clients(parsed) ?? DeployScenario.ApplicationClientsDefault),
+                            new DeployScenario(
+                                isApplication: true,
+                                Clients(parsed) ?? DeployScenario.ApplicationClientsDefault,
+                                parsed.GetValue(servers)
+                            ),
                         ]
                     ),
                     parsed.GetValue(json),

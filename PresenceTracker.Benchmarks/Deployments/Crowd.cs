@@ -21,6 +21,9 @@ internal sealed class Crowd(int count, bool watchesOurs, Balancer balancer, Mess
 
     public int ShownOffline => _shownOffline.Count;
 
+    /// <summary>The plain clients, and the rooms of ours, that have not rejoined yet.</summary>
+    public int Moving => _plain.Count(client => !client.IsSettled) + _rooms.Count(room => room.Status != PresenceSubscriptionStatus.Active);
+
     /// <summary>The plain clients that have not arrived, plus the rooms that do not list each member exactly once.</summary>
     public int Unsettled => _plain.Count(client => !client.IsSettled) + _rooms.Count(room => !IsComplete(room));
 

@@ -1,10 +1,8 @@
 namespace PresenceTracker.Benchmarks.Deployments;
 
-/// <summary>Connects a crowd to three servers, replaces them in turn, and finally kills one. Reports progress on standard error.</summary>
+/// <summary>Connects a crowd to the servers, replaces them in turn, and finally kills one. Reports progress on standard error.</summary>
 internal sealed class Deployment : IDisposable
 {
-    public const int Servers = 3;
-
     private readonly HttpClient _http = new();
     private readonly Backend _backend = new();
     private readonly Stopwatch _clock = Stopwatch.StartNew();
@@ -13,6 +11,7 @@ internal sealed class Deployment : IDisposable
     private readonly MessageLedger _messages;
     private readonly Crowd _crowd;
     private volatile DeployedServer[] _servers = [];
+    private volatile DeployedServer? _newestReady;
 
     public Deployment(DeploymentPlan plan)
     {
@@ -53,7 +52,7 @@ internal sealed class Deployment : IDisposable
     private async Task<double> ConnectAsync()
     {
         await _backend.StartAsync(_balancer);
-        while (_servers.Length < Servers)
+        while (_servers.Length < _plan.Servers)
             await StartServerAsync();
         Report($"connecting {_plan.Clients:n0} clients");
         var (_, cpu) = await MeasureAsync(async () =>
@@ -69,22 +68,26 @@ internal sealed class Deployment : IDisposable
     private async Task<Replacement> ReplaceOldestAsync()
     {
         await StartServerAsync();
+        await _crowd.TakeLatencyAsync();
         var oldest = Running.First();
-        var clients = (double)_plan.Clients / Servers;
+        var clients = (double)_plan.Clients / _plan.Servers;
         Report($"stopping a server with {clients:n0} clients");
         var (seconds, cpu) = await MeasureAsync(async () =>
         {
-            await oldest.TerminateAsync().WaitAsync(TimeSpan.FromSeconds(30));
-            await SettleAsync();
+            await oldest.TerminateAsync().WaitAsync(TimeSpan.FromSeconds(35));
+            await WaitForAsync("rejoins", () => _crowd.Moving);
         });
         var result = new Replacement(seconds, await _crowd.TakeLatencyAsync(), cpu[^1] / clients, cpu.Sum() / clients);
         Report($"replaced in {seconds:f1} s: p99 {result.LatencyMs:f0} ms, {result.CpuMsPerRejoin:f2} ms of CPU time per rejoin");
+        await SettleAsync();
         return result;
     }
 
     /// <returns>The p99 latency until the rooms are correct again.</returns>
     private async Task<double> KillOldestAsync()
     {
+        if (_plan.Servers == 1)
+            await StartServerAsync();
         await _crowd.TakeLatencyAsync();
         Running.First().Kill();
         await SettleAsync();
@@ -93,20 +96,20 @@ internal sealed class Deployment : IDisposable
         return latency;
     }
 
-    private Task StartServerAsync()
+    private async Task StartServerAsync()
     {
         string[] command = _plan.Host is null
             ? [typeof(Deployment).Assembly.Location, DeployedApplication.Name]
             : [_plan.Host, .. _backend.WebhookArguments];
         _servers = [.. _servers, new DeployedServer(command, Running)];
-        return _balancer.AddAsync(_servers[^1]);
+        await _balancer.AddAsync(_servers[^1]);
+        _newestReady = _servers[^1];
     }
 
     private async Task PublishAsync(PeriodicTimer timer)
     {
-        // The second oldest server is ready, and is not the next to stop.
         while (await timer.WaitForNextTickAsync())
-            await _messages.PublishAsync(Running.ElementAt(1));
+            await _messages.PublishAsync(_newestReady!);
     }
 
     private async Task<(double Seconds, List<double> CpuMs)> MeasureAsync(Func<Task> step)

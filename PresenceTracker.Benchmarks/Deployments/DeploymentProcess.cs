@@ -31,7 +31,7 @@ internal sealed class DeploymentProcess() : LoadProcess(CreateCommand())
 
 /// <param name="Host">The Host's DLL; null for <see cref="DeployedApplication"/>.</param>
 /// <param name="Replacements">How many of the servers are replaced.</param>
-internal sealed record DeploymentPlan(string? Host, int Clients, int Replacements);
+internal sealed record DeploymentPlan(string? Host, int Clients, int Replacements, int Servers);
 
 internal sealed record Replacement(double Seconds, double LatencyMs, double CpuMsPerRejoin, double ClusterCpuMsPerRejoin);
 

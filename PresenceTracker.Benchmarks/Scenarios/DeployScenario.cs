@@ -5,7 +5,8 @@ namespace PresenceTracker.Benchmarks.Scenarios;
 /// <summary>Replaces every server of a busy cluster, and measures what its users notice.</summary>
 /// <param name="host">The Host's DLL; null to publish it.</param>
 /// <param name="baselineHost">The DLL of the 0.4.0 Host; null for no comparison.</param>
-internal sealed class DeployScenario(bool isApplication, int clients, string? host = null, string? baselineHost = null) : Scenario
+internal sealed class DeployScenario(bool isApplication, int clients, int servers, string? host = null, string? baselineHost = null)
+    : Scenario
 {
     public const int HostClientsDefault = 15_000;
     public const int ApplicationClientsDefault = 3_000;
@@ -18,7 +19,7 @@ internal sealed class DeployScenario(bool isApplication, int clients, string? ho
         isApplication
             ? "As above, but without webhooks, and the servers are an ASP.NET Core application whose authorizer takes "
                 + $"{DeployedApplication.AuthorizerMilliseconds} ms. It has the "
-                + "[recommended settings](../operations/deployment.md#publish-your-application), except ReadyToRun."
+                + "[recommended settings](../operations/deployment.md#publish-your-application), except ReadyToRun and quick JIT."
             : $"Three Hosts with default options and a webhook serve clients that are each in {Crowd.RoomsPerClient} rooms of "
                 + $"{Crowd.RoomSize}. One member of each room is our .NET client, which reports who goes offline. The others are minimal "
                 + "SignalR and Phoenix clients with the retry delays of those libraries. For each Host in turn, a new one starts, and the "
@@ -28,20 +29,21 @@ internal sealed class DeployScenario(bool isApplication, int clients, string? ho
                 + $"{Crowd.Listeners} of our clients "
                 + "receive 10 numbered messages per second until the kill. CPU time per rejoin covers the whole first "
                 + "replacement, including the work for connected clients. `--clients` "
-                + "sets the size. `--baseline-host` names a ReadyToRun build of the 0.4.0 Host, of which only one is replaced.";
+                + "and `--servers` set the size. `--baseline-host` names a ReadyToRun build of the 0.4.0 Host, "
+                + "of which only one is replaced.";
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
         var program = isApplication ? null : host ?? await PublishedHost.ProgramAsync();
         progress("with this release");
-        var ours = await DeploymentProcess.MeasureAsync(new(program, clients, Deployment.Servers));
+        var ours = await DeploymentProcess.MeasureAsync(new(program, clients, Replacements: servers, servers));
         DeploymentResult? baseline = null;
         if (baselineHost is null)
             progress("skips the comparison with 0.4.0 and its CPU target, which need deploy with --baseline-host");
         else
         {
             progress("with 0.4.0");
-            baseline = await DeploymentProcess.MeasureAsync(new(baselineHost, clients, Replacements: 1));
+            baseline = await DeploymentProcess.MeasureAsync(new(baselineHost, clients, Replacements: 1, servers));
         }
 
         ScenarioLine[] webhook = isApplication ? [] : [Line("users reported to the webhook as gone", "", run => run.ReportedGone, 0)];
@@ -54,7 +56,7 @@ internal sealed class DeployScenario(bool isApplication, int clients, string? ho
             Line("notices of missed messages", "", run => run.Notices),
             Line("p99 latency of clients that are not moving", " ms", run => run.Replacements.Max(each => each.LatencyMs), 250),
             Line("p99 latency after kill -9 of a server", " ms", run => run.LatencyAfterKillMs, 1_000),
-            Line("SIGTERM until all lists are correct", " s", run => run.Replacements.Max(each => each.Seconds)),
+            Line("SIGTERM until all clients have rejoined", " s", run => run.Replacements.Max(each => each.Seconds)),
             Line("CPU time per first connection, on new servers", " ms", run => run.CpuMsPerJoin),
             Line("CPU time of all servers per rejoin", " ms", run => run.Replacements[0].ClusterCpuMsPerRejoin),
             Line("CPU time of the new server per rejoin", " ms", CpuPerRejoin) with

@@ -154,7 +154,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
         if (presence.LeaveGrace > TimeSpan.Zero && !_superseded.Contains(presence))
         {
-            _holds.Add(presence, now + presence.LeaveGrace + (presence.Term == 0 ? hidden.ExtraGrace : TimeSpan.Zero), hidden);
+            _holds.Add(presence, now + presence.LeaveGrace + ExtraGraceOf(presence, hidden), hidden);
         }
         else
         {
@@ -314,6 +314,18 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
         return newest;
     }
+
+    // A user who is listed on another node has probably rejoined already, and nothing would replace this presence. The search is bounded,
+    // because a key can have any number of presences.
+    private TimeSpan ExtraGraceOf(Presence presence, Visibility hidden) =>
+        hidden.ExtraGrace == TimeSpan.Zero
+        || presence.Term > 0
+        || _readable
+            .GetByKey(presence.Topic, presence.Key)
+            .Take(16)
+            .Any(other => other.Node != presence.Node && other.IsInvisible == presence.IsInvisible && !_holds.Contains(other))
+            ? TimeSpan.Zero
+            : hidden.ExtraGrace;
 
     private void End(Presence presence, LeaveReason reason)
     {

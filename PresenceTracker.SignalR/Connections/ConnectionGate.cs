@@ -8,12 +8,13 @@ internal sealed class ConnectionGate
     // So many attempts to connect to a draining node show that the load balancer ignores readiness.
     private const int MisroutedMax = 10;
 
-    private static readonly TimeSpan RoundMin = TimeSpan.FromMilliseconds(10);
-    private static readonly TimeSpan PauseMax = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan RoundMin = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan PauseMax = TimeSpan.FromMilliseconds(50);
     private static readonly Refusal Busy = new(PresenceErrorCode.Overloaded, "Too many clients are connecting at once. Connect again.");
 
+    // The joins of a round are replicated together, so smaller rounds cost more CPU time per client.
     // On the system's clock, because an application's fake clock must not keep clients waiting.
-    private readonly AdmissionQueue _admission = new(perRound: 8 * Environment.ProcessorCount, NextRoundAsync, TimeProvider.System);
+    private readonly AdmissionQueue _admission = new(perRound: 16 * Environment.ProcessorCount, NextRoundAsync, TimeProvider.System);
     private readonly HashSet<LiveConnection> _open = [];
     private volatile bool _isAdmitting = true;
     private volatile bool _isClosed;
@@ -94,7 +95,7 @@ internal sealed class ConnectionGate
         await Task.Delay(RoundMin);
         var queuedAt = Stopwatch.GetTimestamp();
         await Task.Yield();
-        var waited = Stopwatch.GetElapsedTime(queuedAt);
-        await Task.Delay(waited < PauseMax ? waited : PauseMax);
+        var pause = Stopwatch.GetElapsedTime(queuedAt);
+        await Task.Delay(pause < PauseMax ? pause : PauseMax);
     }
 }

@@ -103,7 +103,8 @@ internal sealed partial class Drain(ConnectionGate gate, Tracker tracker, TimeSp
     {
         if (Elapsed - move.StartedAt >= MoveTimeout)
             move.Connection.Close();
-        move.Held.RemoveAll(id => !IsHoldable(id));
+        while (move.Held is [.., var last] && !IsHoldable(last))
+            move.Held.RemoveAt(move.Held.Count - 1);
         return move.Held.Count == 0 && !move.Connection.IsOpen;
     }
 

@@ -23,7 +23,7 @@ public sealed class DeploymentTests(ITestOutputHelper output)
             "dotnet",
             [
                 .. (string[])["run", "--project", project, "--property:BuildProjectReferences=false", "--property:RunAnalyzers=false"],
-                .. (string[])["--", "scenarios", "--only", benchmark, "--clients", "3000", "--json", file],
+                .. (string[])["--", "scenarios", "--only", benchmark, "--clients", "1800", "--servers", "2", "--json", file],
                 .. (string[])["--host", typeof(HostProgram).Assembly.Location],
             ]
         );
@@ -32,8 +32,9 @@ public sealed class DeploymentTests(ITestOutputHelper output)
 
         var lines = JsonNode.Parse(await File.ReadAllTextAsync(file))!.AsArray();
         var results = lines.ToDictionary(line => (string)line!["What"]!, line => (double)line!["Ours"]!);
-        Assert.Equal(0, results["users shown offline, of 3,000"]);
+        Assert.Equal(0, results["users shown offline, of 1,800"]);
         Assert.Equal(0, results["messages missed without a notice, or received twice"]);
+        Assert.Equal(0, results["notices of missed messages"]);
         Assert.NotEqual(0, results["messages received"]);
         Assert.Contains("Drained ", run.Log, StringComparison.Ordinal);
         return results;

@@ -155,6 +155,7 @@ public sealed class DrainTests : IAsyncLifetime
     public async Task Lone_node_does_not_drain()
     {
         await using var hub = await SignalRClient.ConnectAsync(_stopping);
+        await hub.JoinAsync(Room, "ann");
         await _staying.StopAsync().InTime();
         await Expect.UntilAsync(() => _stopping.Tracker.Nodes.Count == 1, "the other node to leave");
 
@@ -171,9 +172,13 @@ public sealed class DrainTests : IAsyncLifetime
         await _stopping.Tracker.TrackManyAsync([.. crowd, new(Room, "ann", Owner.Connection("ann"), Meta.Empty), lease]);
         await Expect.UntilAsync(() => _staying.Tracker.Topics().Sum(topic => topic.KeyCount) == 5_002, "the presences to replicate");
 
+        await _staying.Tracker.TrackAsync("crowd", "7", Owner.Connection("rejoined"));
+
         await _stopping.Tracker.LeaveAsync().InTime();
 
         await Expect.UntilAsync(() => !_staying.Tracker.IsOnline("job"), "the lease to end");
+        await Expect.UntilAsync(() => _staying.Tracker.GetByKey("crowd", "7").Count == 1, "a user who has rejoined to be listed once");
+        Assert.Equal(5_000, _staying.Tracker.Count("crowd").Keys);
         Assert.True(_staying.Tracker.IsOnline("ann"));
     }
 
