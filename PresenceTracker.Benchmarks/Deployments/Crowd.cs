@@ -56,7 +56,10 @@ internal sealed class Crowd(int count, bool watchesOurs, Balancer balancer, Mess
     {
         var updates = _updates.ToArray();
         _updates.Clear();
-        var sorted = (await Task.WhenAll(updates)).OfType<TimeSpan>().Order().ToArray();
+        var latencies = await Task.WhenAll(updates);
+        var worst = latencies.Chunk(2 * UpdatesPerSecond).Select(chunk => $"{chunk.Max()?.TotalMilliseconds:f0}");
+        Console.Error.WriteLine($"...   highest latency in each 2 s, in ms: {string.Join(' ', worst)}");
+        var sorted = latencies.OfType<TimeSpan>().Order().ToArray();
         return sorted[(int)(sorted.Length * 0.99)].TotalMilliseconds;
     }
 

@@ -8,8 +8,8 @@ namespace PresenceTracker.Protocol.Node;
 /// </summary>
 internal static class RejoinGrace
 {
-    // About a third of what one busy core can absorb.
-    private const int PresencesPerSecond = 500;
+    // About half of what a new node absorbs on an overloaded machine, in the deploy benchmark.
+    private const int PresencesPerSecond = 250;
     private const int SecondsMax = 30;
 
     /// <param name="presences">The node's listed presences that have a leave grace and are not leases, in all shards.</param>

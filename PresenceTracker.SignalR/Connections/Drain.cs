@@ -13,7 +13,7 @@ internal sealed partial class Drain(ConnectionGate gate, Tracker tracker, TimeSp
     // The nodes that are draining join this group, on the channel of the same name.
     private const string Draining = "presence:draining";
 
-    // Republishing costs as much as an update. With more presences, the other nodes extend the grace by themselves.
+    // Republishing costs as much as an update. With more presences, the other nodes extend the grace as far by themselves.
     private const int RepublishedMax = 3_000;
 
     // How long a client that was asked to move can keep its connection.
@@ -51,7 +51,9 @@ internal sealed partial class Drain(ConnectionGate gate, Tracker tracker, TimeSp
 
         // This node's holds end with it, so the other nodes must wait for the clients that have not arrived.
         var unmoved = remaining.SelectMany(connection => connection.Presences()).Where(IsHoldable).ToList();
-        await TryWriteAsync(tracker.ExtendLeaveGraceAsync(_moving.SelectMany(move => move.Held).Concat(unmoved).Take(RepublishedMax)));
+        var missing = _moving.SelectMany(move => move.Held).Concat(unmoved).ToList();
+        if (missing.Count <= RepublishedMax)
+            await TryWriteAsync(tracker.ExtendLeaveGraceAsync(missing));
         await TryWriteAsync(tracker.HoldForMoveAsync(unmoved));
     }
 

@@ -33,6 +33,13 @@ internal sealed partial class ListenerFactory : IConnectionListenerFactory, ICon
         if (services.FirstOrDefault(IsDefaultTransport) is not { } transport)
             return;
 
+        // A client that overflows the default backlog of 512 waits seconds for TCP to retry. First, so that the application's value wins.
+        services.Insert(
+            0,
+            ServiceDescriptor.Singleton<IConfigureOptions<SocketTransportOptions>>(
+                new ConfigureOptions<SocketTransportOptions>(sockets => sockets.Backlog = 4_096)
+            )
+        );
         services.AddSingleton<ListenerFactory>();
         services[services.IndexOf(transport)] = ServiceDescriptor.Singleton<IConnectionListenerFactory>(provider =>
             provider.GetRequiredService<ListenerFactory>()
@@ -48,7 +55,7 @@ internal sealed partial class ListenerFactory : IConnectionListenerFactory, ICon
     {
         var listener = await _sockets.BindAsync(endpoint, cancellationToken);
         _listeners.Enqueue(listener);
-        return listener;
+        return new YieldingListener(listener);
     }
 
     public void StopListening()

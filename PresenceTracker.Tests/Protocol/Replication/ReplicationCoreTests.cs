@@ -206,8 +206,8 @@ public sealed class ReplicationCoreTests
     }
 
     [Theory]
-    [InlineData(LeaveReason.NodeLeft, 499, 3)]
-    [InlineData(LeaveReason.NodeLeft, 5_000, 13)]
+    [InlineData(LeaveReason.NodeLeft, 249, 3)]
+    [InlineData(LeaveReason.NodeLeft, 5_000, 23)]
     [InlineData(LeaveReason.NodeLeft, 5_000_000, 33)]
     [InlineData(LeaveReason.NodeDown, 5_000, 3)]
     public void Leave_grace_after_a_graceful_shutdown_grows_with_the_presences_up_to_a_limit(LeaveReason reason, int presences, int seconds)
