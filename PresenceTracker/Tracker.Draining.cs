@@ -8,6 +8,9 @@ public sealed partial class Tracker
     /// <summary>Added to the leave grace during a drain. SignalR's automatic reconnect makes its third attempt after 12 s.</summary>
     internal static readonly TimeSpan DrainGrace = TimeSpan.FromSeconds(12);
 
+    // Enough for several attempts that wait in the admission queue of an overloaded node.
+    private static readonly TimeSpan MoveGrace = TimeSpan.FromSeconds(30);
+
     /// <summary>Starts the drain if it is needed and has not begun, and waits for it. Never fails; the token ends it early.</summary>
     internal Func<CancellationToken, Task> DrainAsync { get; set; } = _ => Task.CompletedTask;
 
@@ -18,7 +21,7 @@ public sealed partial class Tracker
 
     /// <summary>Starts the leave grace of presences whose clients are about to move.</summary>
     internal Task HoldForMoveAsync(IEnumerable<PresenceId> presences) =>
-        _shards.WriteAsync([.. presences.Select(id => new WriteOperation.Disconnect(id, ExtraGrace: DrainGrace))], CancellationToken.None);
+        _shards.WriteAsync([.. presences.Select(id => new WriteOperation.Disconnect(id, ExtraGrace: MoveGrace))], CancellationToken.None);
 
     /// <summary>Republishes presences with a longer leave grace, which nodes of every release apply when this node has left.</summary>
     internal Task ExtendLeaveGraceAsync(IEnumerable<PresenceId> presences) =>

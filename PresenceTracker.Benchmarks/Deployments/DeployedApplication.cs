@@ -12,7 +12,7 @@ internal static class DeployedApplication
     public const string Name = "deployed-application";
     public const int AuthorizerMilliseconds = 50;
 
-    /// <summary>Applies the settings of the deployment guide, except those for ReadyToRun.</summary>
+    /// <summary>Applies the settings of the deployment guide, except ReadyToRun.</summary>
     public static void ApplyRuntimeSettings(ProcessStartInfo start)
     {
         start.Environment["DOTNET_TieredPGO"] = "0";

@@ -9,7 +9,7 @@ internal sealed class ConnectionGate
     private const int MisroutedMax = 10;
 
     private static readonly TimeSpan RoundMin = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan PauseMax = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan RoundMax = TimeSpan.FromMilliseconds(400);
     private static readonly Refusal Busy = new(PresenceErrorCode.Overloaded, "Too many clients are connecting at once. Connect again.");
 
     // The joins of a round are replicated together, so smaller rounds cost more CPU time per client.
@@ -89,13 +89,17 @@ internal sealed class ConnectionGate
             connection.Close();
     }
 
-    // The calls of connected clients wait in the thread pool's queue too. Pausing for as long as that wait takes keeps the queue short.
+    // A round ends when the thread pool has caught up. The delay of a work item would not show that, because socket events wait in a
+    // queue of their own, which is a single work item however long it is.
     private static async Task NextRoundAsync()
     {
+        var began = Stopwatch.GetTimestamp();
         await Task.Delay(RoundMin);
-        var queuedAt = Stopwatch.GetTimestamp();
         await Task.Yield();
-        var pause = Stopwatch.GetElapsedTime(queuedAt);
-        await Task.Delay(pause < PauseMax ? pause : PauseMax);
+        while (ThreadPool.PendingWorkItemCount > 0 && Stopwatch.GetElapsedTime(began) < RoundMax)
+        {
+            await Task.Delay(RoundMin / 4);
+            await Task.Yield();
+        }
     }
 }

@@ -16,10 +16,10 @@ internal sealed partial class Drain(ConnectionGate gate, Tracker tracker, TimeSp
     // Republishing costs as much as an update. With more presences, the other nodes extend the grace as far by themselves.
     private const int RepublishedMax = 3_000;
 
-    // How long a client that was asked to move can keep its connection.
+    // How long a client that was asked to move can keep its connection, and how long any client can delay the next slices.
     private static readonly TimeSpan MoveTimeout = TimeSpan.FromSeconds(10);
 
-    // A client that takes longer may never return, and must not delay the others.
+    // A client that takes longer may never return, and must not delay the shutdown.
     private static readonly TimeSpan ArrivalTimeout = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(2);
 
@@ -76,7 +76,7 @@ internal sealed partial class Drain(ConnectionGate gate, Tracker tracker, TimeSp
             if (draining.IsCompletedSuccessfully && !PeersOf(tracker).Except(await draining).Any())
                 return "all other nodes are stopping";
 
-            var count = pace.NextSlice(Elapsed, remaining.Count, _moving.Count(move => !IsOverdue(move)));
+            var count = pace.NextSlice(Elapsed, remaining.Count, _moving.Count(move => Elapsed - move.StartedAt < MoveTimeout));
             await StartAsync([.. Enumerable.Range(0, count).Select(_ => remaining.Dequeue())]);
             await timer.WaitForNextTickAsync(CancellationToken.None);
             _moving.RemoveAll(TryComplete);

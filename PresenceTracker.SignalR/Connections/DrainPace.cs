@@ -12,7 +12,7 @@ internal sealed class DrainPace(int connections, TimeSpan timeout)
     private const double PerSecondMin = 200;
 
     // Some clients wait for a second before they reconnect. Longer delays mean that the other nodes are behind.
-    private const double SecondsInFlight = 2;
+    private const double SecondsInFlight = 1.5;
 
     /// <summary>How long load balancers get to notice that the node is not ready, before the first connection moves.</summary>
     public TimeSpan Notice { get; } = TimeSpan.FromSeconds(Math.Min(2, timeout.TotalSeconds / 10));
