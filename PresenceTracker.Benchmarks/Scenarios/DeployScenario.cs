@@ -27,7 +27,8 @@ internal sealed class DeployScenario(bool isApplication, int clients, int server
                 + "move to the new one. It copies no bytes: clients connect directly, ours after a redirect. Latency is the time to its "
                 + $"own diff for up to {Crowd.UpdatesPerSecond} updates per second, in the worst replacement. "
                 + $"{Crowd.Listeners} of our clients "
-                + "receive 10 numbered messages per second until the kill. CPU time per rejoin covers the whole first "
+                + "receive up to 10 numbered messages per second until the kill. They connect first, so a drain moves them first. "
+                + "CPU time per rejoin covers the whole first "
                 + "replacement, including the work for connected clients. `--clients` "
                 + "and `--servers` set the size. `--baseline-host` names a ReadyToRun build of the 0.4.0 Host, "
                 + "of which only one is replaced.";
