@@ -35,15 +35,20 @@ public static partial class PresenceViewServiceCollectionExtensions
         PresenceHubClient CreateClient(IServiceProvider provider)
         {
             var url = provider.GetRequiredService<NavigationManager>().ToAbsoluteUri(hubUrl);
-            var builder = new HubConnectionBuilder().WithUrl(url, HttpTransportType.WebSockets, options =>
-            {
-                options.SkipNegotiation = true;
-                configure?.Invoke(provider, options);
-            });
-            var client = new PresenceHubClient(builder.Build(), provider.GetService<IOptions<PresenceHubClientOptions>>()?.Value);
-            if (provider.GetService<ILogger<PresenceHubClient>>() is { } logger)
+            var logger = provider.GetService<ILogger<PresenceHubClient>>();
+            var client = PresenceHubClient.Create(Build, provider.GetService<IOptions<PresenceHubClientOptions>>()?.Value, logger);
+            if (logger is not null)
                 client.HandlerFailed += error => LogClientFailed(logger, error);
             return client;
+
+            HubConnection Build() =>
+                new HubConnectionBuilder()
+                    .WithUrl(url, HttpTransportType.WebSockets, options =>
+                    {
+                        options.SkipNegotiation = true;
+                        configure?.Invoke(provider, options);
+                    })
+                    .Build();
         }
     }
 

@@ -113,7 +113,7 @@ public abstract class HubView : IDisposable
             hasAnyResult |= hasResult;
 
             // Subscriptions are shared, so an error concerns this view only if its own result is missing.
-            if (hasResult && subscription.IsLive)
+            if (hasResult && subscription.IsActive)
                 continue;
 
             isActive = false;

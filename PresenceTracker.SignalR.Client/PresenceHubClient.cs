@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Http.Connections;
 using Microsoft.AspNetCore.SignalR.Client;
+using Microsoft.Extensions.Logging;
 using PresenceTracker.SignalR.Client.Connections;
 using PresenceTracker.SignalR.Client.Subscriptions;
 
@@ -29,8 +30,7 @@ public sealed class PresenceHubClient : IAsyncDisposable
     /// </param>
     /// <exception cref="ArgumentException"><paramref name="url"/> is not an absolute HTTP or WebSocket URL.</exception>
     public PresenceHubClient(string url, Func<Task<string?>>? accessTokenProvider = null, PresenceHubClientOptions? options = null)
-        : this(new SignalRTransport(BuildConnection(url, accessTokenProvider), isShared: false), options, TimeProvider.System, new Random())
-    { }
+        : this(new SignalRTransport(() => BuildConnection(url, accessTokenProvider)), options, TimeProvider.System, new Random()) { }
 
     /// <inheritdoc cref="PresenceHubClient(HubConnection, PresenceHubClientOptions)"/>
     public PresenceHubClient(HubConnection connection)
@@ -44,12 +44,23 @@ public sealed class PresenceHubClient : IAsyncDisposable
     public PresenceHubClient(HubConnection connection, PresenceHubClientOptions? options)
         : this(new SignalRTransport(connection), options, TimeProvider.System, new Random()) { }
 
-    internal PresenceHubClient(IHubTransport transport, PresenceHubClientOptions? options, TimeProvider time, Random random)
+    internal PresenceHubClient(
+        IHubTransport transport,
+        PresenceHubClientOptions? options,
+        TimeProvider time,
+        Random random,
+        ILogger? defaultLogger = null
+    )
     {
-        var events = new EventQueue(options?.SynchronizationContext);
+        var events = new EventQueue(options?.SynchronizationContext, options?.Logger ?? defaultLogger);
         _loop = new ClientLoop(time, random, events);
         _status = new(events);
-        Reconciler = new Reconciler(_loop, transport, new ClientJson(options?.JsonSerializerOptions, transport.JsonOptions));
+        Reconciler = new Reconciler(
+            _loop,
+            transport,
+            new ClientJson(options?.JsonSerializerOptions, transport.JsonOptions),
+            new ClientIdentity(options)
+        );
 
         var connector = Reconciler.Connector;
         _loop.Changed += () => _status.Set(connector.Status, connector.Error);
@@ -58,10 +69,18 @@ public sealed class PresenceHubClient : IAsyncDisposable
         Reconciler.Tokens.Failed += error =>
             Raise(nameof(TokenRenewalFailed), () => events.Invoke(TokenRenewalFailed, handler => handler(error)));
 
+        connector.Connected += () => events.Log(ClientLog.Connected);
+        connector.Disconnected += error =>
+        {
+            var reason = error?.Message ?? "No error was reported.";
+            events.Log(logger => logger.Disconnected(reason));
+        };
+        Reconciler.Tokens.Failed += error => events.Log(logger => logger.RenewalFailed(error));
+
         void Raise(string name, Action raise) => events.Enqueue(raise, mergeKey: name);
     }
 
-    /// <summary>Raised after each successful connection. Rooms are still being rejoined at that point.</summary>
+    /// <summary>Raised after each successful connection, except that of a move. Rooms are still being rejoined at that point.</summary>
     public event Action? Connected;
 
     /// <summary>
@@ -114,7 +133,7 @@ public sealed class PresenceHubClient : IAsyncDisposable
 
     /// <summary>
     /// Connects, and completes when the connection is open. Unlike <see cref="Start"/>, it throws if the first attempt fails, and does not
-    /// retry it. You can then start the client again.
+    /// retry it. You can then start the client again. Only HTTP 503, from a node that is busy or draining, is retried for 15 seconds.
     /// </summary>
     /// <param name="cancellationToken">Cancels the attempt.</param>
     /// <exception cref="InvalidOperationException">The client has already been started.</exception>
@@ -123,6 +142,12 @@ public sealed class PresenceHubClient : IAsyncDisposable
     /// <exception cref="TimeoutException">The server or the token provider did not respond within 15 seconds.</exception>
     public async Task StartAsync(CancellationToken cancellationToken = default) =>
         await _loop.Run(() => Reconciler.Connector.Start(retriesFirstAttempt: false, cancellationToken)).ConfigureAwait(false);
+
+    /// <summary>
+    /// Reconnects without waiting for the backoff. If the client is connected, checks that the server still responds, and reconnects if it
+    /// does not. Call it when your app returns from the background, or the network changes.
+    /// </summary>
+    public void ConnectNow() => _loop.Post(Reconciler.Connector.ConnectNow);
 
     /// <summary>
     /// Opens a view of selected users in a topic, with their metas, without waiting for the server. All keys views of a topic share their
@@ -172,6 +197,10 @@ public sealed class PresenceHubClient : IAsyncDisposable
     /// connections (the leave grace) ends. To leave a room immediately, call <see cref="PresenceRoom.LeaveAsync"/> first.
     /// </summary>
     public ValueTask DisposeAsync() => new(_loop.Run(Reconciler.Stop));
+
+    /// <summary>Creates a client that owns its connections, and so can move.</summary>
+    internal static PresenceHubClient Create(Func<HubConnection> build, PresenceHubClientOptions? options, ILogger? defaultLogger) =>
+        new(new SignalRTransport(build), options, TimeProvider.System, new Random(), defaultLogger);
 
     /// <summary>Leaves the rooms in one change, so that a presence that they share is not updated between the leaves.</summary>
     internal Task LeaveTogether(PresenceRoom[] rooms) => _loop.Run(() => Task.WhenAll(rooms.Select(room => room.LeaveAsync())));

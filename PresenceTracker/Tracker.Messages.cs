@@ -72,9 +72,11 @@ public sealed partial class Tracker
         await _runtime.Shards.WaitAsync(cancellationToken).ConfigureAwait(false);
         _runtime.ThrowIfStopped();
 
+        var id = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
+
         // Queue for the other nodes first, so that a message that is rejected there is not delivered locally either.
         var remoteSend = _runtime.Messages.SendAsync(
-            MessageCodec.Encode(message),
+            MessageCodec.Encode(message, id),
             to: null,
             [LocalGroups.HashOf("", message.Topic)],
             cancellationToken
@@ -82,7 +84,7 @@ public sealed partial class Tracker
         if (remoteSend.IsFaulted)
             await remoteSend.ConfigureAwait(false);
 
-        _runtime.Messages.Deliver(message);
+        _runtime.Messages.Deliver(message, id);
         await remoteSend.ConfigureAwait(false);
     }
 
@@ -112,13 +114,23 @@ public sealed partial class Tracker
     )
     {
         ArgumentNullException.ThrowIfNull(handler);
+        return await HandlePublicationsAsync(topic, (message, _) => handler(message), cancellationToken).ConfigureAwait(false);
+    }
+
+    /// <param name="handler">Also receives the ID of the publication, which is the same on all nodes. It is zero before 0.5.</param>
+    internal async Task<IAsyncDisposable> HandlePublicationsAsync(
+        string topic,
+        Action<TopicMessage, ulong> handler,
+        CancellationToken cancellationToken = default
+    )
+    {
         return await ListenAsync(topic, Handle, cancellationToken).ConfigureAwait(false);
 
-        void Handle(TopicMessage message)
+        void Handle(TopicMessage message, ulong id)
         {
             try
             {
-                handler(message);
+                handler(message, id);
             }
             catch (Exception failure)
             {
@@ -127,7 +139,14 @@ public sealed partial class Tracker
         }
     }
 
-    private async Task<MessageSubscription> ListenAsync(string topic, Action<TopicMessage>? handle, CancellationToken cancellationToken)
+    /// <inheritdoc cref="MessageBarrier.TryPassAsync"/>
+    internal Task<bool> TryFlushMessagesAsync() => _runtime.Messages.Barrier.TryPassAsync();
+
+    private async Task<MessageSubscription> ListenAsync(
+        string topic,
+        Action<TopicMessage, ulong>? handle,
+        CancellationToken cancellationToken
+    )
     {
         Settings.CheckTopic(topic);
         await _runtime.Shards.WaitAsync(cancellationToken).ConfigureAwait(false);

@@ -16,12 +16,17 @@ internal sealed class Connector
     private static readonly TimeSpan ClosingNoticeWait = TimeSpan.FromMilliseconds(250);
 
     private readonly ClientLoop _loop;
-    private readonly IHubTransport _transport;
+    private readonly ClientIdentity _identity;
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private TaskCompletionSource<HubException> _closingNotice = new();
     private Task<Exception?>? _closed;
     private IDisposable? _reconnectTimer;
+    private Action<IHubTransport>? _setUpTransport;
+    private TimeSpan _startedAt;
     private int _failures;
+
+    // The transport whose open connection has sent presence_login.
+    private IHubTransport? _loginTransport;
 
     // Explains failures after a sign-out until a connection lasts, because a rejected WebSocket carries no code.
     private HubException? _signedOut;
@@ -29,14 +34,24 @@ internal sealed class Connector
     // Cancelled when the client stops. Each start has its own, so that an earlier connection cannot cause a reconnect after a restart.
     private CancellationTokenSource _run = new();
 
-    public Connector(ClientLoop loop, IHubTransport transport)
+    public Connector(ClientLoop loop, IHubTransport transport, ClientIdentity identity)
     {
-        (_loop, _transport) = (loop, transport);
-        transport.On("presence_closing", 1, arguments => loop.Post(() => OnClosingNotice(HubExceptionExtensions.FromNotice(arguments[0]))));
+        (_loop, Transport, _identity) = (loop, transport, identity);
+        ForEachTransport(each =>
+        {
+            each.Identify(identity);
+            each.On("presence_login", 1, arguments => loop.Post(() => OnLogin(each, arguments[0].GetString())));
+            each.On("presence_closing", 1, arguments =>
+                loop.Post(() => OnClosingNotice(each, HubExceptionExtensions.FromNotice(arguments[0])))
+            );
+        });
         transport.Reconnected += () => loop.Post(SkipBackoff);
     }
 
     public event Action? AttemptStarting;
+
+    /// <summary>Raised for each new connection, including that of a move.</summary>
+    public event Action? SessionStarted;
 
     public event Action? Connected;
 
@@ -48,6 +63,12 @@ internal sealed class Connector
 
     /// <summary>Raised when <see cref="StoppedBy"/> has been set.</summary>
     public event Action<HubException>? StoppedByServer;
+
+    /// <summary>Changes with each move.</summary>
+    public IHubTransport Transport { get; private set; }
+
+    /// <summary>Whether the next connection of a move is open. A server before 0.5 takes it for another login.</summary>
+    public bool HasSuccessor { get; set; }
 
     /// <summary>Null while there is no connection.</summary>
     public HubSession? Session { get; private set; }
@@ -70,9 +91,71 @@ internal sealed class Connector
             return retriesFirstAttempt ? Task.CompletedTask : throw new ObjectDisposedException(nameof(PresenceHubClient));
 
         (Status, StoppedBy, _run, _failures) = (PresenceConnectionStatus.Connecting, null, new(), 0);
+        _startedAt = _loop.Now;
         var result = retriesFirstAttempt ? null : new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Connect(result, cancellationToken);
         return result?.Task ?? Task.CompletedTask;
+    }
+
+    /// <summary>Applies a setup to the current transport, and to those of later moves.</summary>
+    public void ForEachTransport(Action<IHubTransport> setUp)
+    {
+        _setUpTransport += setUp;
+        setUp(Transport);
+    }
+
+    public IHubTransport CreateNextTransport()
+    {
+        var next = Transport.CreateNext!();
+        _setUpTransport!(next);
+        return next;
+    }
+
+    /// <param name="done">Receives either a task that completes when the connection has closed, or the error.</param>
+    public void Open(IHubTransport transport, Action<Task<Exception?>?, Exception?> done, CancellationToken cancellationToken)
+    {
+        // SignalR has no timeout for opening a WebSocket, and ignores cancellation while the token callback runs.
+        var attempt = CancellationTokenSource.CreateLinkedTokenSource(_run.Token, cancellationToken);
+        var opened = transport.ConnectAsync(attempt.Token).WaitAsync(attempt.Token);
+        _loop.When(opened, ConnectTimeout, "The server", error =>
+        {
+            if (error is not null)
+                attempt.Cancel();
+            attempt.Dispose();
+            done(error is null ? opened.Result : null, error);
+        });
+    }
+
+    /// <summary>Continues on another open connection. The caller disposes the previous transport.</summary>
+    public void SwitchTo(IHubTransport next, Task<Exception?> closed)
+    {
+        (Transport, HasSuccessor, _closingNotice, _failures) = (next, false, new(), 0);
+        EndSession(cause: null);
+        BeginSession(closed);
+    }
+
+    /// <summary>A server before 0.5 does not report the login's new place. With the old one, the client would replace itself.</summary>
+    public void OnJoined()
+    {
+        if (_loginTransport != Transport)
+            _identity.SetPlace(null);
+    }
+
+    /// <summary>Skips the backoff or, if connected, checks that the server still responds.</summary>
+    public void ConnectNow()
+    {
+        _failures = 0;
+        if (Session is not { } session)
+        {
+            SkipBackoff();
+            return;
+        }
+
+        HubSession.Check(_loop, Transport, mayBeBusy: Transport.IsShared || !session.IsIdle, error =>
+        {
+            if (error is not null && Session == session)
+                Reconnect(error);
+        });
     }
 
     /// <summary>Closes the current connection, if there is one, and opens another.</summary>
@@ -82,7 +165,7 @@ internal sealed class Connector
             return;
 
         var (wasStable, run) = (EndSession(cause), _run.Token);
-        _transport.Disconnect();
+        Transport.Disconnect();
         _loop.When(closed, CloseTimeout, "SignalR", timeout => OnClosed((timeout is null ? closed.Result : null) ?? cause, wasStable, run));
     }
 
@@ -94,7 +177,7 @@ internal sealed class Connector
 
         IsDisposed = true;
         StopConnecting(cause: null);
-        _loop.When(_transport.DisposeAsync().AsTask(), CloseTimeout, "SignalR", _ => _stopped.SetResult());
+        _loop.When(Transport.DisposeAsync().AsTask(), CloseTimeout, "SignalR", _ => _stopped.SetResult());
         return _stopped.Task;
     }
 
@@ -108,8 +191,18 @@ internal sealed class Connector
         Status = PresenceConnectionStatus.Stopped;
     }
 
-    private void OnClosingNotice(HubException notice)
+    private void OnLogin(IHubTransport source, string? place)
     {
+        _loginTransport = source;
+        if (StoppedBy is null)
+            _identity.SetPlace(place);
+    }
+
+    private void OnClosingNotice(IHubTransport source, HubException notice)
+    {
+        if (source != Transport || HasSuccessor)
+            return;
+
         _closingNotice.TrySetResult(notice);
         if (!ErrorPolicy.StopsClient(notice) || Status == PresenceConnectionStatus.Stopped)
             return;
@@ -117,7 +210,8 @@ internal sealed class Connector
         // Disconnecting also cancels SignalR's automatic reconnect.
         Error = StoppedBy = notice;
         StopConnecting(notice);
-        _transport.Disconnect();
+        _identity.BeginLogin();
+        Transport.Disconnect();
         StoppedByServer?.Invoke(notice);
         Disconnected?.Invoke(notice);
     }
@@ -128,40 +222,39 @@ internal sealed class Connector
         (_reconnectTimer, _closingNotice) = (null, new());
         AttemptStarting?.Invoke();
         var run = _run.Token;
+        Open(Transport, OnOpened, cancellationToken);
 
-        // SignalR has no timeout for opening a WebSocket, and ignores cancellation while the token callback runs.
-        var attempt = CancellationTokenSource.CreateLinkedTokenSource(run, cancellationToken);
-        var opened = _transport.ConnectAsync(attempt.Token).WaitAsync(attempt.Token);
-        _loop.When(opened, ConnectTimeout, "The server", error =>
+        void OnOpened(Task<Exception?>? closed, Exception? error)
         {
-            if (error is not null)
-                attempt.Cancel();
-            attempt.Dispose();
-
             if (run.IsCancellationRequested)
             {
                 _ = StoppedBy is null ? result?.TrySetCanceled() : result?.TrySetException(StoppedBy);
             }
             else if (error is null)
             {
-                BeginSession(opened.Result);
+                BeginSession(closed!);
+                Connected?.Invoke();
                 result?.SetResult();
             }
             else if (result is null)
             {
                 ScheduleReconnect(error, _loop.Backoff(_failures++));
             }
+            else if (ErrorPolicy.IsNotAdmitted(error) && _loop.Now - _startedAt < ConnectTimeout)
+            {
+                _loop.After(_loop.Backoff(Math.Min(_failures++, RetryDelay.QuickAttemptMax)), () => Connect(result, cancellationToken));
+            }
             else
             {
                 (Status, Error) = (PresenceConnectionStatus.Stopped, error);
                 result.SetException(error);
             }
-        });
+        }
     }
 
     private void BeginSession(Task<Exception?> closed)
     {
-        var session = Session = new HubSession(_loop, _transport, Reconnect);
+        var session = Session = new HubSession(_loop, Transport, Reconnect);
         (_closed, Status, Error) = (closed, PresenceConnectionStatus.Connected, null);
         _loop.When(closed, _ =>
         {
@@ -172,14 +265,14 @@ internal sealed class Connector
         // Without these calls, the server closes the connection instead of sending a notice, and a slow topic delays the others. Older
         // servers ignore them.
         _loop.When(
-            Task.WhenAll(_transport.SendAsync("EnablePresenceNotices"), _transport.SendAsync("EnableConcurrentPresenceCalls")),
+            Task.WhenAll(Transport.SendAsync("EnablePresenceNotices"), Transport.SendAsync("EnableConcurrentPresenceCalls")),
             error =>
             {
                 if (error is not null && Session == session)
                     Reconnect(error);
             }
         );
-        Connected?.Invoke();
+        SessionStarted?.Invoke();
     }
 
     /// <returns>Whether the connection lasted long enough to reset the backoff.</returns>
@@ -194,6 +287,7 @@ internal sealed class Connector
 
     private void OnClosed(Exception? error, bool wasStable, CancellationToken run)
     {
+        _loginTransport = null;
         if (wasStable)
             (_failures, _signedOut) = (0, null);
 

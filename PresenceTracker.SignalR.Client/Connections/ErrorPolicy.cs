@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.SignalR;
 
 namespace PresenceTracker.SignalR.Client.Connections;
@@ -36,6 +37,9 @@ internal static class ErrorPolicy
 
     /// <summary>Whether the client must stay disconnected. If it reconnected, two logins would keep replacing each other.</summary>
     public static bool StopsClient(HubException closing) => closing.GetErrorCode() == PresenceErrorCodes.Replaced;
+
+    /// <summary>Whether a connection attempt was rejected with HTTP 503. For a WebSocket, only the message has the status.</summary>
+    public static bool IsNotAdmitted(Exception error) => Regex.IsMatch(error.Message, @"[ ']503\b");
 
     /// <summary>Whether only a new token can help.</summary>
     public static bool NeedsToken(string? code) => code is PresenceErrorCodes.Unauthenticated or PresenceErrorCodes.TokenExpired;

@@ -1,8 +1,10 @@
+using Microsoft.Extensions.Logging;
+
 namespace PresenceTracker.SignalR.Client.Connections;
 
 /// <summary>Calls the application's event handlers one at a time and in order, outside the client's lock. Thread-safe.</summary>
 /// <param name="context">Where handlers run; null for the thread pool.</param>
-internal sealed class EventQueue(SynchronizationContext? context)
+internal sealed class EventQueue(SynchronizationContext? context, ILogger? logger = null)
 {
     /// <summary>From this many waiting events on, messages are dropped, and other events are merged.</summary>
     public const int BacklogMax = 10_000;
@@ -54,6 +56,13 @@ internal sealed class EventQueue(SynchronizationContext? context)
         }
     }
 
+    /// <summary>Queues a log message like an event, because the logger is the application's code too.</summary>
+    public void Log(Action<ILogger> write)
+    {
+        if (logger is not null)
+            Enqueue(() => write(logger), mergeKey: logger);
+    }
+
     public void Report(Exception error) => Enqueue(() => OnHandlerFailed(error));
 
     private static void ReportAsUnobserved(Exception error) => _ = Task.FromException(error);
@@ -62,6 +71,8 @@ internal sealed class EventQueue(SynchronizationContext? context)
     {
         try
         {
+            if (HandlerFailed is null)
+                logger?.HandlerFailed(error);
             (HandlerFailed ?? ReportAsUnobserved)(error);
         }
         catch (Exception secondError)

@@ -16,12 +16,24 @@ internal sealed class HubSession(ClientLoop loop, IHubTransport transport, Actio
     // Longer than the server waits for its authorizer, so that a check that hangs fails only its own topic.
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(35);
 
+    // A check gets more time if it may have to wait behind earlier calls.
+    private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan BusyCheckTimeout = TimeSpan.FromSeconds(10);
+
     private readonly HashSet<TaskCompletionSource<JsonElement>> _awaitedCalls = [];
     private int _callsInFlight;
     private IDisposable? _replyTimer;
     private bool _hasEnded;
 
     public TimeSpan StartedAt { get; } = loop.Now;
+
+    public bool IsIdle => _callsInFlight == 0;
+
+    /// <summary>Checks that a hub responds to calls. The callback receives null if it does.</summary>
+    public static void Check(ClientLoop loop, IHubTransport transport, bool mayBeBusy, Action<Exception?> done) =>
+        loop.When(transport.InvokeAsync(ProbeMethod, []), mayBeBusy ? BusyCheckTimeout : CheckTimeout, "The server", error =>
+            done(error is not null && AsRejection(error, ProbeMethod) is null ? error : null)
+        );
 
     public static InvalidOperationException ConnectionLost(Exception? cause = null) =>
         new("The connection was lost before the server responded.", cause);
@@ -43,7 +55,7 @@ internal sealed class HubSession(ClientLoop loop, IHubTransport transport, Actio
             RestartReplyTimer();
             if (error is null)
                 accepted(reply.Result);
-            else if (AsRejection(error, method) is { } rejection)
+            else if (AsRejection(error, method) is { } rejection && rejection.GetErrorCode() != PresenceErrorCodes.Superseded)
                 rejected(rejection);
             else
                 drop(error);

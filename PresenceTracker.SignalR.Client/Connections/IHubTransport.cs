@@ -17,6 +17,12 @@ internal interface IHubTransport : IAsyncDisposable
     /// <summary>The callback that supplies the token for each connection attempt; null if there is none.</summary>
     Func<Task<string?>>? TokenProvider { get; set; }
 
+    /// <summary>Creates another transport for the same URL; null if the client cannot, and so cannot move.</summary>
+    Func<IHubTransport>? CreateNext => null;
+
+    /// <summary>Makes every later connection carry the client's ID.</summary>
+    void Identify(ClientIdentity identity) { }
+
     /// <summary>Handles a server event. Events arrive in order, but replies and the close of the connection can overtake them.</summary>
     void On(string name, int argumentCount, Action<JsonElement[]> handler);
 

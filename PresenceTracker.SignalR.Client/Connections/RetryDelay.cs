@@ -7,6 +7,9 @@ namespace PresenceTracker.SignalR.Client.Connections;
 /// </summary>
 internal static class RetryDelay
 {
+    /// <summary>The attempt whose limit is two seconds. Retries that have a deadline stay at it.</summary>
+    public const int QuickAttemptMax = 2;
+
     private static readonly TimeSpan FirstMax = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan Max = TimeSpan.FromSeconds(10);
 

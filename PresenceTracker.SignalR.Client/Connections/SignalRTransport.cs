@@ -18,11 +18,17 @@ internal sealed class SignalRTransport : IHubTransport
     private readonly HttpConnectionOptions? _http;
     private readonly EventReceiver? _events;
     private readonly bool _usesMessagePack;
+    private ClientIdentity? _identity;
+    private IdentifyingConnectionFactory? _factory;
     private volatile TaskCompletionSource<Exception?>? _closed;
 
     // Null while connecting, and always with SkipNegotiation.
     private volatile string? _connectionId;
     private volatile Task _stopped = Task.CompletedTask;
+
+    /// <summary>Creates a transport that owns its connections.</summary>
+    public SignalRTransport(Func<HubConnection> build)
+        : this(build(), isShared: false) => CreateNext = () => new SignalRTransport(build);
 
     public SignalRTransport(HubConnection connection, bool isShared = true)
     {
@@ -53,6 +59,8 @@ internal sealed class SignalRTransport : IHubTransport
 
     public bool IsShared { get; }
 
+    public Func<IHubTransport>? CreateNext { get; }
+
     public JsonSerializerOptions? JsonOptions { get; }
 
     // Neither the application's callback nor SignalR's continuation may run on a thread that holds the client's lock: both can block.
@@ -63,6 +71,12 @@ internal sealed class SignalRTransport : IHubTransport
     }
 
     private Type ReceivedType => _usesMessagePack ? typeof(object) : typeof(JsonElement);
+
+    public void Identify(ClientIdentity identity) =>
+        (_identity, _factory) = (
+            identity,
+            IdentifyingConnectionFactory.TryInstall(_connection, _http, identity, canMove: CreateNext is not null)
+        );
 
     public void On(string name, int argumentCount, Action<JsonElement[]> handler)
     {
@@ -121,6 +135,8 @@ internal sealed class SignalRTransport : IHubTransport
                 await _connection.StartAsync(cancellationToken).ConfigureAwait(false);
             _events?.OnNewConnection();
             _connectionId = _connection.ConnectionId;
+            if (_factory is not { WasUsed: true } && _identity is not null)
+                await _connection.SendAsync("IdentifyPresenceClient", _identity.NextAttempt(), cancellationToken).ConfigureAwait(false);
             return closed.Task;
         }
     }

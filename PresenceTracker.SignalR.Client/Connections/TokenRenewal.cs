@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.SignalR;
 namespace PresenceTracker.SignalR.Client.Connections;
 
 /// <summary>
-/// Calls the application's token callback with a timeout, and renews the token on the open connection before it expires. The server
+/// Supplies the token for each connection attempt, and renews the token on the open connection before it expires. The server
 /// reports the remaining lifetime, so the client neither parses tokens nor relies on its wall clock. Used only within the
 /// <see cref="ClientLoop"/>.
 /// </summary>
@@ -12,7 +12,6 @@ internal sealed class TokenRenewal
 {
     private const string Method = "RenewPresenceToken";
 
-    private static readonly TimeSpan CallbackTimeout = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan LeadTimeMax = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan IntervalMin = TimeSpan.FromSeconds(1);
 
@@ -24,8 +23,11 @@ internal sealed class TokenRenewal
 
     private readonly ClientLoop _loop;
     private readonly Connector _connector;
-    private readonly Func<Task<string?>>? _provider;
+    private readonly TokenSource? _source;
     private string? _current;
+
+    // The token of the latest connection attempt.
+    private string? _attempted;
 
     // A new token that could not be used on the open connection. It saves the next connection attempt a call of the callback.
     private string? _prefetched;
@@ -43,9 +45,13 @@ internal sealed class TokenRenewal
 
     public TokenRenewal(ClientLoop loop, Connector connector, IHubTransport transport)
     {
-        (_loop, _connector, _provider) = (loop, connector, transport.TokenProvider);
-        if (_provider is not null)
-            transport.TokenProvider = () => loop.Run(TokenForConnection);
+        (_loop, _connector) = (loop, connector);
+        if (transport.TokenProvider is { } provider)
+        {
+            _source = new TokenSource(loop, provider);
+            connector.ForEachTransport(each => each.TokenProvider = () => loop.Run(() => TokenFor(each)));
+            connector.StoppedByServer += _ => _source.DiscardLateTokens();
+        }
 
         var attempts = 0;
         connector.AttemptStarting += () =>
@@ -55,7 +61,7 @@ internal sealed class TokenRenewal
                 _prefetched = null;
             _urgency = Urgency.Routine;
         };
-        connector.Connected += () =>
+        connector.SessionStarted += () =>
         {
             attempts = 0;
             OnConnected();
@@ -80,10 +86,15 @@ internal sealed class TokenRenewal
         Required,
     }
 
+    /// <summary>Whether the token of the latest connection attempt is older than one that was requested or accepted since.</summary>
+    public bool IsAttemptOutdated { get; private set; }
+
     /// <summary>Gets a token now, at the application's request.</summary>
     public Task RenewNow()
     {
         (_urgency, _prefetched) = (Urgency.Required, null);
+        IsAttemptOutdated = _source is not null;
+        _source?.DiscardLateTokens();
         if (_connector.Session is null)
             return Task.CompletedTask;
 
@@ -119,31 +130,23 @@ internal sealed class TokenRenewal
 
     private static TimeSpan Min(TimeSpan first, TimeSpan second) => first < second ? first : second;
 
-    private Task<string?> TokenForConnection()
+    private Task<string?> TokenFor(IHubTransport transport)
     {
-        if (_prefetched is not null)
-            return Task.FromResult<string?>(_current = _prefetched);
+        // SignalR also needs tokens for the HTTP requests of an open connection. The next renewal must still send such a token.
+        var isAttempt = _connector.Session is null || transport != _connector.Transport;
+        IsAttemptOutdated &= !isAttempt;
+        if (_prefetched is not null && _connector.Session is null)
+            return Task.FromResult<string?>(_attempted = _prefetched);
 
         var result = new TaskCompletionSource<string?>();
-        Fetch(token => result.SetResult(_current = token), result.SetException);
+        _source!.Fetch(token => result.SetResult(isAttempt ? _attempted = token : token), result.SetException);
         return result.Task;
-    }
-
-    private void Fetch(Action<string?> fetched, Action<Exception> failed)
-    {
-        var token = _provider!();
-        _loop.When(token, CallbackTimeout, "The access token provider", error =>
-        {
-            if (error is null)
-                fetched(token.Result);
-            else
-                failed(error);
-        });
     }
 
     private void OnConnected()
     {
-        (_isSupported, _prefetched, _expiresAt, _failures) = (_provider is not null, null, null, 0);
+        _current = _attempted;
+        (_isSupported, _prefetched, _expiresAt, _failures) = (_source is not null, null, null, 0);
         if (_urgency == Urgency.Required)
             _loop.Post(Renew);
         else if (_isSupported)
@@ -163,7 +166,7 @@ internal sealed class TokenRenewal
         }
 
         _isRenewing = true;
-        Fetch(UnlessCancelled<string?>(OnFetched), UnlessCancelled<Exception>(OnFailed));
+        _source!.Fetch(UnlessCancelled<string?>(OnFetched), UnlessCancelled<Exception>(OnFailed));
     }
 
     private void OnFetched(string? token)
@@ -197,7 +200,7 @@ internal sealed class TokenRenewal
         if (token is null)
             return;
 
-        (_current, _urgency, _failures) = (token, Urgency.Routine, 0);
+        (_current, _urgency, _failures, IsAttemptOutdated) = (token, Urgency.Routine, 0, true);
         Complete();
         Renewed?.Invoke();
     }

@@ -28,8 +28,11 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
     private bool _hasFirstFrame;
     private IDisposable? _firstFrameTimer;
     private IDisposable? _intervalTimer;
+    private bool _isLive;
     private bool _hasNewData;
-    private (bool IsLive, HubException? Error, PresenceSubscriptionStatus? Status) _published;
+    private (bool IsActive, HubException? Error, PresenceSubscriptionStatus? Status) _published;
+
+    public override string Subject => Desired?.Topic is { } topic ? $"a view of {topic}" : "a view";
 
     public string Id => id;
 
@@ -39,8 +42,8 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
     /// <summary>The latest result, which can belong to an earlier query or connection.</summary>
     public ViewData? Data { get; private set; }
 
-    /// <summary>Whether the server is keeping <see cref="Data"/> up to date.</summary>
-    public bool IsLive { get; private set; }
+    /// <summary>Whether the server is keeping <see cref="Data"/> up to date, or a move is restoring that.</summary>
+    public bool IsActive { get; private set; }
 
     public Retry Retry { get; } = new(reconciler);
 
@@ -74,7 +77,8 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
         if (reconciler.Connector.StoppedBy is not null)
             Data = null;
 
-        var current = (IsLive, Retry.ReportedError, Retry.Status);
+        IsActive = _isLive || (IsActive && Data is not null && Desired is not null && reconciler.KeepActive());
+        var current = (IsActive, Retry.ReportedError, Retry.Status);
         if (!_hasNewData && current == _published)
             return;
 
@@ -84,7 +88,7 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
 
     public override void Reset()
     {
-        (_confirmed, _mustResend, IsLive) = (null, false, false);
+        (_confirmed, _mustResend, _isLive) = (null, false, false);
         StopWaitingForFirstFrame();
     }
 
@@ -95,11 +99,11 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
         // The first frame can arrive before or after the reply. Without a query, the frame is from an earlier connection.
         if (ViewData.IsReset(frame) && (InFlight is null ? _confirmed : _sent) is { } query)
         {
-            (Data, IsLive, _hasFirstFrame) = (new ViewData(query), true, true);
+            (Data, _isLive, _hasFirstFrame) = (new ViewData(query), true, true);
             StopWaitingForFirstFrame();
         }
 
-        if (!IsLive)
+        if (!_isLive)
             return;
 
         Data!.Apply(frame, reconciler.Json.Options);
@@ -110,7 +114,7 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
     /// <summary>The server has closed the view, for example because the user has lost access.</summary>
     public void OnClosed(HubException error)
     {
-        (Data, IsLive, _mustResend, _wasClosedDuringCall) = (null, false, true, true);
+        (Data, _isLive, _mustResend, _wasClosedDuringCall) = (null, false, true, true);
         StopWaitingForFirstFrame();
         if (Desired is not null)
             Retry.Fail(error, mayReconnect: ErrorPolicy.NeedsToken(error.GetErrorCode()));
@@ -148,10 +152,10 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
         void OnRejected(HubException error)
         {
             // The server keeps the previous query, so a reset that arrived during this call belongs to that one.
-            if (IsLive && _confirmed is not null)
+            if (_isLive && _confirmed is not null)
                 Data!.Query = _confirmed;
             else
-                (Data, IsLive) = (null, false);
+                (Data, _isLive) = (null, false);
             _hasNewData = true;
 
             if (query == Desired || ErrorPolicy.IsTransient(error))

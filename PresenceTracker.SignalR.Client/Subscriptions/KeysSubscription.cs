@@ -17,6 +17,7 @@ internal sealed class KeysSubscription : Subscription
     // With SubscribeKeys, the rejected keys that are left out of the list, least recently tried first.
     private readonly List<string> _omitted = [];
     private ImmutableSortedSet<string> _desired = NoKeys;
+    private ImmutableSortedSet<string>? _shownAsActive;
     private bool _mustSend;
 
     // A list that is being sent in several calls, and the index at which the next call continues.
@@ -36,6 +37,8 @@ internal sealed class KeysSubscription : Subscription
         (_reconciler, _retry) = (reconciler, new Retry(reconciler));
         Friends = new FriendsList(reconciler);
     }
+
+    public override string Subject => "the friends list";
 
     public FriendsList Friends { get; }
 
@@ -69,13 +72,15 @@ internal sealed class KeysSubscription : Subscription
             Rejected = NoKeys;
         }
 
+        var isActive = isConfirmed || (_shownAsActive == _desired && _retry.Error is null && _reconciler.KeepActive());
+        _shownAsActive = isActive ? _desired : null;
         if (_reconciler.Connector.IsDisposed)
             Friends.SetStatus(PresenceSubscriptionStatus.Ended, error: null);
         else if (_desired.IsEmpty)
             Friends.SetStatus(PresenceSubscriptionStatus.Idle, error: null);
         else
             Friends.SetStatus(
-                _retry.Status ?? (isConfirmed ? PresenceSubscriptionStatus.Active : PresenceSubscriptionStatus.Pending),
+                _retry.Status ?? (isActive ? PresenceSubscriptionStatus.Active : PresenceSubscriptionStatus.Pending),
                 _retry.ReportedError
             );
     }
@@ -117,6 +122,7 @@ internal sealed class KeysSubscription : Subscription
 
         var errors = Rejected.Select(key => HubExceptionExtensions.FromNotice(notices.GetProperty(key)));
         var error = errors.FirstOrDefault(error => ErrorPolicy.RecoveryFrom(error) != Recovery.None) ?? errors.First();
+        _reconciler.LogRejection("WatchPresenceKeys", Subject, error);
         Fail(error, affectsAllKeys: Rejected.Count == _desired.Count);
     }
 

@@ -5,19 +5,22 @@ using PresenceTracker.SignalR.Client.Connections;
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>
-/// After every change, sends the calls that bring the server closer to the desired state of all subscriptions. It also routes the server's
-/// events to them. Used only within the <see cref="ClientLoop"/>.
+/// After every change, sends the calls that bring the server closer to the desired state of all subscriptions.
+/// Used only within the <see cref="ClientLoop"/>.
 /// </summary>
 internal sealed class Reconciler
 {
     private readonly Dictionary<string, TopicSubscription> _topics = new(StringComparer.Ordinal);
     private readonly List<Subscription> _subscriptions = [];
+    private bool _isAnyKeptActive;
     private int _removalsAccepted;
 
-    public Reconciler(ClientLoop loop, IHubTransport transport, ClientJson json)
+    public Reconciler(ClientLoop loop, IHubTransport transport, ClientJson json, ClientIdentity identity)
     {
         (Loop, Json) = (loop, json);
-        Connector = new Connector(loop, transport);
+        Connector = new Connector(loop, transport, identity);
+        Inbox = new MessageInbox((topic, message) => _topics.GetValueOrDefault(topic)?.OnMessage(message), OnMessagesMissed);
+        Mover = new Mover(this);
         Tokens = new TokenRenewal(loop, Connector, transport);
         Keys = new KeysSubscription(this);
         _subscriptions.Add(Keys);
@@ -25,10 +28,10 @@ internal sealed class Reconciler
 
         loop.Changed += Reconcile;
         Connector.SessionEnded += Reset;
-        Connector.Connected += RetryNow;
+        Connector.SessionStarted += RetryNow;
         Connector.StoppedByServer += EndRooms;
         Tokens.Renewed += RetryNow;
-        RouteEvents(transport);
+        Connector.ForEachTransport(each => new EventRouter(this, each).Start());
     }
 
     public ClientLoop Loop { get; }
@@ -42,6 +45,21 @@ internal sealed class Reconciler
     public KeysSubscription Keys { get; }
 
     public ViewRegistry Views { get; }
+
+    public MessageInbox Inbox { get; }
+
+    public Mover Mover { get; }
+
+    public IReadOnlyDictionary<string, TopicSubscription> Topics => _topics;
+
+    /// <summary>Whether a subscription that was active, and now waits for the server, stays active. If so, the move waits for it.</summary>
+    public bool KeepActive() => _isAnyKeptActive = Mover.Stage == MoveStage.Restoring;
+
+    public void LogRejection(string method, string subject, HubException error)
+    {
+        var code = error.GetErrorCode();
+        Loop.Events.Log(logger => logger.Rejected(method, subject, code, error.Message));
+    }
 
     /// <summary>Returns the topic's subscription, which all rooms share. It is discarded when nothing uses it any more.</summary>
     public TopicSubscription GetOrAddTopic(string topic)
@@ -72,6 +90,7 @@ internal sealed class Reconciler
 
     private void Reconcile()
     {
+        _isAnyKeptActive = false;
         var plans = _subscriptions.ConvertAll(subscription => (Subscription: subscription, Step: NextStepOf(subscription)));
         if (!plans.Exists(plan => plan.Step?.Kind == StepKind.Removal))
             _subscriptions.ForEach(subscription => subscription.WaitsForRemovals = false);
@@ -84,9 +103,11 @@ internal sealed class Reconciler
                 RemoveIfUnused(subscription);
 
             var mustWait = step?.Kind == StepKind.Removal ? isAdding && MustOutlastAdditions(subscription) : subscription.WaitsForRemovals;
-            if (step is not null && subscription.InFlight is null && !mustWait)
+            if (step is not null && subscription.InFlight is null && !mustWait && Mover.Stage != MoveStage.Pausing)
                 Send(subscription, step);
         }
+
+        Mover.Advance(isRestored: !isAdding && !_isAnyKeptActive);
     }
 
     // A user who switches rooms must never be in no room, or friends would see them go offline. A view is kept until its successor is open.
@@ -123,6 +144,8 @@ internal sealed class Reconciler
 
         void OnRejected(HubException error)
         {
+            LogRejection(step.Method, subscription.Subject, error);
+
             // A limit or an authorizer may allow the new room only after the old one has been left.
             subscription.WaitsForRemovals =
                 step is { Kind: StepKind.Addition, IsOptional: false }
@@ -144,56 +167,10 @@ internal sealed class Reconciler
 
     private void RetryNow() => _subscriptions.ForEach(subscription => subscription.RetryNow());
 
-    private void RouteEvents(IHubTransport transport)
-    {
-        OnTopicData("presence_state", (topic, state) => topic.Members.ApplyState(state));
-        OnTopicData("presence_diff", (topic, diff) => topic.Members.ApplyDiff(diff));
-        OnTopicData("presence_count", (topic, count) => topic.Members.ApplyCount(count));
-        OnTopicData("presence_message", (topic, message) => topic.OnMessage(message));
-        On("presence_missed", 1, arguments => Find(arguments[0])?.OnMessagesMissed());
-        On("presence_update_rejected", 2, arguments => Find(arguments[0])?.OnUpdateRejected());
-        On("keys_state", 1, arguments => Keys.OnState(arguments[0]));
-        On("keys_diff", 1, arguments => Keys.OnDiff(arguments[0]));
-        On("presence_keys_rejected", 1, arguments => Keys.OnKeysRejected(arguments[0]));
-        On("presence_ended", 2, arguments =>
+    private void OnMessagesMissed(string? name) =>
+        Loop.Post(() =>
         {
-            var error = HubExceptionExtensions.FromNotice(arguments[1]);
-            if (arguments[0].ValueKind == JsonValueKind.Null)
-                Keys.OnEnded(error);
-            else
-                Find(arguments[0])?.OnEnded(error);
+            foreach (var topic in _topics.Values.Where(topic => name is null || topic.Topic == name))
+                topic.OnMessagesMissed();
         });
-        On("presence_view_closed", 2, arguments => FindView(arguments[0])?.OnClosed(HubExceptionExtensions.FromNotice(arguments[1])));
-        transport.On("presence_view", 2, arguments =>
-        {
-            // Only the first frame of a query can cause a call, so the others skip the pass over all subscriptions.
-            if (ViewData.IsReset(arguments[1]))
-            {
-                Loop.Post(() => FindView(arguments[0])?.OnFrame(arguments[1]));
-                return;
-            }
-
-            lock (Loop.Gate)
-                FindView(arguments[0])?.OnFrame(arguments[1]);
-        });
-
-        HubViewSubscription? FindView(JsonElement id) => Views.Find(id.GetString()!);
-
-        TopicSubscription? Find(JsonElement topic) => _topics.GetValueOrDefault(topic.GetString()!);
-
-        void On(string name, int argumentCount, Action<JsonElement[]> handle) =>
-            transport.On(name, argumentCount, arguments => Loop.Post(() => handle(arguments)));
-
-        // These events are frequent and never cause a call, so they skip the pass over all subscriptions.
-        void OnTopicData(string name, Action<TopicSubscription, JsonElement> handle) => transport.On(name, 2, arguments =>
-            {
-                lock (Loop.Gate)
-                {
-                    if (Find(arguments[0]) is not { } topic)
-                        return;
-                    handle(topic, arguments[1]);
-                    topic.PublishToRooms();
-                }
-            });
-    }
 }

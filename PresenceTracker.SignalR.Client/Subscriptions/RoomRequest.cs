@@ -12,6 +12,7 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room)
     private readonly TaskCompletionSource _entered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private IDisposable? _firstSnapshotTimer;
     private RoomState? _shown;
+    private bool _isActive;
     private bool _wasRevoked;
 
     public PresenceRoom Room => room;
@@ -40,6 +41,9 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room)
     /// <summary>Whether to report missed messages as soon as delivery has resumed.</summary>
     public bool HasMessageGap { get; set; }
 
+    /// <summary>Messages can arrive before the request is confirmed. A gap after them must be reported too.</summary>
+    public bool HasReceivedMessage { get; set; }
+
     public Retry Retry { get; } = new(reconciler);
 
     /// <summary>Whether the current connection has what this room wants.</summary>
@@ -52,6 +56,8 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room)
 
     /// <summary>The result of the join or watch call.</summary>
     public Task Entered => _entered.Task;
+
+    public void MarkGap() => HasMessageGap |= WasEverConfirmed || HasReceivedMessage;
 
     public void Confirm()
     {
@@ -75,8 +81,9 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room)
             _shown = members.State;
         }
 
+        _isActive = IsUpToDate || (_isActive && failure.Status is null && reconciler.KeepActive());
         room.SetStatus(
-            failure.Status ?? (IsUpToDate ? PresenceSubscriptionStatus.Active : PresenceSubscriptionStatus.Pending),
+            failure.Status ?? (_isActive ? PresenceSubscriptionStatus.Active : PresenceSubscriptionStatus.Pending),
             failure.ReportedError
         );
         if (IsUpToDate)
@@ -90,7 +97,7 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room)
         // A rejected rejoin suggests that the connection was opened with an expired token. A revocation happens with a valid one.
         _wasRevoked |= isRevoked;
         Retry.Fail(error, mayReconnect: WasEverConfirmed && (!_wasRevoked || ErrorPolicy.NeedsToken(error.GetErrorCode())));
-        HasMessageGap |= WasEverConfirmed;
+        MarkGap();
         room.RaiseRefused(error);
     }
 

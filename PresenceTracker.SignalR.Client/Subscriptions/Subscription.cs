@@ -8,6 +8,9 @@ namespace PresenceTracker.SignalR.Client.Subscriptions;
 /// </summary>
 internal abstract class Subscription
 {
+    /// <summary>Names the subscription in the log.</summary>
+    public abstract string Subject { get; }
+
     public Step? InFlight { get; set; }
 
     /// <summary>Whether a rejected addition is to be repeated after the pending removals of other subscriptions.</summary>

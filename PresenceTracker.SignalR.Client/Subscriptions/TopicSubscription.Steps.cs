@@ -118,6 +118,7 @@ internal sealed partial class TopicSubscription
 
         void OnAccepted()
         {
+            reconciler.Connector.OnJoined();
             _presence = presence;
             _feed =
                 !hasFeed ? Feed.None
@@ -249,11 +250,12 @@ internal sealed partial class TopicSubscription
         }
     }
 
-    private void OnUnsubscribed(bool? isListening)
+    private void OnUnsubscribed(bool? isListening, bool hasGap = true)
     {
         (_feed, _presence, _isListening, _isServerStateUnknown, _listensAfterJoin) = (Feed.None, null, isListening, false, false);
         _listenRetry.Clear();
-        _requests.ForEach(request => request.HasMessageGap |= request.WasEverConfirmed);
+        if (hasGap)
+            _requests.ForEach(request => request.MarkGap());
     }
 
     /// <summary>Ends the requests whose first join or watch is being awaited, and schedules a retry for the others.</summary>

@@ -15,11 +15,17 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
     private readonly Queue<(object?[] Arguments, TaskCompletionSource<JsonElement> Result)> _waitingSends = [];
     private TaskCompletionSource? _left;
 
+    // The presence on the old connection of a move.
+    private (string? Key, MetaVersion Meta)? _previousPresence;
+    private bool _isLeavingPrevious;
+
     public string Topic => topic;
+
+    public override string Subject => topic;
 
     public TopicMembers Members { get; } = new(reconciler.Json.Options);
 
-    public bool IsUnused => _requests.Count == 0 && !_removalRetry.IsBlocked;
+    public bool IsUnused => _requests.Count == 0 && _waitingSends.Count == 0 && !_isLeavingPrevious && !_removalRetry.IsBlocked;
 
     /// <summary>The key under which the server lists this client, and whether that is to stay so. Null if it is not listed.</summary>
     public (string? Key, bool IsKept)? Listing =>
@@ -94,6 +100,8 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
 
     public override void Publish(Step? next)
     {
+        LeavePreviousIfUnwanted();
+
         // Settled means that only updates remain. A join or a listener may be waiting behind an update that is in flight.
         var isSettled = (InFlight?.Kind == StepKind.Update ? Plan() : next) is null or { Kind: StepKind.Update };
         foreach (var request in _requests)
@@ -114,10 +122,10 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
             _updateRetry.Clear();
         PublishToRooms();
 
-        while (isSettled && _waitingSends.TryDequeue(out var send))
+        while (isSettled && !reconciler.Mover.HoldsSends && _waitingSends.TryDequeue(out var send))
             reconciler.RequireSession().Invoke("SendToTopic", send.Arguments, send.Result);
 
-        if (InFlight is null && next?.Kind != StepKind.Removal && !_removalRetry.IsBlocked)
+        if (InFlight is null && !_isLeavingPrevious && next?.Kind != StepKind.Removal && !_removalRetry.IsBlocked)
         {
             _left?.SetResult();
             _left = null;
@@ -139,11 +147,13 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
 
     public override void Reset()
     {
-        OnUnsubscribed(isListening: false);
+        _previousPresence = _presence;
+        var isMoving = reconciler.Mover.Stage == MoveStage.Restoring;
+        OnUnsubscribed(isListening: false, hasGap: !isMoving || _isListening != true);
         Members.Reset();
         _removalRetry.Clear();
         _requests.ForEach(request => request.IsAnonymous = false);
-        while (_waitingSends.TryDequeue(out var send))
+        while (!isMoving && _waitingSends.TryDequeue(out var send))
             send.Result.SetException(HubSession.ConnectionLost());
     }
 
@@ -164,7 +174,16 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
             Options = reconciler.Json.Options,
         };
         foreach (var request in _requests.Where(request => request.WantsMessages && !request.Retry.IsBlocked))
+        {
+            request.HasReceivedMessage = true;
             request.Room.RaiseMessage(message);
+        }
+    }
+
+    public void MarkGapUnlessListening()
+    {
+        if (_isListening != true)
+            _requests.ForEach(request => request.MarkGap());
     }
 
     public void OnMessagesMissed() => _requests.ForEach(request => request.HasMessageGap = true);
@@ -181,14 +200,43 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
     {
         _isServerStateUnknown = reconciler.Connector.Session is not null;
         if (error.GetErrorCode() == PresenceErrorCodes.Disconnected)
-        {
-            // An operator has removed the presence, and a rejoin would undo that.
-            _requests.FindAll(request => request.WantsPresence).ForEach(request => request.EndByRemoval(error));
-            _requests.RemoveAll(request => request.WantsPresence);
-        }
+            EndByRemoval(error);
 
         foreach (var request in _requests.Where(request => request.WasEverConfirmed && !request.Retry.IsBlocked))
             request.Suspend(error, isRevoked: true);
+    }
+
+    /// <summary>The old connection of a move has lost its subscription.</summary>
+    public void OnPreviousEnded(HubException error)
+    {
+        if (error.GetErrorCode() == PresenceErrorCodes.Disconnected && _previousPresence is not null)
+            EndByRemoval(error);
+    }
+
+    // An operator has removed the presence, and a rejoin would undo that.
+    private void EndByRemoval(HubException error)
+    {
+        _requests.FindAll(request => request.WantsPresence).ForEach(request => request.EndByRemoval(error));
+        _requests.RemoveAll(request => request.WantsPresence);
+    }
+
+    // A presence that ends during a move may never reach the new connection, so the old one sends its last messages and leaves.
+    private void LeavePreviousIfUnwanted()
+    {
+        if (reconciler.Mover.Previous is not { } previous)
+        {
+            _isLeavingPrevious = false;
+            return;
+        }
+
+        if (_previousPresence is not { } old || _requests.Exists(request => request.WantsPresence && request.Key == old.Key))
+            return;
+
+        (_previousPresence, _isLeavingPrevious) = (null, true);
+        while (_waitingSends.TryDequeue(out var send))
+            previous.Invoke("SendToTopic", send.Arguments, send.Result);
+        previous.Invoke("Leave", [topic], _ => _isLeavingPrevious = false, _ => _isLeavingPrevious = false);
+        OnMessagesMissed();
     }
 
     private bool IsServed(RoomRequest request) =>

@@ -91,7 +91,8 @@ internal sealed class FeedMessage : SharedPayload
     public static FeedMessage Count(string topic, TopicCount count) => new("presence_count", topic, PresencePayload.Count(count));
 
     /// <summary><c>presence_message(topic, {name, payload, sender})</c>.</summary>
-    public static FeedMessage Message(TopicMessage message) => new("presence_message", message.Topic, PresencePayload.Message(message));
+    public static FeedMessage Message(TopicMessage message, ulong id) =>
+        new("presence_message", message.Topic, PresencePayload.Message(message, id));
 
     public static FeedMessage KeysState(IEnumerable<string> online) => new("keys_state", null, PresencePayload.Keys(online));
 

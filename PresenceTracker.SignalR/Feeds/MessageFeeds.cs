@@ -41,13 +41,13 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget, PresenceH
         tracker.Background.Observe(nameof(MessageFeeds), feed.EndAsync());
     }
 
-    private void Deliver(Feed feed, TopicMessage message)
+    private void Deliver(Feed feed, TopicMessage message, ulong id)
     {
         var sender = RevealsSender(message.Name) ? message.Sender : null;
         if (sender is not null && tracker.ListInvisible(feed.Topic).Contains(sender) && !tracker.List(feed.Topic).Contains(sender))
             return;
 
-        var shared = new SharedMessage(message);
+        var shared = new SharedMessage(message, id);
         foreach (var listener in feed.Listeners.All)
         {
             if (sender is null || !listener.Hides(sender))
@@ -61,10 +61,10 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget, PresenceH
     {
         private readonly Task<IAsyncDisposable> _subscribing;
 
-        public Feed(Tracker tracker, string topic, Action<Feed, TopicMessage> deliver)
+        public Feed(Tracker tracker, string topic, Action<Feed, TopicMessage, ulong> deliver)
         {
             Topic = topic;
-            _subscribing = tracker.HandleMessagesAsync(topic, message => deliver(this, message));
+            _subscribing = tracker.HandlePublicationsAsync(topic, (message, id) => deliver(this, message, id));
         }
 
         public string Topic { get; }

@@ -66,7 +66,7 @@ internal sealed class PresencePayload
         });
 
     /// <summary><c>{"name": text, "payload": JSON, "sender": text or null}</c>, in one line.</summary>
-    public static PresencePayload Message(TopicMessage message) =>
+    public static PresencePayload Message(TopicMessage message, ulong id = 0) =>
         new(json =>
         {
             json.WriteStartObject();
@@ -78,6 +78,8 @@ internal sealed class PresencePayload
             }
 
             json.WriteString("sender", message.Sender);
+            if (id != 0)
+                json.WriteString("id", $"{id:x}");
             json.WriteEndObject();
         });
 

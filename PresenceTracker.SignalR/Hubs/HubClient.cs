@@ -17,6 +17,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
     private readonly Tracker _tracker;
     private readonly ClientActivity? _activity = ClientActivity.Current;
     private readonly DirectUpgrade? _upgrade;
+    private bool _hasFlushed;
     private volatile bool _isClosing;
     private bool _hasInvalidUrl;
 
@@ -32,6 +33,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
         (_connection, _tracker) = (connection, tracker);
         Identity = new HubIdentity(this, credentials, sessions.Options);
         _upgrade = connection.GetHttpContext()?.Features.Get<IHttpUpgradeFeature>() as DirectUpgrade;
+        WantsMessageIds = connection.GetHttpContext()?.Request.Query.ContainsKey("presence_client") == true;
         WantsJoinTimes = bool.TryParse(connection.GetHttpContext()?.Request.Query["since"], out var wants) && wants;
         Presences = new ConnectionPresences(sessions, feeds, policy, this);
         _activity?.Live?.Session = () => Session;
@@ -48,6 +50,8 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
     public PresenceCaller Caller => Identity.Caller;
 
     public Credentials Credentials => Identity.Credentials;
+
+    public bool WantsMessageIds { get; set; }
 
     public bool WantsJoinTimes { get; }
 
@@ -100,7 +104,24 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
     }
 
     public ValueTask SendAsync(SharedMessage message) =>
-        SendAsync(message.Encoded(WireFormat.Hub, static (message, _) => FeedMessage.Message(message)));
+        SendAsync(
+            WantsMessageIds
+                ? message.EncodedWithId(FeedMessage.Message)
+                : message.Encoded(WireFormat.Hub, static (message, _) => FeedMessage.Message(message, id: 0))
+        );
+
+    public async Task FlushMessagesAsync()
+    {
+        // A move needs one flush, even if the client has used up its calls.
+        if (Interlocked.Exchange(ref _hasFlushed, true))
+            Session.Limits.TakeCall();
+        await new MessageFlush(Session.Outbox).RunAsync(_tracker);
+        if (Session.CloseReason is { } reason)
+            throw reason.ToException();
+
+        // In SignalR's .NET client, the reply can overtake the messages, and an event cannot.
+        await NotifyAsync("presence_flushed");
+    }
 
     public CopyLimiter.Reservation? ReserveWriteBuffer(FeedMessage message) =>
         ReserveWriteBuffer(message.Topic ?? "", message.Payload.Utf8.Length);

@@ -173,10 +173,15 @@ public sealed partial class HubPresence
     internal Task<string> JoinAsClientAsync(HubCallerContext connection, string topic, string? key, JsonElement? meta) =>
         CallAsync(connection, (topic, key), () => Of(connection).JoinAsync(topic, key, PresenceHub.MetaOf(meta)));
 
-    internal Task IdentifyClientAsync(HubCallerContext connection, Type hubType, string? identity) =>
-        CallAsync(connection, default, () =>
-            HubClientIds.IdentifyOpenConnectionAsync(_connections.OfAnyProtocol(connection), hubType, identity ?? "")
-        );
+    internal Task IdentifyClientAsync(HubCallerContext connection, Type hubType, string? identity) => CallAsync(connection, default, () =>
+        {
+            var client = _connections.OfAnyProtocol(connection);
+            client.WantsMessageIds = true;
+            return HubClientIds.IdentifyOpenConnectionAsync(client, hubType, identity ?? "");
+        });
+
+    internal Task FlushMessagesAsync(HubCallerContext connection) =>
+        CallAsync(connection, default, () => _connections.Of(connection).FlushMessagesAsync());
 
     internal Task WatchAsClientAsync(HubCallerContext connection, string topic) => WatchListAsync(connection, topic, CallOrigin.Client);
 

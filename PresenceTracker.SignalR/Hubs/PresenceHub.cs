@@ -102,6 +102,13 @@ public class PresenceHub(HubPresence presence) : Hub
     /// <inheritdoc cref="HubPresence.UnlistenAsync"/>
     public virtual Task UnlistenToTopic(string topic) => presence.UnlistenAsync(Context, topic);
 
+    /// <summary>
+    /// Sends <c>presence_flushed</c> after all the messages for this connection that were published before the call, on any node. A client
+    /// that is moving to another node calls it before it closes this connection. Hub filters do not see this call.
+    /// </summary>
+    [HubMethodName(MethodAliasProtocol.Prefix + nameof(FlushPresenceMessages))]
+    public Task FlushPresenceMessages() => presence.FlushMessagesAsync(Context);
+
     /// <inheritdoc cref="HubPresence.EnableNoticesAsync"/>
     public virtual Task EnablePresenceNotices() => presence.EnableNoticesAsync(Context);
 

@@ -3,7 +3,7 @@ using PresenceTracker.Messages;
 namespace PresenceTracker.SignalR.Sending;
 
 /// <summary>A topic's message on its way to the clients of this node. Each wire format is encoded once. Thread-safe.</summary>
-internal sealed class SharedMessage(TopicMessage message) : SharedPayload(message.Payload.Length + OverheadBytes)
+internal sealed class SharedMessage(TopicMessage message, ulong id = 0) : SharedPayload(message.Payload.Length + OverheadBytes)
 {
     // The objects around the payload, so that a queue of tiny messages is bounded too.
     private const int OverheadBytes = 256;
@@ -17,11 +17,17 @@ internal sealed class SharedMessage(TopicMessage message) : SharedPayload(messag
     public T Encoded<T>(WireFormat format, Func<TopicMessage, WireFormat, T> encode)
         where T : class =>
         _encodings.GetOrAdd((int)format, (Message, format, encode), static source => source.encode(source.Message, source.format));
+
+    /// <summary>The hub's encoding with the ID by which a client that changes nodes skips duplicates.</summary>
+    public T EncodedWithId<T>(Func<TopicMessage, ulong, T> encode)
+        where T : class =>
+        _encodings.GetOrAdd((int)WireFormat.HubWithId, (Message, id, encode), static source => source.encode(source.Message, source.id));
 }
 
 internal enum WireFormat
 {
     Hub,
+    HubWithId,
     EventStream,
     PhoenixV1,
     PhoenixV2,

@@ -50,7 +50,7 @@ public sealed class ReactPageTests(Chromium chromium) : IClassFixture<Chromium>
         await page.EvaluateAsync("() => setProps({ topic: 'presence:bans' })");
         await Expect(page.Locator("#users")).ToHaveTextAsync("ReservedName");
         Assert.Equal(1, sockets);
-        Assert.Empty(errors);
+        Assert.StartsWith("PresenceTracker: The subscription to \"presence:bans\" failed", Assert.Single(errors), StringComparison.Ordinal);
         await page.CloseAsync();
     }
 }

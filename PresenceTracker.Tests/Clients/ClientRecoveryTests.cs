@@ -299,6 +299,62 @@ public sealed class ClientRecoveryTests
         Assert.Equal(Active, room.Status);
     }
 
+    [Fact]
+    public void A_token_that_arrives_after_its_timeout_is_used_for_the_next_attempt()
+    {
+        var server = new SimulatedServer { TokenDelay = TimeSpan.FromSeconds(20) };
+        var client = server.CreateClient();
+
+        client.Start();
+        server.Time.Advance(seconds: 21);
+
+        Assert.Equal(PresenceConnectionStatus.Connected, client.Status);
+    }
+
+    [Fact]
+    public void ConnectNow_replaces_a_connection_only_if_it_does_not_respond()
+    {
+        var (server, client, room) = Join(new());
+        client.ConnectNow();
+        server.Time.Advance(seconds: 20);
+        Assert.Single(server.Attempts);
+
+        server.DelayNextReply(TimeSpan.FromHours(1));
+        client.ConnectNow();
+        server.Time.Advance(seconds: 5);
+
+        Assert.Equal((2, Active), (server.Attempts.Count, room.Status));
+    }
+
+    [Theory]
+    [InlineData(3, PresenceConnectionStatus.Connected)]
+    [InlineData(1000, PresenceConnectionStatus.Stopped)]
+    public async Task StartAsync_retries_for_15_seconds_while_it_is_not_admitted(int rejections, PresenceConnectionStatus status)
+    {
+        var server = new SimulatedServer { RejectedAttempts = rejections };
+        var client = server.CreateClient();
+
+        var started = client.StartAsync();
+        server.Time.Advance(seconds: 18);
+
+        await Task.WhenAny(started).InTime();
+        Assert.Equal((status, status == PresenceConnectionStatus.Stopped), (client.Status, started.Exception is not null));
+    }
+
+    [Fact]
+    public void Rejections_are_logged_with_their_topic_and_code()
+    {
+        using var log = new RecordingLoggerProvider("client");
+        var (server, _, _) = Join(new() { Logger = log.CreateLogger("client") });
+
+        server.Denied = ["lobby"];
+        _ = server.ReauthorizeAsync();
+        server.Time.Advance(seconds: 5);
+
+        Assert.Contains("The presence hub ended the subscription to lobby with Forbidden: No access to lobby.", log.EventIds.Keys);
+        Assert.Contains("The presence hub rejected Join for lobby with Forbidden: No access to lobby.", log.EventIds.Keys);
+    }
+
     private static (SimulatedServer Server, PresenceHubClient Client, PresenceRoom Room) Join(SimulatedServer server)
     {
         var client = server.CreateClient();

@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using Microsoft.AspNetCore.Http.Connections;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.Tests.Host;
 
@@ -11,6 +12,13 @@ public sealed class ClientTokenTests : WebServerTest
     [Fact]
     [Trait(Suite.Name, Suite.Integration)]
     public Task Renewals_lose_no_message_and_cause_no_leave() => RenewAsync(renewals: 3, lifetimeSeconds: 9, TimeSpan.Zero);
+
+    [LongFact]
+    public Task Renewals_over_HTTP_transports_lose_no_message_and_cause_no_leave() =>
+        Task.WhenAll(
+            RenewAsync(renewals: 4, lifetimeSeconds: 9, TimeSpan.Zero, HttpTransportType.LongPolling),
+            RenewAsync(renewals: 4, lifetimeSeconds: 9, TimeSpan.Zero, HttpTransportType.ServerSentEvents)
+        );
 
     [LongFact]
     public Task Five_renewals_of_ten_second_tokens_from_a_slow_endpoint_lose_no_message_and_cause_no_leave() =>
@@ -101,11 +109,15 @@ public sealed class ClientTokenTests : WebServerTest
         return Task.FromResult<string?>(TestJwts.Hs256(claims));
     }
 
-    private async Task RenewAsync(int renewals, int lifetimeSeconds, TimeSpan endpointDelay)
+    private static async Task RenewAsync(int renewals, int lifetimeSeconds, TimeSpan endpointDelay, HttpTransportType? transport = null)
     {
-        var host = DisposeAfterTest(await HostNode.StartAsync("--jwt-secret", TestJwts.Secret, "--leave-grace", "0s"));
+        await using var host = await HostNode.StartAsync("--jwt-secret", TestJwts.Secret, "--leave-grace", "0s");
         var tokenRequests = 0;
-        var client = DisposeAfterTest(new PresenceHubClient($"{host.Hub}", RequestTokenAsync));
+        await using var client = transport is { } only
+            ? new PresenceHubClient(
+                new HubConnectionBuilder().WithUrl(host.Hub, only, http => http.AccessTokenProvider = RequestTokenAsync).Build()
+            )
+            : new PresenceHubClient($"{host.Hub}", RequestTokenAsync);
         var room = new PresenceRoom(client, Room);
         ConcurrentQueue<int> received = [];
         ConcurrentQueue<object?> interruptions = [];

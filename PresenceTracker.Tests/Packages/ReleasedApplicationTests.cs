@@ -15,6 +15,7 @@ public sealed class ReleasedApplicationTests(PackageFolder packages) : WebServer
     // In the order in which they are called. A method that gives no access to a topic or key is accepted with every name.
     private static readonly Row[] Rows =
     [
+        new("FlushPresenceMessages", _ => [], Accepted, Accepted),
         new("EnablePresenceNotices", _ => [], Accepted, Accepted),
         new("EnableConcurrentPresenceCalls", _ => [], Accepted, Accepted),
         new("IdentifyPresenceClient", _ => ["0123456789abcdef"], Accepted, Accepted),

@@ -202,6 +202,7 @@ internal sealed class DeliveryActor : PartActor
     {
         // Publish first, because a reader may send to the node as soon as it is notified.
         _exchange.Publish(_part.Core);
+        _exchange.Barrier.OnReachabilityChanged(peer, isReachable);
         _exchange.Offer(new NodeMessage(peer, isReachable ? NodeMessageKind.Reachable : NodeMessageKind.Unreachable));
     }
 
@@ -209,9 +210,13 @@ internal sealed class DeliveryActor : PartActor
     {
         try
         {
-            var (message, channel, payload) = MessageCodec.Decode(content);
+            var (message, id, channel, payload) = MessageCodec.Decode(content);
             if (message is not null)
-                _exchange.Deliver(message);
+                _exchange.Deliver(message, id);
+            else if (channel == MessageBarrier.RequestChannel)
+                _exchange.Barrier.OnRequest(from, payload);
+            else if (channel == MessageBarrier.ReplyChannel)
+                _exchange.Barrier.OnReply(from, payload);
             else if (
                 _exchange.Channels.TryGetValue(channel, out var reader)
                 && reader.Offer(new NodeMessage(from, NodeMessageKind.Content, payload))

@@ -23,6 +23,7 @@ internal sealed class MessageExchange
         _node = node;
         Metrics = metrics;
         Groups = new LocalGroups(this);
+        Barrier = new MessageBarrier(this);
     }
 
     public static DeliveryOptions Options { get; } = new();
@@ -32,6 +33,8 @@ internal sealed class MessageExchange
     public TopicReaders Readers { get; } = new();
 
     public LocalGroups Groups { get; }
+
+    public MessageBarrier Barrier { get; }
 
     public ConcurrentDictionary<string, NodeChannel> Channels { get; } = new(StringComparer.Ordinal);
 
@@ -110,9 +113,9 @@ internal sealed class MessageExchange
     }
 
     /// <summary>Delivers a message to this node's subscribers, and counts the copies dropped because of full queues.</summary>
-    public void Deliver(TopicMessage message)
+    public void Deliver(TopicMessage message, ulong id)
     {
-        var dropped = Readers.Deliver(message.WithJsonOptions(_node.Json?.Options ?? ApplicationJson.Options));
+        var dropped = Readers.Deliver(message.WithJsonOptions(_node.Json?.Options ?? ApplicationJson.Options), id);
         if (dropped > 0)
             Metrics.MessagesUnread(dropped);
     }

@@ -23,7 +23,7 @@ public sealed class MessageSubscription : IAsyncDisposable
     private readonly MessageExchange _exchange;
     private readonly int _queueBytesMax;
     private readonly CancellationTokenRegistration _stopRegistration;
-    private readonly Action<TopicMessage>? _handle;
+    private readonly Action<TopicMessage, ulong>? _handle;
     private long _queuedBytes;
     private long _dropped;
     private bool _isDisposed;
@@ -34,7 +34,7 @@ public sealed class MessageSubscription : IAsyncDisposable
         INodeContext node,
         MessageExchange exchange,
         int queueBytesMax,
-        Action<TopicMessage>? handle = null
+        Action<TopicMessage, ulong>? handle = null
     )
     {
         (Topic, _handle) = (topic, handle);
@@ -87,11 +87,11 @@ public sealed class MessageSubscription : IAsyncDisposable
     internal Task Acknowledged { get; }
 
     /// <returns>False if the message was dropped. An empty queue accepts a message of any size.</returns>
-    internal bool Offer(TopicMessage message)
+    internal bool Offer(TopicMessage message, ulong id)
     {
         if (_handle is not null)
         {
-            _handle(message);
+            _handle(message, id);
             return true;
         }
 

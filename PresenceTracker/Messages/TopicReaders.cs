@@ -24,12 +24,12 @@ internal sealed class TopicReaders
     }
 
     /// <returns>The number of readers that dropped the message because their queue was full.</returns>
-    public int Deliver(TopicMessage message)
+    public int Deliver(TopicMessage message, ulong id)
     {
         var dropped = 0;
         foreach (var reader in _byTopic.GetValueOrDefault(message.Topic)?.All ?? [])
         {
-            if (!reader.Offer(message))
+            if (!reader.Offer(message, id))
                 dropped++;
         }
 

@@ -46,7 +46,12 @@ internal sealed class HubRoutes
         var row = PresenceMethods.ByName[method.Name];
         if (method.Name == nameof(PresenceHub.RenewPresenceToken))
             return new(row, MayOverlap: true, RenewTokenAsync);
-        if (method.Name is nameof(PresenceHub.EnableConcurrentPresenceCalls) or nameof(PresenceHub.IdentifyPresenceClient))
+        if (
+            method.Name
+            is nameof(PresenceHub.EnableConcurrentPresenceCalls)
+                or nameof(PresenceHub.IdentifyPresenceClient)
+                or nameof(PresenceHub.FlushPresenceMessages)
+        )
             return new(row, MayOverlap: false, InvokeAsync);
 
         // Code written for one call at a time can be bypassed by concurrent calls, for example if it counts a connection's rooms.

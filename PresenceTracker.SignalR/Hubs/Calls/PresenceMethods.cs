@@ -48,6 +48,7 @@ internal static class PresenceMethods
             [nameof(PresenceHub.SendToTopic)] = OfTopic,
             [nameof(PresenceHub.ListenToTopic)] = OfTopic,
             [nameof(PresenceHub.UnlistenToTopic)] = OfTopic,
+            [nameof(PresenceHub.FlushPresenceMessages)] = new(Subjects: null),
             [nameof(PresenceHub.List)] = new(arguments => [arguments[0], Subject.LargeResult]),
             [nameof(PresenceHub.SubscribeKeys)] = OfKeys,
             [nameof(PresenceHub.IsOnline)] = OfKeys,

@@ -81,6 +81,7 @@ export class ConfirmedTopic {
     async #enter(session, membership, feed) {
         const method = feed === "none" ? "TrackPresence" : "Join";
         const ref = await session.invoke(method, this.#name, membership.key, JSON.parse(membership.metaJson));
+        session.onJoined();
         this.feed = feed;
         this.membership = membership;
         return ref;

@@ -2,14 +2,16 @@ import { ConnectionLostError } from "./connection-lost-error.js";
 import { onDeadline } from "./deadline.js";
 import { RefusedError } from "./refused-error.js";
 import { retryDelay } from "./retry-delay.js";
-import { asError, isOpen, Session } from "./session.js";
+import { asError, isOpen, PROBE_METHOD, Session } from "./session.js";
+import { hasPendingCalls } from "./signalr.js";
 // The backoff resets after a connection has lasted this long, so a server that closes every connection causes no tight loop. With a longer
 // time, a quick rolling restart would keep clients away for longer than the leave grace.
 const STABLE_AFTER_MS = 1000;
-// SignalR needs 30 seconds to detect a dead connection. Our check cannot be much shorter, because it waits behind earlier calls.
-const CHECK_TIMEOUT_MS = 10_000;
+// SignalR needs 30 seconds to detect a dead connection. Our check gets more time if it may have to wait behind earlier calls.
+const CHECK_TIMEOUT_MS = 4000;
+const BUSY_CHECK_TIMEOUT_MS = 10_000;
 const STOP_TIMEOUT_MS = 2000;
-// A page that was hidden for this long may have been suspended, so its connection is checked.
+// A page that was hidden for this long may have been suspended, so its connection is checked even if that could cancel a slow call.
 const SLEEP_MIN_MS = 30_000;
 const PAGE_EVENTS = ["pagehide", "pageshow", "visibilitychange", "online"];
 /** Keeps a SignalR connection open from `start` to `stop`. It knows nothing about subscriptions. */
@@ -18,7 +20,14 @@ export class Connection {
     session;
     isStarted = false;
     #observer;
+    #identity;
+    #log;
+    #askedToMove = new WeakSet();
     #hub;
+    // The open connection that has sent `presence_login`.
+    #loginHub;
+    // The second connection of a move: first the next one, and then the previous one.
+    #otherHub;
     #buildHub;
     #phase = new AbortController();
     #stopping;
@@ -33,8 +42,14 @@ export class Connection {
     #isPageLeft = false;
     // Uses Date.now(), because performance.now() pauses while most devices sleep.
     #hiddenAt = Infinity;
-    constructor(observer) {
+    constructor(identity, log, observer) {
+        this.#identity = identity;
+        this.#log = log;
         this.#observer = observer;
+    }
+    /** Whether the client is connected to a node that is draining, and can open a second connection. */
+    get isAskedToMove() {
+        return this.session !== undefined && this.#buildHub !== undefined && this.#askedToMove.has(this.session.hub);
     }
     /** Aborted when the current session, or the current series of connection attempts, ends. */
     get phase() {
@@ -47,18 +62,42 @@ export class Connection {
             return;
         }
         this.#hub = hub;
-        hub.on("presence_closing", (notice) => {
-            this.#closing = { notice, isForToken: notice.code === "TokenExpired" };
-            if (notice.code === "Replaced" && this.isStarted && !this.#stopping) {
-                this.#drop(RefusedError.fromNotice(notice));
+        this.#handleEventsOf(hub);
+    }
+    /** Opens a second connection, and waits until its hub responds to calls. The current session is not affected. */
+    async openNext() {
+        const { phase } = this;
+        const hub = await this.#buildHub();
+        try {
+            if (!phase.aborted) {
+                this.#handleEventsOf((this.#otherHub = hub));
+                await this.#open(hub);
             }
-        });
-        hub.onreconnecting(error => this.#lost(error, { isClosed: false }));
-        hub.onreconnected(() => this.#connected(hub));
-        hub.onclose(error => this.#lost(error, { isClosed: true }));
-        this.#observer.hubCreated(hub);
+            if (phase.aborted || !(await this.#responds(hub, BUSY_CHECK_TIMEOUT_MS))) {
+                throw new Error("The new connection was closed, or did not respond.");
+            }
+            return hub;
+        }
+        catch (error) {
+            this.closeOther();
+            throw error;
+        }
+    }
+    /** Starts a session on the result of `openNext`. The previous connection stays open until `closeOther` is called. */
+    switchTo(next) {
+        const previous = this.#hub;
+        [this.#hub, this.#otherHub] = [next, undefined];
+        const session = this.#beginSession(next);
+        this.#otherHub = previous;
+        return session;
+    }
+    /** Closes the connection of a move that is not the current one. */
+    closeOther() {
+        this.#otherHub?.stop().catch(() => { });
+        this.#otherHub = undefined;
     }
     start() {
+        this.#identity.beginLogin();
         this.isStarted = true;
         this.#signedOut = undefined;
         this.#isPageLeft = false;
@@ -80,19 +119,79 @@ export class Connection {
         this.#skipBackoff();
         const { session } = this;
         if (session) {
-            const cancel = onDeadline(CHECK_TIMEOUT_MS, session.ended, () => session.ended.aborted || this.#drop());
-            // This call has no effect, and a rejection also proves that the server is alive.
-            session.invoke("UnlistenToTopic", "").then(cancel, cancel);
+            const timeout = hasPendingCalls(session.hub) ? BUSY_CHECK_TIMEOUT_MS : CHECK_TIMEOUT_MS;
+            void this.#responds(session.hub, timeout).then(isAlive => isAlive || session.ended.aborted || this.drop());
         }
     }
     /** Replaces the connection, so that the server authenticates the client again. */
     reconnectForToken() {
         this.#closing.isForToken = true;
-        this.#drop();
+        this.drop();
     }
     /** Calls a hub method once. Rejects with a `ConnectionLostError` or a `RefusedError`. */
     invoke(method, ...args) {
         return this.session?.invoke(method, ...args) ?? Promise.reject(new ConnectionLostError("The client is not connected."));
+    }
+    /** Ends the session now. Unless it was replaced, the client reconnects when SignalR reports that the connection has closed. */
+    drop(cause) {
+        if (cause instanceof RefusedError && cause.code === "Replaced") {
+            this.#observer.replaced(cause);
+            return;
+        }
+        this.#endPhase();
+        if (this.#hub && isOpen(this.#hub)) {
+            Object.assign(this.#closing, { cause });
+            void this.#hub.stop();
+        }
+    }
+    #handleEventsOf(hub) {
+        const ifCurrent = (handler) => (...args) => void (hub === this.#hub && handler(...args));
+        const events = {
+            on: (name, handler) => hub.on(name, ifCurrent(handler)),
+            onPrevious: (name, handler) => hub.on(name, (...args) => void (hub === this.#otherHub && handler(...args))),
+        };
+        events.on("presence_closing", (notice) => {
+            // A server before 0.5 takes the second connection of a move for another login.
+            if (notice.code === "Replaced" && this.isAskedToMove && this.#otherHub && isOpen(this.#otherHub)) {
+                return;
+            }
+            this.#closing = { notice, isForToken: notice.code === "TokenExpired" };
+            if (notice.code === "Replaced" && this.isStarted && !this.#stopping) {
+                this.drop(RefusedError.fromNotice(notice));
+            }
+        });
+        hub.on("presence_login", (place) => {
+            if (!this.#stopping) {
+                [this.#identity.place, this.#loginHub] = [place, hub];
+            }
+        });
+        hub.on("presence_move", () => {
+            this.#askedToMove.add(hub);
+            this.#observer.askedToMove();
+        });
+        hub.onreconnecting(error => {
+            if (this.isStarted) {
+                this.#identity.addTo(hub, { canMove: false });
+            }
+            this.#lost(error, { isClosed: false });
+        });
+        hub.onreconnected(() => this.#connected(hub));
+        hub.onclose(ifCurrent(error => {
+            this.#identity.removeFrom(hub);
+            this.#lost(error, { isClosed: true });
+        }));
+        this.#observer.hubCreated(hub, events);
+    }
+    #open(hub) {
+        this.#askedToMove.delete(hub);
+        this.#identity.addTo(hub, { canMove: this.#buildHub !== undefined });
+        return hub.start();
+    }
+    #responds(hub, timeoutMs) {
+        return new Promise(resolve => {
+            const cancel = onDeadline(timeoutMs, this.phase, () => resolve(false));
+            void hub.invoke(PROBE_METHOD).then(() => true, error => RefusedError.isAnswer(error, PROBE_METHOD)).then(resolve).then(cancel);
+        });
     }
     /** An arrow function, so that the same listener can be removed. */
     #pageChanged = ({ type }) => {
@@ -107,7 +206,7 @@ export class Connection {
         else if (type === "visibilitychange" && document.visibilityState !== "visible") {
             this.#hiddenAt = Date.now();
         }
-        else if (type === "online" || Date.now() - this.#hiddenAt > SLEEP_MIN_MS) {
+        else if (type === "online" || Date.now() - this.#hiddenAt > SLEEP_MIN_MS || !this.#mayRunApplicationCall) {
             this.connectNow();
         }
         else {
@@ -118,37 +217,34 @@ export class Connection {
         this.#attempt = 0;
         this.#endWait();
     }
-    /** Ends the session now. Unless it was replaced, the client reconnects when SignalR reports that the connection has closed. */
-    #drop(cause) {
-        if (cause instanceof RefusedError && cause.code === "Replaced") {
-            this.#observer.replaced(cause);
-            return;
-        }
-        this.#endPhase();
-        if (this.#hub && isOpen(this.#hub)) {
-            Object.assign(this.#closing, { cause });
-            void this.#hub.stop();
-        }
+    get #mayRunApplicationCall() {
+        return !this.#buildHub && this.session !== undefined && hasPendingCalls(this.session.hub);
     }
     #connected(hub) {
         // The connection may have failed again before this continuation ran.
-        if (!isOpen(hub)) {
-            return;
+        if (isOpen(hub)) {
+            this.#beginSession(hub);
         }
+    }
+    #beginSession(hub) {
         this.#endPhase();
         this.#closing = {};
-        const session = (this.session = new Session(hub, this.#buildHub === undefined, this.phase, cause => this.#drop(cause)));
+        const session = (this.session = new Session(hub, this.#buildHub === undefined, this.phase, cause => this.drop(cause)));
+        // A server before 0.5 gives the login a new place without reporting it. With the old one, the client would replace itself.
+        session.onJoined = () => (this.#identity.place = hub === this.#loginHub ? this.#identity.place : undefined);
         // Without this, the server closes the connection instead of sending a notice, from which the client recovers too.
         session.invoke("EnablePresenceNotices").then(() => (session.isStandardHub = true), () => { });
         // Without this, as on servers before 0.5, a slow topic delays the others.
         session.invoke("EnableConcurrentPresenceCalls").catch(() => { });
         this.#observer.sessionStarted(session);
+        return session;
     }
     /** @param isClosed Whether SignalR has stopped reconnecting by itself. */
     #lost(reported, { isClosed }) {
         const { notice, isForToken = false } = this.#closing;
         const cause = reported ?? this.#closing.cause;
         this.#closing = {};
+        this.#loginHub = undefined;
         if (this.#stopping) {
             return;
         }
@@ -175,6 +271,7 @@ export class Connection {
         const { session } = this;
         this.session = undefined;
         this.#phase.abort();
+        this.closeOther();
         const { signal } = (this.#phase = new AbortController());
         if (session) {
             if (performance.now() - session.startedAt > STABLE_AFTER_MS) {
@@ -206,16 +303,21 @@ export class Connection {
             if (!this.#hub) {
                 this.use(hub);
             }
-            // The application may have started the hub. Await in that case too, so that `onConnected` can be set after `start`.
-            await (isOpen(hub) ? undefined : hub.start());
+            if (isOpen(hub)) {
+                // The application has started the hub. Await in this case too, so that `onConnected` can be set after `start`.
+                hub.invoke("IdentifyPresenceClient", this.#identity.nextAttempt()).catch(() => { });
+                await undefined;
+            }
+            else {
+                await this.#open(hub);
+            }
             if (!phase.aborted) {
                 this.#connected(hub);
             }
         }
         catch (error) {
             if (!this.#hub) {
-                // SignalR logs the failures of a connection that could be built.
-                console.error(error);
+                this.#log.errorOnce(asError(error));
             }
             if (!phase.aborted && !this.#isPageLeft) {
                 this.#observer.failed(this.#explain(asError(error)), false);

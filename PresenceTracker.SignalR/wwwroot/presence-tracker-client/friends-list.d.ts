@@ -1,5 +1,6 @@
 import { RefusedError } from "./refused-error.js";
 import type { SubscriptionStatus } from "./types.js";
+import { Unproxied } from "./unproxied.js";
 /** The events of `FriendsList.addListener`. */
 export interface FriendsEvents {
     change: (key: string, isOnline: boolean) => void;
@@ -7,7 +8,7 @@ export interface FriendsEvents {
     status: (status: SubscriptionStatus, error: RefusedError | undefined) => void;
 }
 /** Tracks which of a list of keys are online, in any topic. The list is subscribed again after each reconnect. */
-export declare class FriendsList {
+export declare class FriendsList extends Unproxied {
     #private;
     /** The keys that are online. It keeps its last value while the client is disconnected. */
     get online(): ReadonlySet<string>;

@@ -2,21 +2,26 @@ import { KeySubscription } from "./key-subscription.js";
 import { Listeners } from "./listeners.js";
 import { isValidName, NAME_BYTES_MAX, RESERVED_KEY, splitNames } from "./names.js";
 import { RefusedError } from "./refused-error.js";
+import { Unproxied } from "./unproxied.js";
 /** Tracks which of a list of keys are online, in any topic. The list is subscribed again after each reconnect. */
-export class FriendsList {
+export class FriendsList extends Unproxied {
     /** @internal */
     subscription;
     #connection;
-    #listeners = new Listeners(this, ["change", "error", "status"]);
+    #log;
+    #listeners;
     #addedKeys = new Set();
     // Kept apart, so that the application and its React hooks cannot remove each other's keys.
     #hookKeys = [];
     /** @internal */
-    constructor(connection, reconciler) {
+    constructor(connection, reconciler, log) {
+        super();
+        this.#log = log;
+        this.#listeners = new Listeners(this, log, ["change", "error", "status"]);
         this.#connection = connection;
         this.subscription = new KeySubscription(reconciler, {
             changed: (key, isOnline) => this.#listeners.emit("change", key, isOnline),
-            failed: error => this.#listeners.emit("error", error),
+            failed: error => this.#report(error, "status"),
             statusChanged: () => this.#listeners.emit("status", this.status, this.error),
         });
     }
@@ -75,6 +80,11 @@ export class FriendsList {
         this.#hookKeys = this.#validKeys(keys);
         this.#keysChanged();
     }
+    /** @param others The other events that report this error. */
+    #report(error, ...others) {
+        this.#log.failure("The friends list", error, { isObserved: this.#listeners.observes("error", ...others) });
+        this.#listeners.emit("error", error);
+    }
     #keysChanged() {
         this.subscription.setKeys(new Set([...this.#addedKeys, ...this.#hookKeys]));
     }
@@ -87,7 +97,7 @@ export class FriendsList {
             // Reported later, so that `onError` can still be set.
             const expectation = `Expected a well-formed string of 1 to ${NAME_BYTES_MAX.key} bytes other than ${RESERVED_KEY}.`;
             const reason = `Invalid key "${String(key)}" (${typeof key}). ${expectation}`;
-            queueMicrotask(() => this.#listeners.emit("error", new RefusedError(reason, { code: "InvalidRequest" })));
+            queueMicrotask(() => this.#report(new RefusedError(reason, { code: "InvalidRequest" })));
             return false;
         });
     }

@@ -1,10 +1,11 @@
+import { passive } from "./listeners.js";
 import { NO_GROUPS } from "./view-content.js";
 /** The views of the mounted components. Keys of one topic share a view, and so do all counts, so that each row of a list can use a hook. */
 export class HookViews {
     #views = new Map();
     #notify;
     constructor(notify) {
-        this.#notify = notify;
+        this.#notify = passive(notify);
     }
     viewFor(request) {
         return this.#views.get(groupOf(request));

@@ -3,6 +3,10 @@ const INPUT_EVENTS = ["pointermove", "pointerdown", "keydown", "input", "wheel"]
 const TIMER_DELAY_MAX_MS = 2 ** 31 - 1;
 /** Reports whether the page has had no user input for `timeoutMs`, now and after each change. Returns a function that stops this. */
 export function watchIdle(timeoutMs, report) {
+    // Without a DOM, as in React Native, input cannot be seen, so the user never counts as idle.
+    if (typeof addEventListener !== "function") {
+        return () => { };
+    }
     // Uses Date.now(), because performance.now() pauses while most devices sleep.
     let lastInputAt = Date.now();
     let timer;

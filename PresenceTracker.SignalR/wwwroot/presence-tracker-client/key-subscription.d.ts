@@ -1,4 +1,4 @@
-import type { HubConnection } from "@microsoft/signalr";
+import type { HubEvents } from "./connection.js";
 import type { Reconciler, Step, Subscription } from "./reconciler.js";
 import { RefusedError } from "./refused-error.js";
 import { Retry } from "./retry.js";
@@ -22,7 +22,7 @@ export declare class KeySubscription implements Subscription {
     /** Whether the server is reporting this key's changes. */
     serves(key: string): boolean;
     setKeys(keys: ReadonlySet<string>): void;
-    handleEventsOf(hub: HubConnection): void;
+    handleEventsOf(hub: HubEvents): void;
     reset(): void;
     nextStep(): Step | undefined;
     publish(): void;

@@ -27,6 +27,7 @@ export class KeySubscription {
     #keys = new Set();
     // Versions are compared instead of keys, because a key that was removed and added again needs a new state.
     #version = 0;
+    #activeVersion;
     #confirmed = new Confirmed();
     constructor(reconciler, observer) {
         this.#reconciler = reconciler;
@@ -93,7 +94,8 @@ export class KeySubscription {
     }
     publish() {
         const { error } = this.#retry;
-        const isActive = this.#isCurrent && this.#confirmed.hasState;
+        const isActive = (this.#isCurrent && this.#confirmed.hasState) || (this.#activeVersion === this.#version && this.#reconciler.keepActive());
+        this.#activeVersion = isActive && !error ? this.#version : undefined;
         const status = error ? statusAfter(error) : this.#keys.size === 0 ? "idle" : isActive ? "active" : "pending";
         if (status !== this.status || error !== this.error) {
             this.status = status;

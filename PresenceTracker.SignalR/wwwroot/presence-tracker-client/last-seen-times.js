@@ -52,7 +52,7 @@ export class LastSeenTimes {
         if (this.#missingKeys.length === 0) {
             this.#retry.clear();
         }
-        const hasRejections = this.#reconciler.session && this.#friends.error;
+        const hasRejections = this.#reconciler.session && !this.#reconciler.isRestoring && this.#friends.error;
         const denied = hasRejections ? [...this.#entries.keys()].filter(key => this.get(key) && !this.#friends.subscription.serves(key)) : [];
         denied.forEach(key => this.#entries.set(key, {}));
         if (denied.length > 0 || this.error !== this.#retry.error) {

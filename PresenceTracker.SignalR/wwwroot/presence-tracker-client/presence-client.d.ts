@@ -1,6 +1,7 @@
 import type { HubConnection } from "@microsoft/signalr";
 import { FriendsList } from "./friends-list.js";
-import type { AnyMeta, ConnectionStatus, CountsOptions, PageRange, TokenCallback } from "./types.js";
+import type { AbortableTokenCallback, AnyMeta, ClientOptions, ConnectionStatus, CountsOptions, PageRange, TokenCallback } from "./types.js";
+import { Unproxied } from "./unproxied.js";
 import { CountsView, KeysView, PageView } from "./views.js";
 /** The events of `PresenceClient.addListener`. */
 export interface ClientEvents {
@@ -12,20 +13,20 @@ export interface ClientEvents {
  * Maintains a connection to a presence hub. If the connection fails, the client reconnects until you call `stop`, and rejoins every topic
  * with its latest meta. It stops by itself only if a newer login replaces it; `error` then has the code `Replaced`.
  */
-export declare class PresenceClient {
+export declare class PresenceClient extends Unproxied {
     #private;
     /** Tracks which of a list of keys are online, in any topic. */
     readonly friends: FriendsList;
     /** Creates a client that has not been started. See `connect` for the parameters. */
-    constructor(url: string | URL, getToken?: TokenCallback);
+    constructor(url: string | URL, getToken?: TokenCallback | AbortableTokenCallback, options?: ClientOptions);
     /** @param hub A SignalR connection, started or not. You can also use it for your own calls. It does not need `withAutomaticReconnect`. */
-    constructor(hub: HubConnection);
+    constructor(hub: HubConnection, options?: ClientOptions);
     /**
      * Creates a client and starts it. You can join topics immediately. It uses WebSockets, and needs no sticky sessions.
      * @param url The URL of the hub, such as `https://example.com/hubs/presence`. In a browser, it can be relative.
      * @param getToken Returns a user token or API key. It is called for each connection, and before the token expires.
      */
-    static connect(url: string | URL, getToken?: TokenCallback): PresenceClient;
+    static connect(url: string | URL, getToken?: TokenCallback | AbortableTokenCallback, options?: ClientOptions): PresenceClient;
     get status(): ConnectionStatus;
     /** Why the client is not connected or, while it is, why the last token renewal failed. */
     get error(): Error | undefined;
@@ -53,7 +54,7 @@ export declare class PresenceClient {
     stop(): Promise<void>;
     /**
      * Reconnects immediately and resets the backoff. If the client is connected, checks that the server still responds. The client calls this
-     * itself when the browser comes back online, or the page becomes visible after 30 seconds or more.
+     * itself when the browser comes back online, or the page becomes visible.
      */
     connectNow(): void;
     /**

@@ -1,49 +1,77 @@
+import { ClientIdentity } from "./client-identity.js";
 import { Connection } from "./connection.js";
 import { FriendsList } from "./friends-list.js";
 import { Listeners } from "./listeners.js";
+import { Log } from "./log.js";
+import { Mover } from "./mover.js";
+import { describeUnknown } from "./options.js";
 import { Reconciler } from "./reconciler.js";
 import { buildHub, interceptWaits } from "./signalr.js";
 import { TokenRenewal } from "./token-renewal.js";
 import { Topics } from "./topics.js";
+import { Unproxied } from "./unproxied.js";
 import { ViewRouter } from "./view-router.js";
 import { CountsView, KeysView, PageView } from "./views.js";
 /**
  * Maintains a connection to a presence hub. If the connection fails, the client reconnects until you call `stop`, and rejoins every topic
  * with its latest meta. It stops by itself only if a newer login replaces it; `error` then has the code `Replaced`.
  */
-export class PresenceClient {
-    #listeners = new Listeners(this, ["connected", "disconnected", "status"]);
-    #connection = new Connection({
-        hubCreated: hub => this.#hubCreated(hub),
-        sessionStarted: session => this.#sessionStarted(session),
-        sessionEnded: () => this.#sessionEnded(),
-        replaced: error => this.#replaced(error),
-        failed: (error, isForToken) => this.#failed(error, isForToken),
-    });
-    #tokens = new TokenRenewal(this.#connection, {
-        renewed: () => this.reconciler.retryAll(),
-        attempted: error => this.#publish(error),
-    });
+export class PresenceClient extends Unproxied {
+    #listeners;
+    #connection;
+    #tokens;
+    #log;
+    #mover;
     #hasConnected = false;
     #status = "stopped";
     #error;
+    /** Not named `log`, which a subclass may use. @internal */
+    internalLog;
     /** @internal */
-    reconciler = new Reconciler(this.#connection, this.#tokens);
+    reconciler;
     /** @internal */
-    topics = new Topics(this.#connection, this.reconciler);
+    topics;
     /** @internal */
     viewRouter = new ViewRouter();
     /** Tracks which of a list of keys are online, in any topic. */
-    friends = new FriendsList(this.#connection, this.reconciler);
-    constructor(target, getToken) {
+    friends;
+    constructor(target, second, third) {
+        super();
         if (!target) {
             throw new TypeError(`Invalid hub '${target}'. Expected a URL such as /hubs/presence, or a SignalR HubConnection.`);
         }
         const isUrl = typeof target === "string" || target instanceof URL;
+        const [getToken, options] = !isUrl && typeof second === "object" ? [undefined, second] : [second, third];
         if (getToken !== undefined && (!isUrl || typeof getToken !== "function")) {
             throw new TypeError(isUrl ? `Invalid getToken (${typeof getToken}). Expected a function that returns the token.`
                 : "getToken cannot be combined with a HubConnection. Set the connection's accessTokenFactory instead.");
         }
+        const { logger, clientId, passTokenSignal = false, ...others } = options ?? {};
+        const unknown = describeUnknown(others, "logger, clientId or passTokenSignal");
+        if (unknown) {
+            throw new TypeError(unknown);
+        }
+        this.#log = this.internalLog = new Log(logger);
+        this.#listeners = new Listeners(this, this.#log, ["connected", "disconnected", "status"]);
+        this.#connection = new Connection(new ClientIdentity(clientId), this.#log, {
+            hubCreated: (hub, events) => this.#hubCreated(hub, events),
+            askedToMove: () => void this.#mover.moveIfAsked(),
+            sessionStarted: session => this.#sessionStarted(session),
+            sessionEnded: () => this.#sessionEnded(),
+            replaced: error => this.#replaced(error),
+            failed: (error, isForToken) => this.#failed(error, isForToken),
+        });
+        this.#tokens = new TokenRenewal(this.#connection, passTokenSignal, {
+            renewed: () => this.reconciler.retryAll(),
+            attempted: error => {
+                this.#log.failure("The token renewal", error, { isObserved: this.#listeners.observes("status") });
+                this.#publish(error);
+            },
+        });
+        this.reconciler = new Reconciler(this.#connection, this.#tokens);
+        this.topics = new Topics(this.#connection, this.reconciler);
+        this.friends = new FriendsList(this.#connection, this.reconciler, this.#log);
+        this.#mover = new Mover(this.#connection, this.reconciler, this.topics, this.#tokens, this.#log);
         this.#connection.use(isUrl ? () => buildHub(String(target), getToken) : target);
     }
     /**
@@ -51,8 +79,8 @@ export class PresenceClient {
      * @param url The URL of the hub, such as `https://example.com/hubs/presence`. In a browser, it can be relative.
      * @param getToken Returns a user token or API key. It is called for each connection, and before the token expires.
      */
-    static connect(url, getToken) {
-        const client = new PresenceClient(url, getToken);
+    static connect(url, getToken, options) {
+        const client = new PresenceClient(url, getToken, options);
         client.start();
         return client;
     }
@@ -108,7 +136,7 @@ export class PresenceClient {
     }
     /**
      * Reconnects immediately and resets the backoff. If the client is connected, checks that the server still responds. The client calls this
-     * itself when the browser comes back online, or the page becomes visible after 30 seconds or more.
+     * itself when the browser comes back online, or the page becomes visible.
      */
     connectNow() {
         this.#connection.connectNow();
@@ -130,28 +158,31 @@ export class PresenceClient {
         return new Promise(resolve => this.reconciler.run(() => {
             // Sends the leaves that the caller has not awaited.
             this.reconciler.start("remove");
-            this.#tokens.discardPrefetched();
+            this.#tokens.discardUnused();
             resolve(this.#connection.stop());
             this.topics.stop(error ?? new Error("The client was stopped."));
             this.#publish(error);
         }));
     }
     #replaced(error) {
-        this.#stop(error).catch(console.error);
+        this.#stop(error).catch(this.#log.error);
+        this.#log.failure("The connection", error, { isObserved: this.#listeners.observes("status", "disconnected") });
         this.#listeners.emit("disconnected", error);
     }
-    #hubCreated(hub) {
-        interceptWaits(hub, callback => this.#tokens.wrap(callback), () => this.#connection.phase);
-        this.topics.handleEventsOf(hub);
-        this.viewRouter.handleEventsOf(hub);
-        this.friends.subscription.handleEventsOf(hub);
+    #hubCreated(hub, events) {
+        interceptWaits(hub, callback => this.#tokens.wrap(hub, callback), () => this.#connection.phase);
+        this.topics.handleEventsOf(events);
+        this.viewRouter.handleEventsOf(events);
+        this.friends.subscription.handleEventsOf(events);
     }
     #sessionStarted(session) {
         this.#hasConnected = true;
         this.#tokens.sessionStarted(session);
         this.reconciler.run();
         this.#publish(undefined);
-        if (!session.ended.aborted) {
+        if (!session.ended.aborted && !this.reconciler.isRestoring) {
+            this.#log.debug("Connected.");
+            void this.#mover.moveIfAsked();
             this.#listeners.emit("connected");
         }
     }
@@ -163,6 +194,7 @@ export class PresenceClient {
         if (!isForToken) {
             this.#tokens.discardPrefetched();
         }
+        this.#log.failure("The connection", error, { isObserved: isForToken || this.#listeners.observes("status", "disconnected") });
         this.#publish(error);
         this.#listeners.emit("disconnected", error);
     }

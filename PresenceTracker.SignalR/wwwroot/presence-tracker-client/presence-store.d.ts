@@ -1,5 +1,6 @@
 import { HookViews, type ViewRequest } from "./hook-views.js";
 import { LastSeenTimes } from "./last-seen-times.js";
+import { Log } from "./log.js";
 import type { PresenceClient } from "./presence-client.js";
 import { type HookRequest, type Mode, type TopicSnapshot } from "./shared-topic.js";
 /**
@@ -16,6 +17,8 @@ export declare class PresenceStore {
     notifiedAt: number;
     /** Counts the renders that `requestProbe` has caused. */
     probes: number;
+    /** The log of the latest client. */
+    log: Log;
     constructor(createClient: () => PresenceClient);
     readonly subscribe: (listener: () => void) => (() => void);
     /** Keeps the client running until the returned function is called. */

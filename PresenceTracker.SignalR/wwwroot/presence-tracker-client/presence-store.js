@@ -1,6 +1,8 @@
 import { ConnectionLostError } from "./connection-lost-error.js";
 import { HookViews } from "./hook-views.js";
 import { LastSeenTimes } from "./last-seen-times.js";
+import { passive } from "./listeners.js";
+import { Log } from "./log.js";
 import { retryDelay } from "./retry-delay.js";
 import { LOADING, SharedTopic } from "./shared-topic.js";
 const PROBE_DELAY_MS = 10;
@@ -22,6 +24,8 @@ export class PresenceStore {
     notifiedAt = -Infinity;
     /** Counts the renders that `requestProbe` has caused. */
     probes = 0;
+    /** The log of the latest client. */
+    log = new Log();
     #createClient;
     #listeners = new Set();
     // What the components need, oldest first.
@@ -128,10 +132,11 @@ export class PresenceStore {
     }
     #start() {
         const client = this.#createClient();
+        this.log = client.internalLog;
         this.lastSeen = new LastSeenTimes(client.friends, client.reconciler, this.#notify);
-        client.addListener("status", this.#notify);
+        client.addListener("status", passive(this.#notify));
         client.friends.addListener("change", this.#notify);
-        client.friends.addListener("status", this.#notify);
+        client.friends.addListener("status", passive(this.#notify));
         if (client.status === "stopped") {
             client.start();
         }
@@ -139,7 +144,7 @@ export class PresenceStore {
         return client;
     }
     #stop() {
-        this.client?.stop().catch(console.error);
+        this.client?.stop().catch(this.log.error);
         this.client?.friends.setHookKeys([]);
         this.lastSeen?.setKeys([]);
         this.#topics.forEach(shared => shared.leave());
@@ -155,7 +160,7 @@ export class PresenceStore {
             const id = idOf(request.topic, request.mode);
             groups.set(id, [request, ...(groups.get(id) ?? [])]);
             if (!this.#topics.has(id)) {
-                this.#topics.set(id, new SharedTopic(client.topics.getOrAdd(request.topic), request.mode, this.#notify));
+                this.#topics.set(id, new SharedTopic(client, request, this.#notify));
             }
         }
         groups.forEach((hooks, id) => this.#topics.get(id).apply(hooks));

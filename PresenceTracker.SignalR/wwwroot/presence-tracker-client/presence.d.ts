@@ -1,6 +1,7 @@
 import type { PresenceClient } from "./presence-client.js";
 import { RefusedError } from "./refused-error.js";
 import type { AnyMeta, Entries, Entry, JoinCallback, LeaveCallback, MessageCallback, SubscriptionStatus, UpdateCallback } from "./types.js";
+import { Unproxied } from "./unproxied.js";
 /** The events of `Presence.addListener`. Except for `status`, each is described at its setter, such as `onJoin`. */
 export interface PresenceEvents<TMeta extends object = AnyMeta> {
     join: JoinCallback<TMeta>;
@@ -11,12 +12,15 @@ export interface PresenceEvents<TMeta extends object = AnyMeta> {
     messagesMissed: (topic: string) => void;
     status: (status: SubscriptionStatus, error: RefusedError | undefined) => void;
 }
+type FeedOptions = {
+    countOnly?: boolean | undefined;
+};
 /**
  * The list of one topic, and this client's own presence in it. The API follows phoenix.js, except that a changed meta is reported only to
  * `onUpdate`. Each `on` method has one callback; setting another replaces it. `state` is already up to date when a callback runs.
  * @typeParam TMessages The payload type of each message name.
  */
-export declare class Presence<TMeta extends object = AnyMeta, TMessages extends object = Record<string, any>> {
+export declare class Presence<TMeta extends object = AnyMeta, TMessages extends object = Record<string, any>> extends Unproxied {
     #private;
     readonly topic: string;
     constructor(client: PresenceClient, topic: string);
@@ -67,15 +71,11 @@ export declare class Presence<TMeta extends object = AnyMeta, TMessages extends 
      * `client.watchCounts`. It requires permission to list the topic.
      * @returns The ref of the presence. Rejects with a `RefusedError` if the server rejects the join.
      */
-    join(key?: string | null, meta?: TMeta, { countOnly }?: {
-        countOnly?: boolean | undefined;
-    }): Promise<string>;
+    join(key?: string | null, meta?: TMeta, { countOnly, ...others }?: FeedOptions): Promise<string>;
     /** Like `join`, but receives neither the list nor the count, so `state` stays empty. Use a view to show some of the users. */
     track(key?: string | null, meta?: TMeta): Promise<string>;
     /** Receives the topic's list without being listed, until you call `leave`. Otherwise the same as `join`. */
-    watch({ countOnly }?: {
-        countOnly?: boolean | undefined;
-    }): Promise<void>;
+    watch({ countOnly, ...others }?: FeedOptions): Promise<void>;
     /**
      * Replaces this client's meta with a value, or with the result of a function that receives the latest meta. If the client is
      * disconnected, it rejoins with the new meta.
@@ -85,3 +85,4 @@ export declare class Presence<TMeta extends object = AnyMeta, TMessages extends 
     /** Leaves immediately, and calls no more callbacks. If the client is disconnected, the presence ends after the leave grace. */
     leave(): Promise<void>;
 }
+export {};

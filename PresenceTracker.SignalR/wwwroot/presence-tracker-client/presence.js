@@ -1,17 +1,19 @@
 import { Listeners } from "./listeners.js";
+import { logUnknown } from "./options.js";
 import { RefusedError } from "./refused-error.js";
 import { TopicRequest } from "./topic-request.js";
+import { Unproxied } from "./unproxied.js";
 const EVENTS = ["join", "leave", "update", "sync", "error", "messagesMissed", "status"];
 /**
  * The list of one topic, and this client's own presence in it. The API follows phoenix.js, except that a changed meta is reported only to
  * `onUpdate`. Each `on` method has one callback; setting another replaces it. `state` is already up to date when a callback runs.
  * @typeParam TMessages The payload type of each message name.
  */
-export class Presence {
+export class Presence extends Unproxied {
     topic;
     #client;
-    #listeners = new Listeners(this, EVENTS);
-    #messageListeners = new Listeners(this);
+    #listeners;
+    #messageListeners;
     #noEntries = Object.create(null);
     // The latest join or watch. It stays after it has ended, for its status.
     #latest;
@@ -19,7 +21,10 @@ export class Presence {
     // Calls the callbacks for the first list, if that has been deferred.
     #deferredReport;
     constructor(client, topic) {
+        super();
         this.#client = client;
+        this.#listeners = new Listeners(this, client.internalLog, EVENTS);
+        this.#messageListeners = new Listeners(this, client.internalLog);
         this.topic = topic;
     }
     /** The presences in the topic, by key. Do not modify it. It is empty until the first state arrives, and after `leave`. */
@@ -105,7 +110,8 @@ export class Presence {
      * `client.watchCounts`. It requires permission to list the topic.
      * @returns The ref of the presence. Rejects with a `RefusedError` if the server rejects the join.
      */
-    async join(key, meta, { countOnly = false } = {}) {
+    async join(key, meta, { countOnly = false, ...others } = {}) {
+        logUnknown(this.#client.internalLog, others, "countOnly");
         return this.#enter(countOnly ? "count" : "list", { key: key ?? undefined, metaJson: JSON.stringify(meta ?? {}) });
     }
     /** Like `join`, but receives neither the list nor the count, so `state` stays empty. Use a view to show some of the users. */
@@ -113,7 +119,8 @@ export class Presence {
         return this.#enter(undefined, { key: key ?? undefined, metaJson: JSON.stringify(meta ?? {}) });
     }
     /** Receives the topic's list without being listed, until you call `leave`. Otherwise the same as `join`. */
-    async watch({ countOnly = false } = {}) {
+    async watch({ countOnly = false, ...others } = {}) {
+        logUnknown(this.#client.internalLog, others, "countOnly");
         await this.#enter(countOnly ? "count" : "list");
     }
     /**
@@ -154,7 +161,7 @@ export class Presence {
         }
         const request = new TopicRequest({ isPresent: member !== undefined, feed, isDeclarative: false }, {
             synced: changes => this.#synced(request, changes),
-            statusChanged: () => this.#listeners.emit("status", request.status, request.error),
+            statusChanged: () => this.#statusChanged(request),
             message: ({ name, payload, sender }) => this.#inOrder(request, () => this.#messageListeners.emit(name, payload, sender)),
             messagesMissed: () => this.#inOrder(request, () => this.#listeners.emit("messagesMissed", this.topic)),
             interrupted: error => this.#inOrder(request, () => this.#listeners.emit("error", error)),
@@ -168,6 +175,13 @@ export class Presence {
             request.observer.statusChanged();
         });
         return accepted;
+    }
+    #statusChanged({ status, error, wasAccepted, closedBy }) {
+        // The error of a first join goes to its caller, and that of a rejected message listener only to the status.
+        const isInterrupted = closedBy !== undefined || !this.#latest?.topic.serves(this.#latest.request);
+        const isObserved = !wasAccepted || this.#listeners.observes("status") || (isInterrupted && this.#listeners.observes("error"));
+        this.#client.internalLog.failure(`The subscription to ${JSON.stringify(this.topic)}`, error, { isObserved });
+        this.#listeners.emit("status", status, error);
     }
     #messageListenersChanged() {
         if (this.#open) {

@@ -4,7 +4,7 @@ import { PresenceClient } from "./presence-client.js";
 import type { RefusedError } from "./refused-error.js";
 import { type ListContent, type ListOptions } from "./scroll-follower.js";
 import { type TopicSnapshot } from "./shared-topic.js";
-import type { AnyMeta, ConnectionStatus, CountsOptions, MessageCallback, PageRange, SubscriptionStatus, TokenCallback } from "./types.js";
+import type { AbortableTokenCallback, AnyMeta, ClientOptions, ConnectionStatus, CountsOptions, MessageCallback, PageRange, SubscriptionStatus, TokenCallback } from "./types.js";
 export type { CountsSnapshot, KeysSnapshot, PageSnapshot, ViewSnapshot } from "./hook-views.js";
 export type { ListOptions, ListRow } from "./scroll-follower.js";
 export type { PresenceSnapshot, TopicSnapshot } from "./shared-topic.js";
@@ -13,7 +13,9 @@ export interface PresenceProviderProps {
     /** The URL of the hub. Changing it opens a new connection. */
     url?: string | undefined;
     /** Returns the user's token. The provider always calls the latest value of this prop, so it does not need to be memoized. */
-    getToken?: TokenCallback | undefined;
+    getToken?: TokenCallback | AbortableTokenCallback | undefined;
+    /** The options of the client for `url`. They are read when it is created. */
+    options?: ClientOptions | undefined;
     /**
      * Instead of `url`, creates a client with your own SignalR connection. It is called in the browser after mounting, and never on the
      * server. Later values of this prop are ignored; change the provider's `key` to reconnect, for example as another user.
@@ -56,9 +58,9 @@ export declare function PresenceProvider(props: PresenceProviderProps): ReactEle
  * Joins a topic while the component is mounted, and returns its users. Components that use the same topic share one presence, which has
  * the `key` and the `meta` that were set last. On the server and during hydration, the result is empty and `isLoading` is true.
  */
-export declare function usePresence<TMeta extends object = AnyMeta>(topic: string, { key, meta, watchOnly, countOnly }?: UsePresenceOptions<TMeta>): TopicSnapshot<TMeta>;
+export declare function usePresence<TMeta extends object = AnyMeta>(topic: string, { key, meta, watchOnly, countOnly, ...others }?: UsePresenceOptions<TMeta>): TopicSnapshot<TMeta>;
 /** Joins a topic like `usePresence`, but receives neither its list nor its count. */
-export declare function useTrackPresence<TMeta extends object = AnyMeta>(topic: string, { key, meta }?: Pick<UsePresenceOptions<TMeta>, "key" | "meta">): SubscriptionState;
+export declare function useTrackPresence<TMeta extends object = AnyMeta>(topic: string, { key, meta, ...others }?: Pick<UsePresenceOptions<TMeta>, "key" | "meta">): SubscriptionState;
 /**
  * Returns a range of a topic's users in the server's order, without joining it. The range can change with every scroll event. The previous
  * users and their `offset` stay until the new ones arrive, unless the topic has changed.
@@ -84,7 +86,7 @@ export declare function usePresenceCount(topic: string): Omit<TopicSnapshot, "us
  * Calls `onMessage` for each message with this name in the topic, including your own, while the component is mounted. It does not join the
  * topic. The callbacks do not need to be memoized.
  */
-export declare function useMessages<TPayload = unknown>(topic: string, name: string, onMessage: MessageCallback<TPayload>, { onMissed }?: UseMessagesOptions): SubscriptionState;
+export declare function useMessages<TPayload = unknown>(topic: string, name: string, onMessage: MessageCallback<TPayload>, { onMissed, ...others }?: UseMessagesOptions): SubscriptionState;
 /**
  * Returns a function that sends a message with this name to the topic. By default, a component must have joined the topic. The function
  * rejects if the server rejects the message, or the client is disconnected.

@@ -3,12 +3,13 @@ import { createContext, createElement, useCallback, useContext, useEffect, useId
 import { reuseIfEqual, snapshotOfView } from "./hook-views.js";
 import { watchIdle } from "./idle.js";
 import { MetaFilter } from "./meta-filter.js";
+import { logUnknown } from "./options.js";
 import { PresenceClient } from "./presence-client.js";
 import { PresenceStore } from "./presence-store.js";
-import { reported } from "./reported.js";
 import { statusAfter } from "./retry.js";
 import { checkRowHeight, FIRST_RANGE, layOut, ScrollFollower } from "./scroll-follower.js";
 import { LOADING } from "./shared-topic.js";
+import { callTokenCallback } from "./token-source.js";
 import { TypingIndicator } from "./typing-indicator.js";
 import { previewOf, requireArray } from "./views.js";
 // A render this soon after a presence event may be its result, through a parent component or an effect.
@@ -22,6 +23,9 @@ export function PresenceProvider(props) {
     if (!url === !createClient) {
         throw new TypeError("PresenceProvider needs either the url prop or the createClient prop, but not both.");
     }
+    if (createClient && props.options) {
+        throw new TypeError("The options prop cannot be combined with createClient. Pass the options to your PresenceClient instead.");
+    }
     const latest = useLatest(props);
     const store = useMemo(() => new PresenceStore(() => createClientFor(url, latest)), [url, latest]);
     useEffect(() => store.open(), [store]);
@@ -32,16 +36,18 @@ export function PresenceProvider(props) {
  * Joins a topic while the component is mounted, and returns its users. Components that use the same topic share one presence, which has
  * the `key` and the `meta` that were set last. On the server and during hydration, the result is empty and `isLoading` is true.
  */
-export function usePresence(topic, { key, meta, watchOnly = false, countOnly = false } = {}) {
+export function usePresence(topic, { key, meta, watchOnly = false, countOnly = false, ...others } = {}) {
     const store = useStore("usePresence");
+    useUnknownOptions(store, others, "key, meta, watchOnly or countOnly");
     const mode = `${watchOnly ? "watch" : "join"}${countOnly ? "Count" : ""}`;
     const snapshot = useSnapshot(store, topic, mode);
     useRequest(store, { topic, mode, key, metaJson: meta === undefined || watchOnly ? undefined : JSON.stringify(meta) }, snapshot);
     return snapshot;
 }
 /** Joins a topic like `usePresence`, but receives neither its list nor its count. */
-export function useTrackPresence(topic, { key, meta } = {}) {
+export function useTrackPresence(topic, { key, meta, ...others } = {}) {
     const store = useStore("useTrackPresence");
+    useUnknownOptions(store, others, "key or meta");
     const snapshot = useSnapshot(store, topic, "track");
     useRequest(store, { topic, mode: "track", key, metaJson: meta === undefined ? undefined : JSON.stringify(meta) }, snapshot);
     const { status, error } = snapshot;
@@ -96,14 +102,15 @@ export function usePresenceCount(topic) {
  * Calls `onMessage` for each message with this name in the topic, including your own, while the component is mounted. It does not join the
  * topic. The callbacks do not need to be memoized.
  */
-export function useMessages(topic, name, onMessage, { onMissed } = {}) {
+export function useMessages(topic, name, onMessage, { onMissed, ...others } = {}) {
     const store = useStore("useMessages");
+    useUnknownOptions(store, others, "onMissed");
     const latest = useLatest({ topic, name, onMessage, onMissed });
     useEffect(() => {
         // The callbacks of a new topic must not receive the last messages of the previous one.
         const current = () => (latest.current.topic === topic ? latest.current : undefined);
         const deliver = (message) => message.name === current()?.name && latest.current.onMessage(message.payload, message.sender);
-        return store.addTopic({ topic, mode: "listen", onMessage: reported(deliver), onMissed: reported(() => current()?.onMissed?.()) });
+        return store.addTopic({ topic, mode: "listen", onMessage: deliver, onMissed: () => current()?.onMissed?.() });
     }, [store, topic, latest]);
     const { status, error } = useSnapshot(store, topic, "listen");
     return useMemo(() => ({ status, error }), [status, error]);
@@ -119,7 +126,7 @@ export function useSend(topic, name) {
 /** Returns who is typing in a topic, using messages named `typing`. By default, a component must have joined the topic to send them. */
 export function useTyping(topic) {
     const store = useStore("useTyping");
-    const indicator = useMemo(() => new TypingIndicator(payload => store.send(topic, "typing", payload)), [store, topic]);
+    const indicator = useMemo(() => new TypingIndicator(payload => store.send(topic, "typing", payload), error => store.log.error(error)), [store, topic]);
     const { notifyTyping, stopTyping } = indicator;
     const state = useMessages(topic, "typing", indicator.receive);
     const typingKeys = useSyncExternalStore(indicator.subscribe, indicator.getKeys, indicator.getKeys);
@@ -173,9 +180,9 @@ export function usePresenceClient() {
     return useSelector(store, () => store.client, undefined);
 }
 function createClientFor(url, props) {
-    const getToken = async () => (await props.current.getToken?.()) ?? "";
+    const getToken = (signal) => callTokenCallback(props.current.getToken, signal);
     if (url) {
-        return new PresenceClient(url, getToken);
+        return new PresenceClient(url, getToken, props.current.options);
     }
     // A function that does not expect the callback may have an optional parameter of its own.
     const create = props.current.createClient;
@@ -204,6 +211,12 @@ function useRequest(store, request, snapshot) {
             store.requestProbe();
         }
     });
+}
+/** Logs once the client, and so its logger, exists. */
+function useUnknownOptions(store, others, expected) {
+    const names = Object.keys(others).join();
+    const log = useSelector(store, () => (names ? store.client?.internalLog : undefined), undefined);
+    useEffect(() => log && logUnknown(log, others, expected), [log, names]);
 }
 /** @param request Must be memoized. */
 function useView(hook, request) {

@@ -26,16 +26,33 @@ export interface Subscription {
     publish(): void;
 }
 /**
+ * The steps of a move to another node, once the new connection is open. The application's messages wait until it is over.
+ * - `pausing`: no step starts, so that the calls on the old connection can complete.
+ * - `restoring`: everything is subscribed on the new connection, while the old one still delivers messages.
+ * - `flushing`: the old connection delivers the last messages that the new one may have missed.
+ */
+export type MoveStage = "pausing" | "restoring" | "flushing";
+/**
  * The loop that sends the difference between the desired and the confirmed state. Each subscription has one step in flight at most, so
  * the server receives its calls in order.
  */
 export declare class Reconciler implements RetryContext {
     #private;
     readonly subscriptions: Set<Subscription>;
+    moveStage: MoveStage | undefined;
+    /** The old connection of a move, while restoring and flushing. */
+    previousSession: Session | undefined;
+    afterRun: () => void;
     constructor(connection: Connection, tokens: TokenRenewal);
     get session(): Session | undefined;
     /** Whether a subscription has an error that another token could resolve. */
     get needsCredentials(): boolean;
+    get isIdle(): boolean;
+    get isRestoring(): boolean;
+    /** Whether the new connection of a move has all that it is going to get soon. */
+    get isRestored(): boolean;
+    /** Whether a subscription that was active, and is now waiting for the server, stays active. If so, the move waits for it. */
+    keepActive(): boolean;
     isBusy(subscription: Subscription): boolean;
     requestToken(wasAllowed: boolean): boolean;
     /** Applies a change, if any, and then starts the steps that are due. The application's callbacks may call this recursively. */

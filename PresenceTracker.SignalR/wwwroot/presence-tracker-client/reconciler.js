@@ -6,11 +6,16 @@ import { RefusedError } from "./refused-error.js";
  */
 export class Reconciler {
     subscriptions = new Set();
+    moveStage;
+    /** The old connection of a move, while restoring and flushing. */
+    previousSession;
+    afterRun = () => { };
     #connection;
     #tokens;
     #inFlight = new Map();
     #isRunning = false;
     #mustRunAgain = false;
+    #isAnyKeptActive = false;
     #areRemovalsScheduled = false;
     #removalsAccepted = 0;
     // An addition was rejected while a removal was waiting. The server may allow only so many topics, so the order is reversed for now.
@@ -25,6 +30,21 @@ export class Reconciler {
     /** Whether a subscription has an error that another token could resolve. */
     get needsCredentials() {
         return this.#retries.some(({ error }) => error && isAboutCredentials(error));
+    }
+    get isIdle() {
+        return this.#inFlight.size === 0;
+    }
+    get isRestoring() {
+        return this.moveStage === "restoring" && this.session !== undefined;
+    }
+    /** Whether the new connection of a move has all that it is going to get soon. */
+    get isRestored() {
+        return !this.#isAnyKeptActive && !this.#has("add");
+    }
+    /** Whether a subscription that was active, and is now waiting for the server, stays active. If so, the move waits for it. */
+    keepActive() {
+        this.#isAnyKeptActive ||= this.isRestoring;
+        return this.isRestoring;
     }
     isBusy(subscription) {
         return this.#inFlight.has(subscription);
@@ -43,13 +63,16 @@ export class Reconciler {
         try {
             change?.();
             while (this.#mustRunAgain) {
-                this.#mustRunAgain = false;
+                this.#mustRunAgain = this.#isAnyKeptActive = false;
                 this.subscriptions.forEach(subscription => subscription.publish());
-                this.#startDueSteps();
+                if (this.moveStage !== "pausing") {
+                    this.#startDueSteps();
+                }
             }
         }
         finally {
             this.#isRunning = false;
+            this.afterRun();
         }
     }
     sessionEnded() {

@@ -1,6 +1,7 @@
 import type { PresenceClient } from "./presence-client.js";
 import { type ListContent, type ListOptions } from "./scroll-follower.js";
 import type { AnyMeta, PageFilter } from "./types.js";
+import { Unproxied } from "./unproxied.js";
 import type { PageView } from "./views.js";
 export interface ScrollingListOptions<TMeta extends object = AnyMeta> extends ListOptions {
     /** The element that scrolls. It needs a limited height. */
@@ -9,7 +10,7 @@ export interface ScrollingListOptions<TMeta extends object = AnyMeta> extends Li
     render: (content: ListContent<TMeta>) => void;
 }
 /** A virtual list of a topic's users. It loads the rows near the scroll position, and keeps the reader's place when users join or leave. */
-export declare class ScrollingList<TMeta extends object = AnyMeta> {
+export declare class ScrollingList<TMeta extends object = AnyMeta> extends Unproxied {
     #private;
     /** The underlying view, for its `total`, `groups`, `status` and `error`. The list sets its range. */
     readonly page: PageView<TMeta>;

@@ -1,11 +1,14 @@
+import { passive } from "./listeners.js";
 import { checkRowHeight, FIRST_RANGE, layOut, ScrollFollower } from "./scroll-follower.js";
+import { Unproxied } from "./unproxied.js";
 /** A virtual list of a topic's users. It loads the rows near the scroll position, and keeps the reader's place when users join or leave. */
-export class ScrollingList {
+export class ScrollingList extends Unproxied {
     /** The underlying view, for its `total`, `groups`, `status` and `error`. The list sets its range. */
     page;
     #follower;
     #filter;
     constructor(client, topic, { element, rowHeight, render, ...filter }) {
+        super();
         checkRowHeight(rowHeight);
         let range = FIRST_RANGE;
         const draw = () => {
@@ -22,7 +25,7 @@ export class ScrollingList {
         });
         this.page = client.watchPage(topic, { ...filter, ...range });
         this.page.addListener("change", draw);
-        this.page.addListener("status", draw);
+        this.page.addListener("status", passive(draw));
     }
     /** Replaces the prefix and the group, and scrolls to the top. */
     setFilter(filter) {

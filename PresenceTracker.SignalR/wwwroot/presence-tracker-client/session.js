@@ -5,7 +5,7 @@ const CALL_BYTES_MAX = 32_000;
 // Longer than the server waits for its authorizer, so that a check that hangs fails only its own topic.
 const REPLY_TIMEOUT_MS = 35_000;
 // No hub has this method. SignalR rejects it as soon as none of the earlier calls is waiting for its turn.
-const PROBE_METHOD = "presence.probe";
+export const PROBE_METHOD = "presence.probe";
 export const byteLength = (text) => new TextEncoder().encode(text).length;
 // SignalR rejects with strings too.
 export const asError = (error) => (error instanceof Error ? error : new Error(String(error)));
@@ -17,7 +17,11 @@ export class Session {
     ended;
     /** Whether the hub has accepted `EnablePresenceNotices`. Servers before 0.3 and hubs that only offer some of our methods do not. */
     isStandardHub = false;
-    #hub;
+    hub;
+    /** Called when the last pending call has its reply. */
+    onIdle = () => { };
+    /** Called when the server has accepted a join. */
+    onJoined = () => { };
     #isShared;
     #drop;
     // The reject functions of the calls that have no reply yet, oldest first.
@@ -28,7 +32,7 @@ export class Session {
      * @param drop Ends the connection because it has failed, or a newer login has replaced it.
      */
     constructor(hub, isShared, ended, drop) {
-        this.#hub = hub;
+        this.hub = hub;
         this.#isShared = isShared;
         this.ended = ended;
         this.#drop = drop;
@@ -37,6 +41,9 @@ export class Session {
             // Replies that have already arrived settle their calls first.
             queueMicrotask(() => this.#pending.forEach(reject => reject(new Error("The connection has ended."))));
         });
+    }
+    get isIdle() {
+        return this.#pending.size === 0;
     }
     /** Calls a hub method. Rejects with a `RefusedError`, or with a `ConnectionLostError` if the session has ended. */
     async invoke(method, ...args) {
@@ -52,14 +59,14 @@ export class Session {
         }
         catch (error) {
             if (!this.ended.aborted) {
-                if (isOpen(this.#hub) && RefusedError.isAnswer(error, method) && !RefusedError.isOfNode(error)) {
-                    const refusal = RefusedError.from(error);
+                const refusal = RefusedError.from(error);
+                if (isOpen(this.hub) && RefusedError.isAnswer(error, method) && !RefusedError.isOfNode(error) && refusal.code !== "Superseded") {
                     if (refusal.code === "Replaced") {
                         this.#drop(refusal);
                     }
                     throw refusal;
                 }
-                // The socket is closing, a request failed, or the node is stopping.
+                // The socket is closing, a request failed, the node is stopping, or it knows a later connection of this client.
                 this.#drop(asError(error));
             }
             throw new ConnectionLostError("The connection was lost before the server responded.", { cause: error });
@@ -70,11 +77,14 @@ export class Session {
             if (this.#pending.add(reject).size === 1) {
                 this.#restartReplyTimer();
             }
-            void this.#hub.invoke(method, ...args).then(resolve, reject).then(() => {
+            void this.hub.invoke(method, ...args).then(resolve, reject).then(() => {
                 const [oldest] = this.#pending;
                 this.#pending.delete(reject);
                 if (oldest === reject) {
                     this.#restartReplyTimer();
+                }
+                if (this.isIdle) {
+                    this.onIdle();
                 }
             });
         });
@@ -91,6 +101,6 @@ export class Session {
         const message = `The server did not respond to a call within ${REPLY_TIMEOUT_MS / 1000} seconds.`;
         const resume = () => afterHalf(() => this.#drop(new Error(message)));
         // The probe pauses the timeout while our call waits behind one of the application, which a reconnect would cancel.
-        afterHalf(this.#isShared ? () => void this.#hub.invoke(PROBE_METHOD).then(resume, resume) : resume);
+        afterHalf(this.#isShared ? () => void this.hub.invoke(PROBE_METHOD).then(resume, resume) : resume);
     }
 }

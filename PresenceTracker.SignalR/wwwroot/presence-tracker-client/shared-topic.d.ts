@@ -1,5 +1,5 @@
+import type { PresenceClient } from "./presence-client.js";
 import type { RefusedError } from "./refused-error.js";
-import type { Topic } from "./topic.js";
 import type { AnyMeta, PresenceUser, SubscriptionStatus, TopicMessage } from "./types.js";
 /** The list of a topic. Immutable. */
 export interface PresenceSnapshot<TMeta extends object = AnyMeta> {
@@ -57,7 +57,7 @@ export declare const LOADING: TopicSnapshot<any>;
 export declare class SharedTopic {
     #private;
     snapshot: TopicSnapshot<any>;
-    constructor(topic: Topic, mode: Mode, notify: () => void);
+    constructor({ topics, internalLog: log }: PresenceClient, { topic: name, mode }: HookRequest, notify: () => void);
     /** @param hooks Newest first. The newest key and the newest meta win. */
     apply(hooks: readonly HookRequest[]): void;
     leave(): void;

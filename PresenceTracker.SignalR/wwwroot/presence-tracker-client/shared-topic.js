@@ -12,22 +12,25 @@ export const LOADING = { users: [], count: 0, isLoading: true, error: undefined,
 export class SharedTopic {
     snapshot = LOADING;
     #topic;
+    #log;
     #request;
     #notify;
     #hooks = [];
     #users = LOADING.users;
     #isDenied = false;
-    constructor(topic, mode, notify) {
-        this.#topic = topic;
+    constructor({ topics, internalLog: log }, { topic: name, mode }, notify) {
+        const topic = (this.#topic = topics.getOrAdd(name));
+        this.#log = log;
         this.#notify = notify;
         this.#request = new TopicRequest({ ...MODES[mode], isDeclarative: true }, {
             synced: () => this.#synced(),
             statusChanged: () => {
+                log.failure(`The subscription to ${JSON.stringify(name)}`, this.#request.error, { isObserved: false });
                 this.#isDenied = this.#request.error !== undefined && !topic.serves(this.#request);
                 this.#publish();
             },
-            message: message => this.#hooks.forEach(hook => hook.onMessage?.(message)),
-            messagesMissed: () => this.#hooks.forEach(hook => hook.onMissed?.()),
+            message: message => this.#hooks.forEach(hook => log.guard(() => hook.onMessage?.(message))),
+            messagesMissed: () => this.#hooks.forEach(hook => log.guard(() => hook.onMissed?.())),
         });
         this.#request.wantsMessages = mode === "listen";
     }
@@ -43,7 +46,7 @@ export class SharedTopic {
     }
     leave() {
         if (!this.#request.closedBy) {
-            this.#topic.remove(this.#request, new Error("The component was unmounted.")).catch(console.error);
+            this.#topic.remove(this.#request, new Error("The component was unmounted.")).catch(this.#log.error);
         }
     }
     #synced() {

@@ -1,4 +1,5 @@
 import { onDeadline } from "./deadline.js";
+import { callTokenCallback } from "./token-source.js";
 const SOCKET_OPEN_TIMEOUT_MS = 15_000;
 const SOCKET_CONNECTING = 0;
 /** Builds a connection that skips negotiation, so that it needs no sticky sessions. */
@@ -10,11 +11,31 @@ export async function buildHub(url, getToken) {
         }));
     const options = { skipNegotiation: true, transport: HttpTransportType.WebSockets };
     if (getToken) {
-        options.accessTokenFactory = async () => (await getToken()) ?? "";
+        options.accessTokenFactory = (signal) => callTokenCallback(getToken, signal);
     }
-    // The default level would log the URL, which contains the token.
-    return new HubConnectionBuilder().withUrl(url, options).configureLogging(LogLevel.Warning).build();
+    // The client logs failures itself. SignalR would also log every rejected attempt to move, and the URL, which contains the token.
+    return new HubConnectionBuilder().withUrl(url, options).configureLogging(LogLevel.None).build();
 }
+/** Returns the fields of SignalR's inner connection, and the name of the one that holds its options. */
+function findOptions(hub) {
+    const fields = hub.connection ?? {};
+    return [fields, Object.keys(fields).find(field => typeof fields[field]?.withCredentials === "boolean")];
+}
+/**
+ * Replaces the token that SignalR sends with the requests of long polling and server-sent events. It would keep the first one, and close
+ * the connection when the server rejects that. Its HTTP client is recognized by the token callback that it holds.
+ */
+export function setHttpToken(hub, token) {
+    const [fields, name = ""] = findOptions(hub);
+    const callback = fields[name]?.accessTokenFactory;
+    for (const field of Object.values(fields)) {
+        if (callback && field?.getCookieString && Object.values(field).includes(callback)) {
+            Object.keys(field).filter(key => typeof field[key] === "string").forEach(key => (field[key] = token));
+        }
+    }
+}
+/** Whether any call, including the application's own, has no reply yet. SignalR keeps their callbacks in an object, by number. */
+export const hasPendingCalls = (hub) => Object.values(hub).some(field => field?.constructor === Object && Object.keys(field).some(id => /^\d+$/.test(id)));
 // The application's options for each connection, so that a second client on a connection does not wrap the wrappers of the first.
 const originalOptions = new WeakMap();
 /**
@@ -26,8 +47,7 @@ const originalOptions = new WeakMap();
  * @param getSignal Returns a signal that is aborted when the current connection attempt is no longer needed.
  */
 export function interceptWaits(hub, wrapTokenCallback, getSignal) {
-    const fields = hub.connection ?? {};
-    const name = Object.keys(fields).find(field => typeof fields[field]?.withCredentials === "boolean");
+    const [fields, name] = findOptions(hub);
     if (name === undefined) {
         return;
     }

@@ -1,9 +1,9 @@
-import { onDeadline } from "./deadline.js";
 import { policyOf } from "./error-policy.js";
 import { RefusedError } from "./refused-error.js";
 import { retryDelay } from "./retry-delay.js";
 import { asError } from "./session.js";
-const TOKEN_TIMEOUT_MS = 15_000;
+import { setHttpToken } from "./signalr.js";
+import { callTokenCallback, TokenSource } from "./token-source.js";
 const RENEW_AHEAD_MAX_MS = 60_000;
 const RENEW_INTERVAL_MIN_MS = 1000;
 // A longer delay overflows setTimeout, which then fires immediately.
@@ -16,10 +16,12 @@ const REQUEST_PAUSE_GROWTH = 8;
 export class TokenRenewal {
     #connection;
     #observer;
-    #callback;
+    #passesSignal;
+    #source;
     // The token that the server has; empty if there is none, and undefined if the application started the connection.
     #current;
-    // Whether the application asked for a renewal after the connection attempt had fetched its token.
+    // The token of the latest connection attempt.
+    #attempted;
     #isOutdated = false;
     // A token for the next connection, because the open one could not accept it.
     #prefetched;
@@ -33,28 +35,35 @@ export class TokenRenewal {
     #queued;
     #requestedAt = -Infinity;
     #requestPause = REQUEST_PAUSE_MIN_MS;
-    constructor(connection, observer) {
+    constructor(connection, passesSignal, observer) {
+        this.#passesSignal = passesSignal;
         this.#connection = connection;
         this.#observer = observer;
     }
+    /** Whether the token of the latest connection attempt is older than one that was requested or accepted since. */
+    get isAttemptOutdated() {
+        return this.#isOutdated && this.#source !== undefined;
+    }
     /** Adopts the application's callback, and returns the one that SignalR calls to connect. */
-    wrap(callback) {
-        this.#callback = callback;
+    wrap(hub, callback) {
+        const source = (this.#source ??= new TokenSource(signal => callTokenCallback(callback, this.#passesSignal ? signal : undefined)));
         return async () => {
             // SignalR also needs tokens for HTTP requests and stateful reconnects. The next renewal must still send such a token.
-            if (this.#connection.session) {
-                return this.#fetch(this.#connection.phase);
+            const { session, phase } = this.#connection;
+            if (session?.hub === hub) {
+                return source.fetch(phase);
             }
             this.#isOutdated = false;
-            return (this.#current = this.#prefetched ?? (await this.#fetch(this.#connection.phase)));
+            return (this.#attempted = (session ? undefined : this.#prefetched) ?? (await source.fetch(phase)));
         };
     }
     sessionStarted(session) {
+        this.#current = this.#attempted;
         this.discardPrefetched();
         this.#canRenew = true;
         this.#failures = 0;
-        this.#expiresAt = this.#callback && this.#current !== "" ? undefined : Infinity;
-        if (this.#isOutdated && this.#callback) {
+        this.#expiresAt = this.#source && this.#current !== "" ? undefined : Infinity;
+        if (this.isAttemptOutdated) {
             void this.#enqueue(session, "ifTokenChanged");
         }
         else if (this.#expiresAt === undefined) {
@@ -72,18 +81,23 @@ export class TokenRenewal {
     discardPrefetched() {
         this.#prefetched = undefined;
     }
+    /** The user or their permissions may have changed, so tokens that were requested earlier must not be used. */
+    discardUnused() {
+        this.discardPrefetched();
+        this.#source?.discardLateTokens();
+    }
     /**
      * Renews now.
      * @param includingCookie Whether to reconnect if the client has no token, because only a new connection can send a new cookie.
      */
     async renew({ includingCookie }) {
         const { session } = this.#connection;
-        this.discardPrefetched();
+        this.discardUnused();
+        this.#isOutdated = true;
         if (!session) {
-            this.#isOutdated = true;
             this.#connection.connectNow();
         }
-        else if (this.#callback) {
+        else if (this.#source) {
             await this.#enqueue(session, includingCookie && this.#current === "" ? "always" : "ifTokenChanged");
         }
         else if (includingCookie) {
@@ -96,13 +110,13 @@ export class TokenRenewal {
      */
     request(session, wasAllowed) {
         const elapsed = performance.now() - this.#requestedAt;
-        if (elapsed < this.#requestPause || !(this.#callback || wasAllowed)) {
+        if (elapsed < this.#requestPause || !(this.#source || wasAllowed)) {
             return false;
         }
         this.#requestedAt = performance.now();
         this.#requestPause =
             elapsed > 2 * REQUEST_PAUSE_MAX_MS ? REQUEST_PAUSE_MIN_MS : Math.min(REQUEST_PAUSE_GROWTH * this.#requestPause, REQUEST_PAUSE_MAX_MS);
-        if (this.#callback) {
+        if (this.#source) {
             void this.#enqueue(session, wasAllowed ? "always" : "ifTokenChanged");
         }
         else {
@@ -152,7 +166,7 @@ export class TokenRenewal {
         }
     }
     async #replaceToken(session, reconnect) {
-        const token = await this.#fetch(session.ended);
+        const token = await this.#source.fetch(session.ended);
         const isChanged = token !== this.#current;
         const isAccepted = isChanged && token !== "" && this.#canRenew && (await this.#send(session, token));
         if (session.ended.aborted) {
@@ -160,6 +174,8 @@ export class TokenRenewal {
         }
         if (isAccepted) {
             this.#current = token;
+            this.#isOutdated = true;
+            setHttpToken(session.hub, token);
             this.discardPrefetched();
             this.#observer.renewed();
             return;
@@ -190,15 +206,5 @@ export class TokenRenewal {
             this.#expiresAt ??= Infinity;
             return false;
         }
-    }
-    #fetch(signal) {
-        return new Promise((resolve, reject) => {
-            const cancel = onDeadline(TOKEN_TIMEOUT_MS, signal, () => {
-                const limit = signal.aborted ? "before the connection was closed" : `within ${TOKEN_TIMEOUT_MS / 1000} seconds`;
-                reject(new Error(`The token callback did not return ${limit}.`));
-            });
-            const call = async () => String((await this.#callback?.()) || "");
-            void call().then(resolve, reject).then(cancel);
-        });
     }
 }

@@ -42,6 +42,7 @@ export declare class TopicRequest {
     isSending: boolean;
     constructor({ isPresent, feed, isDeclarative }: RequestOptions, observer: RequestObserver);
     get hasUnansweredCallers(): boolean;
+    get wasAccepted(): boolean;
     get hasAnsweredCallers(): boolean;
     /** Resolves with the ref of the presence, when the server has accepted the request as it is now. */
     whenAccepted(): Promise<string>;
@@ -63,6 +64,8 @@ export declare class TopicRequest {
     close(reason: Error): void;
     endByRemoval(error: RefusedError): void;
     setStatus(status: SubscriptionStatus, error: RefusedError | undefined): void;
+    deliver(message: TopicMessage): void;
+    markGap(): void;
     /** Reports a gap in the messages when they flow again, so that the application can fetch all that it has missed. */
     trackDelivery({ isListening, isServed }: {
         isListening: boolean;

@@ -30,6 +30,9 @@ export class TopicRequest {
     get hasUnansweredCallers() {
         return this.#callers.some(caller => caller.ref === undefined);
     }
+    get wasAccepted() {
+        return this.#accepted !== undefined;
+    }
     get hasAnsweredCallers() {
         return this.#callers.some(caller => caller.ref !== undefined);
     }
@@ -103,6 +106,14 @@ export class TopicRequest {
             this.error = error;
             this.observer.statusChanged();
         }
+    }
+    deliver(message) {
+        // Messages can arrive before the join is accepted. A gap after them must be reported too.
+        this.#delivery = this.#delivery === "none" ? "flowing" : this.#delivery;
+        this.observer.message(message);
+    }
+    markGap() {
+        this.#delivery = "interrupted";
     }
     /** Reports a gap in the messages when they flow again, so that the application can fetch all that it has missed. */
     trackDelivery({ isListening, isServed }) {

@@ -17,6 +17,9 @@ export class Topic {
     #requests = [];
     #generation = 0;
     #confirmed;
+    // The presence on the old connection of a move.
+    #previousMembership;
+    #isLeavingPrevious = false;
     #leaveCallers = [];
     #heldSends = [];
     #firstDataTimer;
@@ -53,7 +56,7 @@ export class Topic {
             request.setStatus("ended", undefined);
         }));
     }
-    /** Calls `send` once no join is pending, because by default only members may send. */
+    /** Calls `send` once no join is pending, because by default only members may send, and no move, which could reorder messages. */
     afterJoin(send) {
         this.#heldSends.push(send);
         this.#releaseSends();
@@ -75,10 +78,8 @@ export class Topic {
             this.data.suspend();
         }
         this.#reconciler.run(() => {
-            // An operator has removed the presence, and a rejoin would undo that.
             if (error.code === "Disconnected" && !onlyMessages) {
-                this.#generation++;
-                this.#joiners.forEach(request => request.endByRemoval(error));
+                this.#endByRemoval(error);
             }
             for (const retry of new Set(affected.filter(request => !request.closedBy).map(request => this.#retryOf(request)))) {
                 // Getting a new token can end the connection.
@@ -88,6 +89,12 @@ export class Topic {
             }
             this.#reportInterruption(affected, error);
         });
+    }
+    /** The old connection of a move has lost its subscription. */
+    takeEndedOfPrevious(error) {
+        if (error.code === "Disconnected" && this.#previousMembership) {
+            this.#reconciler.run(() => this.#endByRemoval(error));
+        }
     }
     /** The server has rejected an update after its reply. The meta is sent again, and that call gets the verdict. */
     resendMeta() {
@@ -99,6 +106,7 @@ export class Topic {
         return this.#hasObsoleteMembership && ![...this.#reconciler.subscriptions].some(keepsUserOnline);
     }
     reset() {
+        this.#previousMembership = this.#confirmed.membership;
         this.#confirmed = new ConfirmedTopic(this.#name);
         this.data.suspend();
     }
@@ -134,12 +142,13 @@ export class Topic {
                 this.data.discardUnusedList();
             }
         }
+        this.#leavePreviousIfObsolete();
         this.requests.forEach(request => this.#publishTo(request));
         this.#limitWaitForData();
         this.#releaseSends();
-        if (!this.#reconciler.isBusy(this) && !this.#hasSurplus) {
+        if (!this.#reconciler.isBusy(this) && !this.#hasSurplus && !this.#isLeavingPrevious) {
             this.#leaveCallers.splice(0).forEach(caller => caller.resolve());
-            if (this.requests.length === 0) {
+            if (this.requests.length === 0 && this.#heldSends.length === 0) {
                 this.retries.forEach(retry => retry.clear());
                 this.#onUnused();
             }
@@ -174,7 +183,9 @@ export class Topic {
         return this.#joiners.some(request => !isCurrent || request.hasUnansweredCallers);
     }
     get #hasObsoleteMembership() {
-        const { membership } = this.#confirmed;
+        return this.#isObsolete(this.#confirmed.membership);
+    }
+    #isObsolete(membership) {
         return (membership !== undefined &&
             (this.#joiners.length === 0 || membership.generation !== this.#generation || !Object.is(membership.key, this.#desiredMembership.key)));
     }
@@ -268,6 +279,22 @@ export class Topic {
             this.data.suspend();
         }
     }
+    /** An operator has removed the presence, and a rejoin would undo that. */
+    #endByRemoval(error) {
+        this.#generation++;
+        this.#joiners.forEach(request => request.endByRemoval(error));
+    }
+    /** A presence that ends during a move may never reach the new connection, so the old one sends its last messages and leaves. */
+    #leavePreviousIfObsolete() {
+        const previous = this.#reconciler.previousSession;
+        if (previous && this.#isObsolete(this.#previousMembership)) {
+            this.#previousMembership = undefined;
+            this.#isLeavingPrevious = true;
+            this.#heldSends.splice(0).forEach(send => send(previous));
+            this.requests.forEach(request => request.markGap());
+            void previous.invoke("Leave", this.#name).catch(() => { }).then(() => this.#reconciler.run(() => (this.#isLeavingPrevious = false)));
+        }
+    }
     #clearObsoleteErrors() {
         const { feed, membership, isListening, isUncertain } = this.#confirmed;
         const isNeeded = {
@@ -306,8 +333,11 @@ export class Topic {
         if (error || (isServed && !lacksMessages && (hasData || !this.#reconciler.session?.isStandardHub))) {
             request.resolveCallers();
         }
-        request.setStatus(error ? statusAfter(error) : isServed && hasData && !lacksMessages ? "active" : "pending", error);
-        request.trackDelivery({ isListening, isServed });
+        const isActive = (isServed && hasData && !lacksMessages) || (request.status === "active" && this.#reconciler.keepActive());
+        request.setStatus(error ? statusAfter(error) : isActive ? "active" : "pending", error);
+        if (!this.#reconciler.isRestoring) {
+            request.trackDelivery({ isListening, isServed });
+        }
     }
     #limitWaitForData() {
         if (this.requests.some(request => request.hasAnsweredCallers)) {
@@ -324,7 +354,8 @@ export class Topic {
     #releaseSends() {
         const willListen = !this.#confirmed.isListening && this.#retry.listen.isDue;
         const isEntering = (request) => this.serves(request) ? request.wantsMessages && willListen : this.#retryOf(request).isDue;
-        if (!this.#reconciler.session || !this.#retry.leave.isDue || !this.requests.some(isEntering)) {
+        const { session, moveStage } = this.#reconciler;
+        if (!session || (!moveStage && (!this.#retry.leave.isDue || !this.requests.some(isEntering)))) {
             this.#heldSends.splice(0).forEach(send => send());
         }
     }

@@ -1,13 +1,21 @@
+import { MessageInbox } from "./message-inbox.js";
 import { RefusedError } from "./refused-error.js";
 import { Topic } from "./topic.js";
 /** The topics of one client, to which it routes the server's events. */
 export class Topics {
+    inbox = new MessageInbox({
+        deliver: (name, message) => this.#forListeners(name, request => request.deliver(message)),
+        missed: name => this.#reconciler.run(() => (name ? [name] : this.#names).forEach(each => this.#forListeners(each, request => request.markGap()))),
+    });
     #connection;
     #reconciler;
     #byName = new Map();
     constructor(connection, reconciler) {
         this.#connection = connection;
         this.#reconciler = reconciler;
+    }
+    get #names() {
+        return [...this.#byName.keys()];
     }
     /** The topic is discarded again unless the caller adds a request to it. */
     getOrAdd(name) {
@@ -18,9 +26,9 @@ export class Topics {
         return topic;
     }
     send(topicName, name, payload) {
-        const send = () => this.#connection.invoke("SendToTopic", topicName, name, payload);
-        const topic = this.#byName.get(topicName);
-        return topic ? new Promise(resolve => topic.afterJoin(() => resolve(send()))) : send();
+        const send = (session) => (session ?? this.#connection).invoke("SendToTopic", topicName, name, payload);
+        const topic = this.#reconciler.moveStage ? this.getOrAdd(topicName) : this.#byName.get(topicName);
+        return topic ? new Promise(resolve => topic.afterJoin(session => resolve(send(session)))) : send();
     }
     /** Ends every `Presence`. The requests of mounted components stay, and resume if the client is started again. */
     stop(reason) {
@@ -38,13 +46,23 @@ export class Topics {
                 handle(topic, payload);
             }
         });
-        const notifyListeners = (topic, notify) => topic.requests.forEach(request => request.wantsMessages && !request.closedBy && notify(request.observer));
         on("presence_state", (topic, state) => this.#reconciler.run(() => topic.data.takeState(state)));
         on("presence_count", (topic, { keys }) => this.#reconciler.run(() => topic.data.takeCount(keys)));
         on("presence_diff", (topic, diff) => topic.data.takeDiff(diff));
-        on("presence_message", (topic, message) => notifyListeners(topic, observer => observer.message(message)));
-        on("presence_missed", topic => notifyListeners(topic, observer => observer.messagesMissed()));
         on("presence_update_rejected", topic => topic.resendMeta());
         on("presence_ended", (topic, notice) => topic.takeEnded(RefusedError.fromNotice(notice), { onlyMessages: notice.subscription === "messages" }));
+        hub.on("presence_message", (name, message) => this.#connection.session && this.inbox.receive(name, message));
+        hub.on("presence_missed", (name) => this.#forListeners(name, request => request.observer.messagesMissed()));
+        hub.onPrevious("presence_message", (name, message) => this.inbox.receiveFromPrevious(name, message));
+        hub.onPrevious("presence_missed", (name) => this.inbox.previousHasGap(name));
+        hub.onPrevious("presence_ended", (name, notice) => {
+            if (name !== null) {
+                this.inbox.previousHasGap(name);
+                this.#byName.get(name)?.takeEndedOfPrevious(RefusedError.fromNotice(notice));
+            }
+        });
+    }
+    #forListeners(name, action) {
+        this.#byName.get(name)?.requests.forEach(request => request.wantsMessages && !request.closedBy && action(request));
     }
 }

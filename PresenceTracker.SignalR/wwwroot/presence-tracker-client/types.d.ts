@@ -70,6 +70,28 @@ export type UpdateCallback<TMeta extends object> = (key: string, previous: Liste
 export type MessageCallback<TPayload = any> = (payload: TPayload, sender: string | null) => void;
 /** Returns a valid user token or API key, or nothing for an anonymous user. It must complete within 15 seconds. */
 export type TokenCallback = () => string | null | undefined | Promise<string | null | undefined>;
+/** A `TokenCallback` for `passTokenSignal`. The signal is aborted after 15 seconds, or when the token is no longer needed. */
+export type AbortableTokenCallback = (signal: AbortSignal) => ReturnType<TokenCallback>;
+/** Where a client writes its log. `console` and most logging libraries fit. */
+export interface Logger {
+    /** Connections, moves, and every rejection. */
+    debug(message: string): void;
+    /** The first occurrence of an error that no listener receives. */
+    warn(message: string): void;
+    /** Exceptions from your callbacks, and unknown options. */
+    error(error: unknown): void;
+}
+export interface ClientOptions {
+    /** Default: warnings and errors go to the console. */
+    logger?: Logger | undefined;
+    /**
+     * Makes the connections of one program to different hubs count as one device. It has 16 to 64 letters, digits, hyphens or underscores.
+     * Generate it when the program starts, and do not store it. Default: a random ID for each `start`.
+     */
+    clientId?: string | undefined;
+    /** Whether the token callback receives an `AbortSignal`. Default: false, because it may have an optional parameter of its own. */
+    passTokenSignal?: boolean | undefined;
+}
 /** A client is `connecting` from `start` until its first connection, and `reconnecting` after it has lost one. */
 export type ConnectionStatus = "stopped" | "connecting" | "connected" | "reconnecting";
 /**
@@ -87,4 +109,6 @@ export interface TopicMessage {
     name: string;
     payload: unknown;
     sender: string | null;
+    /** The same on every node. Absent if the message passed through a server before 0.5. */
+    id?: string;
 }

@@ -5,7 +5,7 @@ export type TypingPayload = {
 /** Throttles this user's `typing` messages for one topic, and tracks who is typing. Creating it has no side effects. */
 export declare class TypingIndicator {
     #private;
-    constructor(sendMessage: (payload: TypingPayload) => Promise<void>);
+    constructor(sendMessage: (payload: TypingPayload) => Promise<void>, logError: (error: unknown) => void);
     readonly getKeys: () => readonly string[];
     /** Sets the only listener. The returned function removes it, and cancels the timers. */
     readonly subscribe: (listener: () => void) => (() => void);

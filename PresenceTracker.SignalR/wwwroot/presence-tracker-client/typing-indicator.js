@@ -4,12 +4,14 @@ const REPEAT_AFTER_MS = 2000;
 const EXPIRE_AFTER_MS = 5000;
 /** Throttles this user's `typing` messages for one topic, and tracks who is typing. Creating it has no side effects. */
 export class TypingIndicator {
+    #logError;
     #sendMessage;
     #expiryTimers = new Map();
     #keys = [];
     #listener;
     #sentAt = -Infinity;
-    constructor(sendMessage) {
+    constructor(sendMessage, logError) {
+        this.#logError = logError;
         this.#sendMessage = sendMessage;
     }
     getKeys = () => this.#keys;
@@ -40,7 +42,7 @@ export class TypingIndicator {
     };
     /** The connection's status already reports a lost connection. */
     #send(payload) {
-        this.#sendMessage(payload).catch((error) => error instanceof ConnectionLostError || console.error(error));
+        this.#sendMessage(payload).catch((error) => error instanceof ConnectionLostError || this.#logError(error));
     }
     #setTyping(key, isTyping) {
         clearTimeout(this.#expiryTimers.get(key));

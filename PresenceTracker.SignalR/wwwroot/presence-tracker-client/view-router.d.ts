@@ -1,4 +1,4 @@
-import type { HubConnection } from "@microsoft/signalr";
+import type { HubEvents } from "./connection.js";
 import { RefusedError } from "./refused-error.js";
 import type { ViewFrame } from "./view-content.js";
 export interface ViewHandler {
@@ -11,5 +11,5 @@ export declare class ViewRouter {
     /** Returns the id. Its prefix sets it apart from the ids of views that the application opens on the same connection. */
     add(handler: ViewHandler): string;
     remove(id: string): void;
-    handleEventsOf(hub: HubConnection): void;
+    handleEventsOf(hub: HubEvents): void;
 }

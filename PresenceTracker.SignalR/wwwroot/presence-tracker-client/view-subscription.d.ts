@@ -11,12 +11,12 @@ export interface ViewObserver {
 export declare class ViewSubscription implements Subscription {
     #private;
     readonly retries: readonly Retry[];
+    /** Whether the content is that of the desired queries, and is up to date or being restored by a move. */
+    isActive: boolean;
     constructor(reconciler: Reconciler, router: ViewRouter, observer: ViewObserver);
     get error(): RefusedError | undefined;
     get hasQuery(): boolean;
     get hasContent(): boolean;
-    /** Whether the content is that of the desired queries, and the server keeps it up to date. */
-    get isCurrent(): boolean;
     contentOf(partIndex: number): ViewContent | undefined;
     /** @param queries The query of each part. A part without one is closed. */
     setQueries(queries: readonly (ViewQuery | undefined)[]): void;

@@ -7,6 +7,8 @@ const FIRST_FRAME_TIMEOUT_MS = 30_000;
 /** The subscription behind one of the application's views. A long list of keys or topics needs several views on the server. */
 export class ViewSubscription {
     retries;
+    /** Whether the content is that of the desired queries, and is up to date or being restored by a move. */
+    isActive = false;
     #reconciler;
     #router;
     #observer;
@@ -32,8 +34,7 @@ export class ViewSubscription {
     get hasContent() {
         return this.#parts.some(part => part.content);
     }
-    /** Whether the content is that of the desired queries, and the server keeps it up to date. */
-    get isCurrent() {
+    get #isCurrent() {
         return this.#parts.every(({ desired, server, content }) => isSame(desired, server?.accepted) && !server?.awaited &&
             isSame(desired, content?.query));
     }
@@ -44,6 +45,7 @@ export class ViewSubscription {
     setQueries(queries) {
         this.#reconciler.run(() => {
             this.#reconciler.subscriptions.add(this);
+            this.isActive = false;
             this.#watchRetry.restart();
             for (let index = 0; index < Math.max(queries.length, this.#parts.length); index++) {
                 const part = (this.#parts[index] ??= { desired: undefined });
@@ -93,6 +95,7 @@ export class ViewSubscription {
             this.reset();
             this.#reconciler.subscriptions.delete(this);
         }
+        this.isActive = this.#isCurrent || (this.isActive && !this.error && this.#reconciler.keepActive());
         this.#observer.statusMayHaveChanged();
     }
     get #outdatedParts() {

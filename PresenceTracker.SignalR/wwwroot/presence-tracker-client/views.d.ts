@@ -1,5 +1,6 @@
 import { RefusedError } from "./refused-error.js";
 import type { AnyMeta, PageRange, PresenceUser, SubscriptionStatus, TopicSummary } from "./types.js";
+import { Unproxied } from "./unproxied.js";
 /** The events of `View.addListener`. */
 export interface ViewEvents {
     change: () => void;
@@ -9,7 +10,7 @@ export interface ViewEvents {
  * The live result of a query that the server evaluates. It keeps its last value while the client is disconnected, and is subscribed again
  * on each connection until you call `close`.
  */
-export declare abstract class View {
+export declare abstract class View extends Unproxied {
     #private;
     /** It is `pending` until the result of the latest query has arrived, and `idle` while the view has no keys or topics. */
     get status(): SubscriptionStatus;
@@ -26,7 +27,6 @@ export declare abstract class View {
 }
 /** A range of a topic's users, in the server's order. Open it with `PresenceClient.watchPage`. */
 export declare class PageView<TMeta extends object = AnyMeta> extends View {
-    #private;
     readonly topic: string;
     /** The users from `offset` on. Immutable: a change creates a new array. */
     get users(): readonly PresenceUser<TMeta>[];

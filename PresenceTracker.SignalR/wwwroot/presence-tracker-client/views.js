@@ -1,7 +1,9 @@
 import { Listeners } from "./listeners.js";
 import { isValidName, NAME_BYTES_MAX, RESERVED_KEY, splitNames } from "./names.js";
+import { describeUnknown, logUnknown } from "./options.js";
 import { RefusedError } from "./refused-error.js";
 import { statusAfter } from "./retry.js";
+import { Unproxied } from "./unproxied.js";
 import { NO_GROUPS } from "./view-content.js";
 import { ViewSubscription } from "./view-subscription.js";
 const TEXT_LENGTH_MAX = { prefix: 256, group: 128, anchor: NAME_BYTES_MAX.key };
@@ -9,12 +11,15 @@ const TEXT_LENGTH_MAX = { prefix: 256, group: 128, anchor: NAME_BYTES_MAX.key };
  * The live result of a query that the server evaluates. It keeps its last value while the client is disconnected, and is subscribed again
  * on each connection until you call `close`.
  */
-export class View {
+export class View extends Unproxied {
+    /** @internal */
+    log;
     /** @internal */
     subscription;
     /** Why the application's last query was not sent, in whole or in part. @internal */
     inputError;
-    #listeners = new Listeners(this, ["change", "status"]);
+    #listeners;
+    #subject;
     #reported = {};
     #inputJson;
     #result;
@@ -22,7 +27,11 @@ export class View {
     #isReportScheduled = false;
     #isClosed = false;
     /** @internal */
-    constructor(client) {
+    constructor(client, subject) {
+        super();
+        this.log = client.internalLog;
+        this.#subject = subject;
+        this.#listeners = new Listeners(this, client.internalLog, ["change", "status"]);
         this.subscription = new ViewSubscription(client.reconciler, client.viewRouter, {
             contentChanged: () => this.contentChanged(),
             statusMayHaveChanged: () => this.#scheduleReport(),
@@ -34,7 +43,7 @@ export class View {
         if (error) {
             return statusAfter(error);
         }
-        return this.#isClosed ? "ended" : !subscription.hasQuery ? "idle" : subscription.isCurrent ? "active" : "pending";
+        return this.#isClosed ? "ended" : !subscription.hasQuery ? "idle" : subscription.isActive ? "active" : "pending";
     }
     /** Why the status is `retrying` or `failed`. After a rejected query, the previous one stays in effect. */
     get error() {
@@ -93,6 +102,7 @@ export class View {
         const { status, error } = this;
         if (status !== this.#reported.status || error !== this.#reported.error) {
             this.#reported = { status, error };
+            this.log.failure(this.#subject, error, { isObserved: this.#listeners.observes("status") });
             this.#listeners.emit("status", status, error);
         }
     }
@@ -100,10 +110,9 @@ export class View {
 /** A range of a topic's users, in the server's order. Open it with `PresenceClient.watchPage`. */
 export class PageView extends View {
     topic;
-    #loggedProblem;
     /** @internal */
     constructor(client, topic, range) {
-        super(client);
+        super(client, `The page view of ${describe(topic)}`);
         this.topic = topic;
         this.setRange(range);
     }
@@ -132,11 +141,7 @@ export class PageView extends View {
         // Unused members are omitted, because servers of version 0.4 reject them.
         const used = Object.entries({ prefix, group, anchor, anchorRow }).filter(([, value]) => (value ?? "") !== "");
         const query = { topic: this.topic, offset, limit, ...Object.fromEntries(used) };
-        const unknown = describeUnknown(others, "offset, limit, prefix, group, anchor or anchorRow");
-        if (unknown && unknown !== this.#loggedProblem) {
-            // Not the view's error, because applications written for 0.4 may pass an object with further properties.
-            console.error(invalidInput((this.#loggedProblem = unknown)));
-        }
+        logUnknown(this.log, others, "offset, limit, prefix, group, anchor or anchorRow");
         if (!this.recordInput(query)) {
             return;
         }
@@ -186,7 +191,7 @@ export class KeysView extends LookupView {
     topic;
     /** @internal */
     constructor(client, topic, keys) {
-        super(client);
+        super(client, `The keys view of ${describe(topic)}`);
         this.topic = topic;
         this.setKeys(keys);
     }
@@ -209,7 +214,7 @@ export class CountsView extends LookupView {
     /** @internal */
     constructor(client, topics, options) {
         const preview = previewOf(options);
-        super(client);
+        super(client, "The counts view");
         this.#options = preview > 0 ? { preview } : {};
         this.setTopics(topics);
     }
@@ -240,10 +245,6 @@ export function previewOf(options) {
         throw new TypeError(problem);
     }
     return preview;
-}
-function describeUnknown(others, expected) {
-    const [name] = Object.keys(others);
-    return name === undefined ? undefined : `Unknown option ${describe(name)}. Expected ${expected}.`;
 }
 /** Finds what the server could not report: JSON turns NaN into null, and SignalR closes the connection for an oversized message. */
 function checkPage(query) {

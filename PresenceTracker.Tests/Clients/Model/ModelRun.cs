@@ -20,6 +20,7 @@ internal enum ModelAction
     RenewToken,
     ChangeOtherUser,
     DropConnection,
+    Move,
     DelayReply,
     RejectCall,
     BreakTokenProvider,
@@ -176,6 +177,8 @@ internal sealed class ModelRun
             case ModelAction.DropConnection:
                 _server.DropConnection();
                 break;
+            case ModelAction.Move:
+                return _server.AskToMoveAsync(rejectedAttempts: variant % 3);
             case ModelAction.DelayReply:
                 _server.DelayNextReply(TimeSpan.FromSeconds(variant % 10 == 0 ? 3600 : variant / 20.0));
                 break;

@@ -23,6 +23,9 @@ internal abstract class ModelServer
 
     public abstract void DropConnection();
 
+    /// <summary>Asks the client to move, as a draining node does.</summary>
+    public abstract Task AskToMoveAsync(int rejectedAttempts);
+
     public abstract void DelayNextReply(TimeSpan delay);
 
     public abstract Task ReauthorizeAsync();

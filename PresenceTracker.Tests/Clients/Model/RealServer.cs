@@ -2,6 +2,7 @@ using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.SignalR.Client.Connections;
 using PresenceTracker.SignalR.Errors;
+using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.Clients.Model;
 
@@ -30,16 +31,19 @@ internal sealed class RealServer : ModelServer, IHubFilter, IPresenceAuthorizer,
 
     public override PresenceHubClient CreateClient()
     {
-        var connection = new HubConnectionBuilder()
-            .WithUrl(new Uri(_app.Hub, "?user=me"), http => http.AccessTokenProvider = Token)
-            .Build();
-        return new PresenceHubClient(new SignalRTransport(connection), options: null, TimeProvider.System, new ShortBackoff());
+        return new PresenceHubClient(new SignalRTransport(Build), options: null, TimeProvider.System, new ShortBackoff());
+
+        HubConnection Build() =>
+            new HubConnectionBuilder().WithUrl(new Uri(_app.Hub, "?user=me"), http => http.AccessTokenProvider = Token).Build();
 
         // A callback that hangs would take 15 s of real time.
         Task<string?> Token() => TokenFaults.TryDequeue(out var fault) && fault.IsFaulted ? fault : Task.FromResult<string?>(null);
     }
 
     public override void DropConnection() => _lastCaller?.Abort();
+
+    public override Task AskToMoveAsync(int rejectedAttempts) =>
+        _app.Services.GetRequiredService<IHubContext<PresenceHub>>().Clients.All.SendAsync("presence_move");
 
     public override void DelayNextReply(TimeSpan delay) => _replyDelays.Enqueue(delay);
 

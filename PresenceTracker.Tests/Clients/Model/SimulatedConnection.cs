@@ -11,6 +11,7 @@ internal sealed class SimulatedConnection
     private readonly TaskCompletionSource<Exception?> _closed = new();
     private readonly Dictionary<string, string> _feeds = [];
     private readonly HashSet<string> _listeners = [];
+    private readonly TimeSpan _lag;
     private string[] _rejectedKeys = [];
     private string[] _uploadedKeys = [];
     private bool _usesSubscribeKeys;
@@ -22,6 +23,7 @@ internal sealed class SimulatedConnection
     public SimulatedConnection(SimulatedServer server, string token, Dictionary<string, Action<JsonElement[]>> handlers)
     {
         (_server, _handlers) = (server, handlers);
+        _lag = TimeSpan.FromMilliseconds(server.Random.Next(800));
         Authenticate(token);
         server.Connections.Add(this);
     }
@@ -123,6 +125,18 @@ internal sealed class SimulatedConnection
             Send("keys_diff", new { online = keys.Where(_server.IsOnline), offline = _server.IsOnline(key) ? [] : keys });
     }
 
+    public void Send(string name, params object?[] arguments)
+    {
+        var json = Array.ConvertAll(arguments, argument => JsonSerializer.SerializeToElement(argument, JsonSerializerOptions.Web));
+        Deliver(ref _lastEventAt, TimeSpan.Zero, () => _handlers[name](json));
+    }
+
+    public void Offer(string topic, object message) => Time.After(_lag, () =>
+        {
+            if (_listeners.Contains(topic))
+                Send("presence_message", topic, message);
+        });
+
     private static Rejection Forbidden(string name) => new(PresenceErrorCodes.Forbidden, $"No access to {name}.");
 
     private bool IsDenied(SimulatedView view) => view.Topic is not null && _server.Denied.Contains(view.Topic);
@@ -145,6 +159,11 @@ internal sealed class SimulatedConnection
                 if (token is string text)
                     Authenticate(text);
                 return (_expiresAt - Time.Now).TotalSeconds;
+            case ("presence.probe", []):
+                return new Rejection("", "Method does not exist.");
+            case ("FlushPresenceMessages", []):
+                Time.After(_lag, () => Send("presence_flushed"));
+                return null;
             case ("SubscribeKeys", [string[] keys]):
                 if (keys.FirstOrDefault(_server.Denied.Contains) is { } denied)
                     return Forbidden(denied);
@@ -256,12 +275,6 @@ internal sealed class SimulatedConnection
             Send("presence_keys_rejected", _rejectedKeys.ToDictionary(key => key, Forbidden));
         if (keys.Length > 0)
             Send("keys_state", keys.Except(_rejectedKeys).Where(_server.IsOnline));
-    }
-
-    private void Send(string name, params object?[] arguments)
-    {
-        var json = Array.ConvertAll(arguments, argument => JsonSerializer.SerializeToElement(argument, JsonSerializerOptions.Web));
-        Deliver(ref _lastEventAt, TimeSpan.Zero, () => _handlers[name](json));
     }
 
     /// <param name="lastAt">When the previous item of the same stream arrives. This one cannot arrive earlier.</param>

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using PresenceTracker.SignalR.Client;
 
 namespace PresenceTracker.Tests.Clients.Model;
@@ -24,15 +25,47 @@ internal sealed class SimulatedServer(int seed = 1) : ModelServer
 
     public TimeSpan NextReplyDelay { get; set; }
 
+    /// <summary>How many of the next connection attempts fail with HTTP 503.</summary>
+    public int RejectedAttempts { get; set; }
+
+    /// <summary>The client ID of every connection attempt so far.</summary>
+    public List<string> Attempts { get; } = [];
+
+    public ILogger? Logger { get; init; }
+
     public List<SimulatedConnection> Connections { get; } = [];
 
     /// <summary>Every call so far, as the method followed by its arguments in JSON.</summary>
     public List<string> Calls { get; } = [];
 
     public override PresenceHubClient CreateClient() =>
-        new(new SimulatedTransport(this) { TokenProvider = IssueToken }, new() { SynchronizationContext = Time.Context }, Time, Random);
+        new(
+            new SimulatedTransport(this) { TokenProvider = IssueToken },
+            new() { SynchronizationContext = Time.Context, Logger = Logger },
+            Time,
+            Random
+        );
 
     public override void DropConnection() => Connections.FirstOrDefault()?.Close(new IOException("The network is down."));
+
+    public override Task AskToMoveAsync(int rejectedAttempts)
+    {
+        RejectedAttempts = rejectedAttempts;
+        Connections.LastOrDefault()?.Send("presence_move");
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Publishes a number. Each connection is on a node of its own, which receives it after that connection's lag.</summary>
+    public void Publish(string topic, int number)
+    {
+        var message = new
+        {
+            name = "tick",
+            payload = number,
+            id = IsLegacy ? null : $"{number}",
+        };
+        Connections.ForEach(connection => connection.Offer(topic, message));
+    }
 
     public override void DelayNextReply(TimeSpan delay) => NextReplyDelay = delay;
 
@@ -68,7 +101,7 @@ internal sealed class SimulatedServer(int seed = 1) : ModelServer
     public override void StopFaults()
     {
         base.StopFaults();
-        (NextReplyDelay, TokenLifetime) = (TimeSpan.Zero, TimeSpan.FromDays(1));
+        (NextReplyDelay, TokenLifetime, RejectedAttempts) = (TimeSpan.Zero, TimeSpan.FromDays(1), 0);
     }
 
     public Entry? FindPresence(string topic, object owner) => _presences.Find(entry => entry.Topic == topic && entry.Owner.Equals(owner));

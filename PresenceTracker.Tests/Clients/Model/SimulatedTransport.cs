@@ -7,6 +7,7 @@ internal sealed class SimulatedTransport(SimulatedServer server) : IHubTransport
 {
     private readonly Dictionary<string, Action<JsonElement[]>> _handlers = [];
     private SimulatedConnection? _connection;
+    private ClientIdentity? _identity;
     private Task _connecting = Task.CompletedTask;
 
     public event Action? Reconnected
@@ -18,6 +19,10 @@ internal sealed class SimulatedTransport(SimulatedServer server) : IHubTransport
     public JsonSerializerOptions? JsonOptions => null;
 
     public Func<Task<string?>>? TokenProvider { get; set; }
+
+    public Func<IHubTransport>? CreateNext => () => new SimulatedTransport(server);
+
+    public void Identify(ClientIdentity identity) => _identity = identity;
 
     public void On(string name, int argumentCount, Action<JsonElement[]> handler) => _handlers.Add(name, handler);
 
@@ -34,6 +39,13 @@ internal sealed class SimulatedTransport(SimulatedServer server) : IHubTransport
         Task<Exception?> Open(Task<string?> token)
         {
             cancellationToken.ThrowIfCancellationRequested();
+            server.Attempts.Add(_identity!.NextAttempt());
+            if (server.RejectedAttempts > 0)
+            {
+                server.RejectedAttempts--;
+                throw new IOException("The server returned status code '503' when status code '101' was expected.");
+            }
+
             _connection = new SimulatedConnection(server, token.GetAwaiter().GetResult()!, _handlers);
             return _connection.Closed;
         }

@@ -32,6 +32,7 @@ internal static class AccessTable
         "EnablePresenceNotices",
         "EnableConcurrentPresenceCalls",
         "IdentifyPresenceClient",
+        "FlushPresenceMessages",
     ];
 
     /// <summary>Routes that serve no presence data.</summary>

@@ -109,6 +109,7 @@ export class ConfirmedTopic {
   async #enter(session: Session, membership: Membership, feed: ServerFeed): Promise<string> {
     const method = feed === "none" ? "TrackPresence" : "Join";
     const ref = await session.invoke<string>(method, this.#name, membership.key, JSON.parse(membership.metaJson));
+    session.onJoined();
     this.feed = feed;
     this.membership = membership;
     return ref;

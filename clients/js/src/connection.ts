@@ -1,25 +1,39 @@
 import type { HubConnection } from "@microsoft/signalr";
+import type { ClientIdentity } from "./client-identity.js";
 import { ConnectionLostError } from "./connection-lost-error.js";
 import { onDeadline } from "./deadline.js";
+import type { Log } from "./log.js";
 import { type Notice, RefusedError } from "./refused-error.js";
 import { retryDelay } from "./retry-delay.js";
-import { asError, isOpen, Session } from "./session.js";
+import { asError, isOpen, PROBE_METHOD, Session } from "./session.js";
+import { hasPendingCalls } from "./signalr.js";
 
 // The backoff resets after a connection has lasted this long, so a server that closes every connection causes no tight loop. With a longer
 // time, a quick rolling restart would keep clients away for longer than the leave grace.
 const STABLE_AFTER_MS = 1000;
 
-// SignalR needs 30 seconds to detect a dead connection. Our check cannot be much shorter, because it waits behind earlier calls.
-const CHECK_TIMEOUT_MS = 10_000;
+// SignalR needs 30 seconds to detect a dead connection. Our check gets more time if it may have to wait behind earlier calls.
+const CHECK_TIMEOUT_MS = 4000;
+const BUSY_CHECK_TIMEOUT_MS = 10_000;
 const STOP_TIMEOUT_MS = 2000;
 
-// A page that was hidden for this long may have been suspended, so its connection is checked.
+// A page that was hidden for this long may have been suspended, so its connection is checked even if that could cancel a slow call.
 const SLEEP_MIN_MS = 30_000;
 const PAGE_EVENTS = ["pagehide", "pageshow", "visibilitychange", "online"];
 
+/** The server's events on one SignalR connection. */
+export interface HubEvents {
+  /** Handles an event while the connection is the current one. */
+  on(name: string, handler: (...args: any[]) => void): void;
+
+  /** Handles an event after the client has moved from this connection to the next. */
+  onPrevious(name: string, handler: (...args: any[]) => void): void;
+}
+
 export interface ConnectionObserver {
-  /** Called once, before the first connection attempt. */
-  hubCreated(hub: HubConnection): void;
+  /** Called before the first connection attempt, and for each attempt to move. */
+  hubCreated(hub: HubConnection, events: HubEvents): void;
+  askedToMove(): void;
   sessionStarted(session: Session): void;
   sessionEnded(): void;
 
@@ -39,7 +53,16 @@ export class Connection {
   session: Session | undefined;
   isStarted = false;
   readonly #observer: ConnectionObserver;
+  readonly #identity: ClientIdentity;
+  readonly #log: Log;
+  readonly #askedToMove = new WeakSet<HubConnection>();
   #hub: HubConnection | undefined;
+
+  // The open connection that has sent `presence_login`.
+  #loginHub: HubConnection | undefined;
+
+  // The second connection of a move: first the next one, and then the previous one.
+  #otherHub: HubConnection | undefined;
   #buildHub: (() => Promise<HubConnection>) | undefined;
   #phase = new AbortController();
   #stopping: Promise<void> | undefined;
@@ -60,8 +83,15 @@ export class Connection {
   // Uses Date.now(), because performance.now() pauses while most devices sleep.
   #hiddenAt = Infinity;
 
-  constructor(observer: ConnectionObserver) {
+  constructor(identity: ClientIdentity, log: Log, observer: ConnectionObserver) {
+    this.#identity = identity;
+    this.#log = log;
     this.#observer = observer;
+  }
+
+  /** Whether the client is connected to a node that is draining, and can open a second connection. */
+  get isAskedToMove(): boolean {
+    return this.session !== undefined && this.#buildHub !== undefined && this.#askedToMove.has(this.session.hub);
   }
 
   /** Aborted when the current session, or the current series of connection attempts, ends. */
@@ -77,19 +107,47 @@ export class Connection {
     }
 
     this.#hub = hub;
-    hub.on("presence_closing", (notice: Notice) => {
-      this.#closing = { notice, isForToken: notice.code === "TokenExpired" };
-      if (notice.code === "Replaced" && this.isStarted && !this.#stopping) {
-        this.#drop(RefusedError.fromNotice(notice));
+    this.#handleEventsOf(hub);
+  }
+
+  /** Opens a second connection, and waits until its hub responds to calls. The current session is not affected. */
+  async openNext(): Promise<HubConnection> {
+    const { phase } = this;
+    const hub = await this.#buildHub!();
+    try {
+      if (!phase.aborted) {
+        this.#handleEventsOf((this.#otherHub = hub));
+        await this.#open(hub);
       }
-    });
-    hub.onreconnecting(error => this.#lost(error, { isClosed: false }));
-    hub.onreconnected(() => this.#connected(hub));
-    hub.onclose(error => this.#lost(error, { isClosed: true }));
-    this.#observer.hubCreated(hub);
+
+      if (phase.aborted || !(await this.#responds(hub, BUSY_CHECK_TIMEOUT_MS))) {
+        throw new Error("The new connection was closed, or did not respond.");
+      }
+
+      return hub;
+    } catch (error) {
+      this.closeOther();
+      throw error;
+    }
+  }
+
+  /** Starts a session on the result of `openNext`. The previous connection stays open until `closeOther` is called. */
+  switchTo(next: HubConnection): Session {
+    const previous = this.#hub;
+    [this.#hub, this.#otherHub] = [next, undefined];
+    const session = this.#beginSession(next);
+    this.#otherHub = previous;
+    return session;
+  }
+
+  /** Closes the connection of a move that is not the current one. */
+  closeOther(): void {
+    this.#otherHub?.stop().catch(() => {});
+    this.#otherHub = undefined;
   }
 
   start(): void {
+    this.#identity.beginLogin();
     this.isStarted = true;
     this.#signedOut = undefined;
     this.#isPageLeft = false;
@@ -113,17 +171,15 @@ export class Connection {
     this.#skipBackoff();
     const { session } = this;
     if (session) {
-      const cancel = onDeadline(CHECK_TIMEOUT_MS, session.ended, () => session.ended.aborted || this.#drop());
-
-      // This call has no effect, and a rejection also proves that the server is alive.
-      session.invoke("UnlistenToTopic", "").then(cancel, cancel);
+      const timeout = hasPendingCalls(session.hub) ? BUSY_CHECK_TIMEOUT_MS : CHECK_TIMEOUT_MS;
+      void this.#responds(session.hub, timeout).then(isAlive => isAlive || session.ended.aborted || this.drop());
     }
   }
 
   /** Replaces the connection, so that the server authenticates the client again. */
   reconnectForToken(): void {
     this.#closing.isForToken = true;
-    this.#drop();
+    this.drop();
   }
 
   /** Calls a hub method once. Rejects with a `ConnectionLostError` or a `RefusedError`. */
@@ -131,30 +187,8 @@ export class Connection {
     return this.session?.invoke(method, ...args) ?? Promise.reject(new ConnectionLostError("The client is not connected."));
   }
 
-  /** An arrow function, so that the same listener can be removed. */
-  readonly #pageChanged = ({ type }: Event): void => {
-    if (type === "pagehide") {
-      this.#isPageLeft = true;
-      void this.#hub?.stop();
-    } else if (type === "pageshow") {
-      this.#isPageLeft = false;
-      this.#skipBackoff();
-    } else if (type === "visibilitychange" && document.visibilityState !== "visible") {
-      this.#hiddenAt = Date.now();
-    } else if (type === "online" || Date.now() - this.#hiddenAt > SLEEP_MIN_MS) {
-      this.connectNow();
-    } else {
-      this.#skipBackoff();
-    }
-  };
-
-  #skipBackoff(): void {
-    this.#attempt = 0;
-    this.#endWait();
-  }
-
   /** Ends the session now. Unless it was replaced, the client reconnects when SignalR reports that the connection has closed. */
-  #drop(cause?: Error): void {
+  drop(cause?: Error): void {
     if (cause instanceof RefusedError && cause.code === "Replaced") {
       this.#observer.replaced(cause);
       return;
@@ -167,15 +201,100 @@ export class Connection {
     }
   }
 
+  #handleEventsOf(hub: HubConnection): void {
+    const ifCurrent = (handler: (...args: any[]) => void) => (...args: unknown[]) => void (hub === this.#hub && handler(...args));
+    const events: HubEvents = {
+      on: (name, handler) => hub.on(name, ifCurrent(handler)),
+      onPrevious: (name, handler) => hub.on(name, (...args) => void (hub === this.#otherHub && handler(...args))),
+    };
+    events.on("presence_closing", (notice: Notice) => {
+      // A server before 0.5 takes the second connection of a move for another login.
+      if (notice.code === "Replaced" && this.isAskedToMove && this.#otherHub && isOpen(this.#otherHub)) {
+        return;
+      }
+
+      this.#closing = { notice, isForToken: notice.code === "TokenExpired" };
+      if (notice.code === "Replaced" && this.isStarted && !this.#stopping) {
+        this.drop(RefusedError.fromNotice(notice));
+      }
+    });
+    hub.on("presence_login", (place: string) => {
+      if (!this.#stopping) {
+        [this.#identity.place, this.#loginHub] = [place, hub];
+      }
+    });
+    hub.on("presence_move", () => {
+      this.#askedToMove.add(hub);
+      this.#observer.askedToMove();
+    });
+    hub.onreconnecting(error => {
+      if (this.isStarted) {
+        this.#identity.addTo(hub, { canMove: false });
+      }
+
+      this.#lost(error, { isClosed: false });
+    });
+    hub.onreconnected(() => this.#connected(hub));
+    hub.onclose(ifCurrent(error => {
+      this.#identity.removeFrom(hub);
+      this.#lost(error, { isClosed: true });
+    }));
+    this.#observer.hubCreated(hub, events);
+  }
+
+  #open(hub: HubConnection): Promise<void> {
+    this.#askedToMove.delete(hub);
+    this.#identity.addTo(hub, { canMove: this.#buildHub !== undefined });
+    return hub.start();
+  }
+
+  #responds(hub: HubConnection, timeoutMs: number): Promise<boolean> {
+    return new Promise(resolve => {
+      const cancel = onDeadline(timeoutMs, this.phase, () => resolve(false));
+      void hub.invoke(PROBE_METHOD).then(() => true, error => RefusedError.isAnswer(error, PROBE_METHOD)).then(resolve).then(cancel);
+    });
+  }
+
+  /** An arrow function, so that the same listener can be removed. */
+  readonly #pageChanged = ({ type }: Event): void => {
+    if (type === "pagehide") {
+      this.#isPageLeft = true;
+      void this.#hub?.stop();
+    } else if (type === "pageshow") {
+      this.#isPageLeft = false;
+      this.#skipBackoff();
+    } else if (type === "visibilitychange" && document.visibilityState !== "visible") {
+      this.#hiddenAt = Date.now();
+    } else if (type === "online" || Date.now() - this.#hiddenAt > SLEEP_MIN_MS || !this.#mayRunApplicationCall) {
+      this.connectNow();
+    } else {
+      this.#skipBackoff();
+    }
+  };
+
+  #skipBackoff(): void {
+    this.#attempt = 0;
+    this.#endWait();
+  }
+
+  get #mayRunApplicationCall(): boolean {
+    return !this.#buildHub && this.session !== undefined && hasPendingCalls(this.session.hub);
+  }
+
   #connected(hub: HubConnection): void {
     // The connection may have failed again before this continuation ran.
-    if (!isOpen(hub)) {
-      return;
+    if (isOpen(hub)) {
+      this.#beginSession(hub);
     }
+  }
 
+  #beginSession(hub: HubConnection): Session {
     this.#endPhase();
     this.#closing = {};
-    const session = (this.session = new Session(hub, this.#buildHub === undefined, this.phase, cause => this.#drop(cause)));
+    const session = (this.session = new Session(hub, this.#buildHub === undefined, this.phase, cause => this.drop(cause)));
+
+    // A server before 0.5 gives the login a new place without reporting it. With the old one, the client would replace itself.
+    session.onJoined = () => (this.#identity.place = hub === this.#loginHub ? this.#identity.place : undefined);
 
     // Without this, the server closes the connection instead of sending a notice, from which the client recovers too.
     session.invoke("EnablePresenceNotices").then(() => (session.isStandardHub = true), () => {});
@@ -183,6 +302,7 @@ export class Connection {
     // Without this, as on servers before 0.5, a slow topic delays the others.
     session.invoke("EnableConcurrentPresenceCalls").catch(() => {});
     this.#observer.sessionStarted(session);
+    return session;
   }
 
   /** @param isClosed Whether SignalR has stopped reconnecting by itself. */
@@ -190,6 +310,7 @@ export class Connection {
     const { notice, isForToken = false } = this.#closing;
     const cause = reported ?? this.#closing.cause;
     this.#closing = {};
+    this.#loginHub = undefined;
     if (this.#stopping) {
       return;
     }
@@ -222,6 +343,7 @@ export class Connection {
     const { session } = this;
     this.session = undefined;
     this.#phase.abort();
+    this.closeOther();
     const { signal } = (this.#phase = new AbortController());
     if (session) {
       if (performance.now() - session.startedAt > STABLE_AFTER_MS) {
@@ -261,15 +383,20 @@ export class Connection {
         this.use(hub);
       }
 
-      // The application may have started the hub. Await in that case too, so that `onConnected` can be set after `start`.
-      await (isOpen(hub) ? undefined : hub.start());
+      if (isOpen(hub)) {
+        // The application has started the hub. Await in this case too, so that `onConnected` can be set after `start`.
+        hub.invoke("IdentifyPresenceClient", this.#identity.nextAttempt()).catch(() => {});
+        await undefined;
+      } else {
+        await this.#open(hub);
+      }
+
       if (!phase.aborted) {
         this.#connected(hub);
       }
     } catch (error) {
       if (!this.#hub) {
-        // SignalR logs the failures of a connection that could be built.
-        console.error(error);
+        this.#log.errorOnce(asError(error));
       }
 
       if (!phase.aborted && !this.#isPageLeft) {

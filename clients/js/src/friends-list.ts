@@ -1,10 +1,12 @@
 import type { Connection } from "./connection.js";
 import { KeySubscription } from "./key-subscription.js";
 import { Listeners } from "./listeners.js";
+import type { Log } from "./log.js";
 import { isValidName, NAME_BYTES_MAX, RESERVED_KEY, splitNames } from "./names.js";
 import type { Reconciler } from "./reconciler.js";
 import { RefusedError } from "./refused-error.js";
 import type { SubscriptionStatus } from "./types.js";
+import { Unproxied } from "./unproxied.js";
 
 /** The events of `FriendsList.addListener`. */
 export interface FriendsEvents {
@@ -14,22 +16,26 @@ export interface FriendsEvents {
 }
 
 /** Tracks which of a list of keys are online, in any topic. The list is subscribed again after each reconnect. */
-export class FriendsList {
+export class FriendsList extends Unproxied {
   /** @internal */
   readonly subscription: KeySubscription;
   readonly #connection: Connection;
-  readonly #listeners = new Listeners<FriendsEvents>(this, ["change", "error", "status"]);
+  readonly #log: Log;
+  readonly #listeners: Listeners<FriendsEvents>;
   readonly #addedKeys = new Set<string>();
 
   // Kept apart, so that the application and its React hooks cannot remove each other's keys.
   #hookKeys: readonly string[] = [];
 
   /** @internal */
-  constructor(connection: Connection, reconciler: Reconciler) {
+  constructor(connection: Connection, reconciler: Reconciler, log: Log) {
+    super();
+    this.#log = log;
+    this.#listeners = new Listeners<FriendsEvents>(this, log, ["change", "error", "status"]);
     this.#connection = connection;
     this.subscription = new KeySubscription(reconciler, {
       changed: (key, isOnline) => this.#listeners.emit("change", key, isOnline),
-      failed: error => this.#listeners.emit("error", error),
+      failed: error => this.#report(error, "status"),
       statusChanged: () => this.#listeners.emit("status", this.status, this.error),
     });
   }
@@ -100,6 +106,12 @@ export class FriendsList {
     this.#keysChanged();
   }
 
+  /** @param others The other events that report this error. */
+  #report(error: RefusedError, ...others: (keyof FriendsEvents)[]): void {
+    this.#log.failure("The friends list", error, { isObserved: this.#listeners.observes("error", ...others) });
+    this.#listeners.emit("error", error);
+  }
+
   #keysChanged(): void {
     this.subscription.setKeys(new Set([...this.#addedKeys, ...this.#hookKeys]));
   }
@@ -114,7 +126,7 @@ export class FriendsList {
       // Reported later, so that `onError` can still be set.
       const expectation = `Expected a well-formed string of 1 to ${NAME_BYTES_MAX.key} bytes other than ${RESERVED_KEY}.`;
       const reason = `Invalid key "${String(key)}" (${typeof key}). ${expectation}`;
-      queueMicrotask(() => this.#listeners.emit("error", new RefusedError(reason, { code: "InvalidRequest" })));
+      queueMicrotask(() => this.#report(new RefusedError(reason, { code: "InvalidRequest" })));
       return false;
     });
   }

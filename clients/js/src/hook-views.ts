@@ -1,3 +1,4 @@
+import { passive } from "./listeners.js";
 import type { PresenceClient } from "./presence-client.js";
 import type { RefusedError } from "./refused-error.js";
 import type { AnyMeta, PageRange, PresenceUser, SubscriptionStatus, TopicSummary } from "./types.js";
@@ -52,7 +53,7 @@ export class HookViews {
   readonly #notify: () => void;
 
   constructor(notify: () => void) {
-    this.#notify = notify;
+    this.#notify = passive(notify);
   }
 
   viewFor(request: ViewRequest): View | undefined {

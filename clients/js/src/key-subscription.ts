@@ -1,4 +1,4 @@
-import type { HubConnection } from "@microsoft/signalr";
+import type { HubEvents } from "./connection.js";
 import { isAboutCredentials, policyOf } from "./error-policy.js";
 import { splitNames } from "./names.js";
 import type { Reconciler, Step, Subscription } from "./reconciler.js";
@@ -44,6 +44,7 @@ export class KeySubscription implements Subscription {
 
   // Versions are compared instead of keys, because a key that was removed and added again needs a new state.
   #version = 0;
+  #activeVersion: number | undefined;
   #confirmed = new Confirmed();
 
   constructor(reconciler: Reconciler, observer: KeyObserver) {
@@ -72,7 +73,7 @@ export class KeySubscription implements Subscription {
     }
   }
 
-  handleEventsOf(hub: HubConnection): void {
+  handleEventsOf(hub: HubEvents): void {
     const on = <T>(event: string, handle: (payload: T) => void) =>
       hub.on(event, (payload: T) => this.#reconciler.session && this.#reconciler.run(() => handle(payload)));
     on<string[]>("keys_state", online => {
@@ -121,7 +122,9 @@ export class KeySubscription implements Subscription {
 
   publish(): void {
     const { error } = this.#retry;
-    const isActive = this.#isCurrent && this.#confirmed.hasState;
+    const isActive =
+      (this.#isCurrent && this.#confirmed.hasState) || (this.#activeVersion === this.#version && this.#reconciler.keepActive());
+    this.#activeVersion = isActive && !error ? this.#version : undefined;
     const status = error ? statusAfter(error) : this.#keys.size === 0 ? "idle" : isActive ? "active" : "pending";
     if (status !== this.status || error !== this.error) {
       this.status = status;

@@ -1,13 +1,18 @@
 import type { HubConnection } from "@microsoft/signalr";
-import { Connection } from "./connection.js";
+import { ClientIdentity } from "./client-identity.js";
+import { Connection, type HubEvents } from "./connection.js";
 import { FriendsList } from "./friends-list.js";
 import { Listeners } from "./listeners.js";
+import { Log } from "./log.js";
+import { Mover } from "./mover.js";
+import { describeUnknown } from "./options.js";
 import { Reconciler } from "./reconciler.js";
 import type { Session } from "./session.js";
 import { buildHub, interceptWaits } from "./signalr.js";
 import { TokenRenewal } from "./token-renewal.js";
 import { Topics } from "./topics.js";
-import type { AnyMeta, ConnectionStatus, CountsOptions, PageRange, TokenCallback } from "./types.js";
+import type { AbortableTokenCallback, AnyMeta, ClientOptions, ConnectionStatus, CountsOptions, PageRange, TokenCallback } from "./types.js";
+import { Unproxied } from "./unproxied.js";
 import { ViewRouter } from "./view-router.js";
 import { CountsView, KeysView, PageView } from "./views.js";
 
@@ -22,47 +27,45 @@ export interface ClientEvents {
  * Maintains a connection to a presence hub. If the connection fails, the client reconnects until you call `stop`, and rejoins every topic
  * with its latest meta. It stops by itself only if a newer login replaces it; `error` then has the code `Replaced`.
  */
-export class PresenceClient {
-  readonly #listeners = new Listeners<ClientEvents>(this, ["connected", "disconnected", "status"]);
-  readonly #connection: Connection = new Connection({
-    hubCreated: hub => this.#hubCreated(hub),
-    sessionStarted: session => this.#sessionStarted(session),
-    sessionEnded: () => this.#sessionEnded(),
-    replaced: error => this.#replaced(error),
-    failed: (error, isForToken) => this.#failed(error, isForToken),
-  });
-  readonly #tokens: TokenRenewal = new TokenRenewal(this.#connection, {
-    renewed: () => this.reconciler.retryAll(),
-    attempted: error => this.#publish(error),
-  });
+export class PresenceClient extends Unproxied {
+  readonly #listeners: Listeners<ClientEvents>;
+  readonly #connection: Connection;
+  readonly #tokens: TokenRenewal;
+  readonly #log: Log;
+  readonly #mover: Mover;
   #hasConnected = false;
   #status: ConnectionStatus = "stopped";
   #error: Error | undefined;
 
-  /** @internal */
-  readonly reconciler: Reconciler = new Reconciler(this.#connection, this.#tokens);
+  /** Not named `log`, which a subclass may use. @internal */
+  readonly internalLog: Log;
 
   /** @internal */
-  readonly topics: Topics = new Topics(this.#connection, this.reconciler);
+  readonly reconciler: Reconciler;
+
+  /** @internal */
+  readonly topics: Topics;
 
   /** @internal */
   readonly viewRouter: ViewRouter = new ViewRouter();
 
   /** Tracks which of a list of keys are online, in any topic. */
-  readonly friends: FriendsList = new FriendsList(this.#connection, this.reconciler);
+  readonly friends: FriendsList;
 
   /** Creates a client that has not been started. See `connect` for the parameters. */
-  constructor(url: string | URL, getToken?: TokenCallback);
+  constructor(url: string | URL, getToken?: TokenCallback | AbortableTokenCallback, options?: ClientOptions);
 
   /** @param hub A SignalR connection, started or not. You can also use it for your own calls. It does not need `withAutomaticReconnect`. */
-  constructor(hub: HubConnection);
+  constructor(hub: HubConnection, options?: ClientOptions);
 
-  constructor(target: string | URL | HubConnection, getToken?: TokenCallback) {
+  constructor(target: string | URL | HubConnection, second?: AbortableTokenCallback | ClientOptions, third?: ClientOptions) {
+    super();
     if (!target) {
       throw new TypeError(`Invalid hub '${target}'. Expected a URL such as /hubs/presence, or a SignalR HubConnection.`);
     }
 
     const isUrl = typeof target === "string" || target instanceof URL;
+    const [getToken, options] = !isUrl && typeof second === "object" ? [undefined, second] : [second, third];
     if (getToken !== undefined && (!isUrl || typeof getToken !== "function")) {
       throw new TypeError(
         isUrl ? `Invalid getToken (${typeof getToken}). Expected a function that returns the token.`
@@ -70,6 +73,33 @@ export class PresenceClient {
       );
     }
 
+    const { logger, clientId, passTokenSignal = false, ...others } = options ?? {};
+    const unknown = describeUnknown(others, "logger, clientId or passTokenSignal");
+    if (unknown) {
+      throw new TypeError(unknown);
+    }
+
+    this.#log = this.internalLog = new Log(logger);
+    this.#listeners = new Listeners<ClientEvents>(this, this.#log, ["connected", "disconnected", "status"]);
+    this.#connection = new Connection(new ClientIdentity(clientId), this.#log, {
+      hubCreated: (hub, events) => this.#hubCreated(hub, events),
+      askedToMove: () => void this.#mover.moveIfAsked(),
+      sessionStarted: session => this.#sessionStarted(session),
+      sessionEnded: () => this.#sessionEnded(),
+      replaced: error => this.#replaced(error),
+      failed: (error, isForToken) => this.#failed(error, isForToken),
+    });
+    this.#tokens = new TokenRenewal(this.#connection, passTokenSignal, {
+      renewed: () => this.reconciler.retryAll(),
+      attempted: error => {
+        this.#log.failure("The token renewal", error, { isObserved: this.#listeners.observes("status") });
+        this.#publish(error);
+      },
+    });
+    this.reconciler = new Reconciler(this.#connection, this.#tokens);
+    this.topics = new Topics(this.#connection, this.reconciler);
+    this.friends = new FriendsList(this.#connection, this.reconciler, this.#log);
+    this.#mover = new Mover(this.#connection, this.reconciler, this.topics, this.#tokens, this.#log);
     this.#connection.use(isUrl ? () => buildHub(String(target), getToken) : target);
   }
 
@@ -78,8 +108,8 @@ export class PresenceClient {
    * @param url The URL of the hub, such as `https://example.com/hubs/presence`. In a browser, it can be relative.
    * @param getToken Returns a user token or API key. It is called for each connection, and before the token expires.
    */
-  static connect(url: string | URL, getToken?: TokenCallback): PresenceClient {
-    const client = new PresenceClient(url, getToken);
+  static connect(url: string | URL, getToken?: TokenCallback | AbortableTokenCallback, options?: ClientOptions): PresenceClient {
+    const client = new PresenceClient(url, getToken, options);
     client.start();
     return client;
   }
@@ -147,7 +177,7 @@ export class PresenceClient {
 
   /**
    * Reconnects immediately and resets the backoff. If the client is connected, checks that the server still responds. The client calls this
-   * itself when the browser comes back online, or the page becomes visible after 30 seconds or more.
+   * itself when the browser comes back online, or the page becomes visible.
    */
   connectNow(): void {
     this.#connection.connectNow();
@@ -174,7 +204,7 @@ export class PresenceClient {
       this.reconciler.run(() => {
         // Sends the leaves that the caller has not awaited.
         this.reconciler.start("remove");
-        this.#tokens.discardPrefetched();
+        this.#tokens.discardUnused();
         resolve(this.#connection.stop());
         this.topics.stop(error ?? new Error("The client was stopped."));
         this.#publish(error);
@@ -183,15 +213,16 @@ export class PresenceClient {
   }
 
   #replaced(error: Error): void {
-    this.#stop(error).catch(console.error);
+    this.#stop(error).catch(this.#log.error);
+    this.#log.failure("The connection", error, { isObserved: this.#listeners.observes("status", "disconnected") });
     this.#listeners.emit("disconnected", error);
   }
 
-  #hubCreated(hub: HubConnection): void {
-    interceptWaits(hub, callback => this.#tokens.wrap(callback), () => this.#connection.phase);
-    this.topics.handleEventsOf(hub);
-    this.viewRouter.handleEventsOf(hub);
-    this.friends.subscription.handleEventsOf(hub);
+  #hubCreated(hub: HubConnection, events: HubEvents): void {
+    interceptWaits(hub, callback => this.#tokens.wrap(hub, callback), () => this.#connection.phase);
+    this.topics.handleEventsOf(events);
+    this.viewRouter.handleEventsOf(events);
+    this.friends.subscription.handleEventsOf(events);
   }
 
   #sessionStarted(session: Session): void {
@@ -199,7 +230,9 @@ export class PresenceClient {
     this.#tokens.sessionStarted(session);
     this.reconciler.run();
     this.#publish(undefined);
-    if (!session.ended.aborted) {
+    if (!session.ended.aborted && !this.reconciler.isRestoring) {
+      this.#log.debug("Connected.");
+      void this.#mover.moveIfAsked();
       this.#listeners.emit("connected");
     }
   }
@@ -214,6 +247,7 @@ export class PresenceClient {
       this.#tokens.discardPrefetched();
     }
 
+    this.#log.failure("The connection", error, { isObserved: isForToken || this.#listeners.observes("status", "disconnected") });
     this.#publish(error);
     this.#listeners.emit("disconnected", error);
   }

@@ -1,6 +1,8 @@
 import { ConnectionLostError } from "./connection-lost-error.js";
 import { HookViews, type ViewRequest } from "./hook-views.js";
 import { LastSeenTimes } from "./last-seen-times.js";
+import { passive } from "./listeners.js";
+import { Log } from "./log.js";
 import type { PresenceClient } from "./presence-client.js";
 import { retryDelay } from "./retry-delay.js";
 import { type HookRequest, LOADING, type Mode, SharedTopic, type TopicSnapshot } from "./shared-topic.js";
@@ -29,6 +31,9 @@ export class PresenceStore {
 
   /** Counts the renders that `requestProbe` has caused. */
   probes = 0;
+
+  /** The log of the latest client. */
+  log: Log = new Log();
   readonly #createClient: () => PresenceClient;
   readonly #listeners = new Set<() => void>();
 
@@ -155,10 +160,11 @@ export class PresenceStore {
 
   #start(): PresenceClient {
     const client = this.#createClient();
+    this.log = client.internalLog;
     this.lastSeen = new LastSeenTimes(client.friends, client.reconciler, this.#notify);
-    client.addListener("status", this.#notify);
+    client.addListener("status", passive(this.#notify));
     client.friends.addListener("change", this.#notify);
-    client.friends.addListener("status", this.#notify);
+    client.friends.addListener("status", passive(this.#notify));
     if (client.status === "stopped") {
       client.start();
     }
@@ -168,7 +174,7 @@ export class PresenceStore {
   }
 
   #stop(): void {
-    this.client?.stop().catch(console.error);
+    this.client?.stop().catch(this.log.error);
     this.client?.friends.setHookKeys([]);
     this.lastSeen?.setKeys([]);
     this.#topics.forEach(shared => shared.leave());
@@ -185,7 +191,7 @@ export class PresenceStore {
       const id = idOf(request.topic, request.mode);
       groups.set(id, [request, ...(groups.get(id) ?? [])]);
       if (!this.#topics.has(id)) {
-        this.#topics.set(id, new SharedTopic(client.topics.getOrAdd(request.topic), request.mode, this.#notify));
+        this.#topics.set(id, new SharedTopic(client, request, this.#notify));
       }
     }
 

@@ -1,10 +1,12 @@
 import { Listeners } from "./listeners.js";
+import { logUnknown } from "./options.js";
 import type { PresenceClient } from "./presence-client.js";
 import { RefusedError } from "./refused-error.js";
 import type { Topic } from "./topic.js";
 import { type Feed, TopicRequest } from "./topic-request.js";
 import type { Change } from "./topic-state.js";
 import type { AnyMeta, Entries, Entry, JoinCallback, LeaveCallback, MessageCallback, SubscriptionStatus, UpdateCallback } from "./types.js";
+import { Unproxied } from "./unproxied.js";
 
 /** The events of `Presence.addListener`. Except for `status`, each is described at its setter, such as `onJoin`. */
 export interface PresenceEvents<TMeta extends object = AnyMeta> {
@@ -17,6 +19,8 @@ export interface PresenceEvents<TMeta extends object = AnyMeta> {
   status: (status: SubscriptionStatus, error: RefusedError | undefined) => void;
 }
 
+type FeedOptions = { countOnly?: boolean | undefined };
+
 const EVENTS = ["join", "leave", "update", "sync", "error", "messagesMissed", "status"] as const;
 
 /**
@@ -24,11 +28,11 @@ const EVENTS = ["join", "leave", "update", "sync", "error", "messagesMissed", "s
  * `onUpdate`. Each `on` method has one callback; setting another replaces it. `state` is already up to date when a callback runs.
  * @typeParam TMessages The payload type of each message name.
  */
-export class Presence<TMeta extends object = AnyMeta, TMessages extends object = Record<string, any>> {
+export class Presence<TMeta extends object = AnyMeta, TMessages extends object = Record<string, any>> extends Unproxied {
   readonly topic: string;
   readonly #client: PresenceClient;
-  readonly #listeners = new Listeners<PresenceEvents<TMeta>>(this, EVENTS);
-  readonly #messageListeners = new Listeners<Record<string, MessageCallback>>(this);
+  readonly #listeners: Listeners<PresenceEvents<TMeta>>;
+  readonly #messageListeners: Listeners<Record<string, MessageCallback>>;
   readonly #noEntries = Object.create(null) as Entries<TMeta>;
 
   // The latest join or watch. It stays after it has ended, for its status.
@@ -39,7 +43,10 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
   #deferredReport: (() => void) | undefined;
 
   constructor(client: PresenceClient, topic: string) {
+    super();
     this.#client = client;
+    this.#listeners = new Listeners<PresenceEvents<TMeta>>(this, client.internalLog, EVENTS);
+    this.#messageListeners = new Listeners(this, client.internalLog);
     this.topic = topic;
   }
 
@@ -143,7 +150,8 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
    * `client.watchCounts`. It requires permission to list the topic.
    * @returns The ref of the presence. Rejects with a `RefusedError` if the server rejects the join.
    */
-  async join(key?: string | null, meta?: TMeta, { countOnly = false } = {}): Promise<string> {
+  async join(key?: string | null, meta?: TMeta, { countOnly = false, ...others }: FeedOptions = {}): Promise<string> {
+    logUnknown(this.#client.internalLog, others, "countOnly");
     return this.#enter(countOnly ? "count" : "list", { key: key ?? undefined, metaJson: JSON.stringify(meta ?? {}) });
   }
 
@@ -153,7 +161,8 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
   }
 
   /** Receives the topic's list without being listed, until you call `leave`. Otherwise the same as `join`. */
-  async watch({ countOnly = false } = {}): Promise<void> {
+  async watch({ countOnly = false, ...others }: FeedOptions = {}): Promise<void> {
+    logUnknown(this.#client.internalLog, others, "countOnly");
     await this.#enter(countOnly ? "count" : "list");
   }
 
@@ -204,7 +213,7 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
       { isPresent: member !== undefined, feed, isDeclarative: false },
       {
         synced: changes => this.#synced(request, changes),
-        statusChanged: () => this.#listeners.emit("status", request.status, request.error),
+        statusChanged: () => this.#statusChanged(request),
         message: ({ name, payload, sender }) => this.#inOrder(request, () => this.#messageListeners.emit(name, payload, sender)),
         messagesMissed: () => this.#inOrder(request, () => this.#listeners.emit("messagesMissed", this.topic)),
         interrupted: error => this.#inOrder(request, () => this.#listeners.emit("error", error)),
@@ -219,6 +228,14 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
       request.observer.statusChanged();
     });
     return accepted;
+  }
+
+  #statusChanged({ status, error, wasAccepted, closedBy }: TopicRequest): void {
+    // The error of a first join goes to its caller, and that of a rejected message listener only to the status.
+    const isInterrupted = closedBy !== undefined || !this.#latest?.topic.serves(this.#latest.request);
+    const isObserved = !wasAccepted || this.#listeners.observes("status") || (isInterrupted && this.#listeners.observes("error"));
+    this.#client.internalLog.failure(`The subscription to ${JSON.stringify(this.topic)}`, error, { isObserved });
+    this.#listeners.emit("status", status, error);
   }
 
   #messageListenersChanged(): void {

@@ -8,15 +8,17 @@ import {
 import { type CountsSnapshot, type KeysSnapshot, type PageSnapshot, reuseIfEqual, snapshotOfView, type ViewRequest } from "./hook-views.js";
 import { watchIdle } from "./idle.js";
 import { MetaFilter } from "./meta-filter.js";
+import { logUnknown } from "./options.js";
 import { PresenceClient } from "./presence-client.js";
 import { PresenceStore } from "./presence-store.js";
 import type { RefusedError } from "./refused-error.js";
-import { reported } from "./reported.js";
 import { statusAfter } from "./retry.js";
 import { checkRowHeight, FIRST_RANGE, layOut, type ListContent, type ListOptions, ScrollFollower } from "./scroll-follower.js";
 import { type HookRequest, LOADING, type Mode, type TopicSnapshot } from "./shared-topic.js";
+import { callTokenCallback } from "./token-source.js";
 import type {
-  AnyMeta, ConnectionStatus, CountsOptions, MessageCallback, PageRange, SubscriptionStatus, TokenCallback, TopicMessage,
+  AbortableTokenCallback, AnyMeta, ClientOptions, ConnectionStatus, CountsOptions, MessageCallback, PageRange, SubscriptionStatus,
+  TokenCallback, TopicMessage,
 } from "./types.js";
 import { TypingIndicator, type TypingPayload } from "./typing-indicator.js";
 import { previewOf, requireArray } from "./views.js";
@@ -34,7 +36,10 @@ export interface PresenceProviderProps {
   url?: string | undefined;
 
   /** Returns the user's token. The provider always calls the latest value of this prop, so it does not need to be memoized. */
-  getToken?: TokenCallback | undefined;
+  getToken?: TokenCallback | AbortableTokenCallback | undefined;
+
+  /** The options of the client for `url`. They are read when it is created. */
+  options?: ClientOptions | undefined;
 
   /**
    * Instead of `url`, creates a client with your own SignalR connection. It is called in the browser after mounting, and never on the
@@ -95,6 +100,10 @@ export function PresenceProvider(props: PresenceProviderProps): ReactElement {
     throw new TypeError("PresenceProvider needs either the url prop or the createClient prop, but not both.");
   }
 
+  if (createClient && props.options) {
+    throw new TypeError("The options prop cannot be combined with createClient. Pass the options to your PresenceClient instead.");
+  }
+
   const latest = useLatest(props);
   const store = useMemo(() => new PresenceStore(() => createClientFor(url, latest)), [url, latest]);
   useEffect(() => store.open(), [store]);
@@ -108,9 +117,10 @@ export function PresenceProvider(props: PresenceProviderProps): ReactElement {
  */
 export function usePresence<TMeta extends object = AnyMeta>(
   topic: string,
-  { key, meta, watchOnly = false, countOnly = false }: UsePresenceOptions<TMeta> = {},
+  { key, meta, watchOnly = false, countOnly = false, ...others }: UsePresenceOptions<TMeta> = {},
 ): TopicSnapshot<TMeta> {
   const store = useStore("usePresence");
+  useUnknownOptions(store, others, "key, meta, watchOnly or countOnly");
   const mode = `${watchOnly ? "watch" : "join"}${countOnly ? "Count" : ""}` as const;
   const snapshot = useSnapshot(store, topic, mode);
   useRequest(store, { topic, mode, key, metaJson: meta === undefined || watchOnly ? undefined : JSON.stringify(meta) }, snapshot);
@@ -120,9 +130,10 @@ export function usePresence<TMeta extends object = AnyMeta>(
 /** Joins a topic like `usePresence`, but receives neither its list nor its count. */
 export function useTrackPresence<TMeta extends object = AnyMeta>(
   topic: string,
-  { key, meta }: Pick<UsePresenceOptions<TMeta>, "key" | "meta"> = {},
+  { key, meta, ...others }: Pick<UsePresenceOptions<TMeta>, "key" | "meta"> = {},
 ): SubscriptionState {
   const store = useStore("useTrackPresence");
+  useUnknownOptions(store, others, "key or meta");
   const snapshot = useSnapshot(store, topic, "track");
   useRequest(store, { topic, mode: "track", key, metaJson: meta === undefined ? undefined : JSON.stringify(meta) }, snapshot);
   const { status, error } = snapshot;
@@ -199,16 +210,17 @@ export function useMessages<TPayload = unknown>(
   topic: string,
   name: string,
   onMessage: MessageCallback<TPayload>,
-  { onMissed }: UseMessagesOptions = {},
+  { onMissed, ...others }: UseMessagesOptions = {},
 ): SubscriptionState {
   const store = useStore("useMessages");
+  useUnknownOptions(store, others, "onMissed");
   const latest = useLatest({ topic, name, onMessage, onMissed });
   useEffect(() => {
     // The callbacks of a new topic must not receive the last messages of the previous one.
     const current = () => (latest.current.topic === topic ? latest.current : undefined);
     const deliver = (message: TopicMessage) =>
       message.name === current()?.name && latest.current.onMessage(message.payload as TPayload, message.sender);
-    return store.addTopic({ topic, mode: "listen", onMessage: reported(deliver), onMissed: reported(() => current()?.onMissed?.()) });
+    return store.addTopic({ topic, mode: "listen", onMessage: deliver, onMissed: () => current()?.onMissed?.() });
   }, [store, topic, latest]);
   const { status, error } = useSnapshot(store, topic, "listen");
   return useMemo(() => ({ status, error }), [status, error]);
@@ -226,7 +238,10 @@ export function useSend<TPayload = unknown>(topic: string, name: string): (paylo
 /** Returns who is typing in a topic, using messages named `typing`. By default, a component must have joined the topic to send them. */
 export function useTyping(topic: string): TypingState {
   const store = useStore("useTyping");
-  const indicator = useMemo(() => new TypingIndicator(payload => store.send(topic, "typing", payload)), [store, topic]);
+  const indicator = useMemo(
+    () => new TypingIndicator(payload => store.send(topic, "typing", payload), error => store.log.error(error)),
+    [store, topic],
+  );
   const { notifyTyping, stopTyping } = indicator;
   const state = useMessages<TypingPayload>(topic, "typing", indicator.receive);
   const typingKeys = useSyncExternalStore(indicator.subscribe, indicator.getKeys, indicator.getKeys);
@@ -295,9 +310,9 @@ export function usePresenceClient(): PresenceClient | undefined {
 }
 
 function createClientFor(url: string | undefined, props: { current: PresenceProviderProps }): PresenceClient {
-  const getToken = async () => (await props.current.getToken?.()) ?? "";
+  const getToken = (signal?: AbortSignal) => callTokenCallback(props.current.getToken, signal);
   if (url) {
-    return new PresenceClient(url, getToken);
+    return new PresenceClient(url, getToken, props.current.options);
   }
 
   // A function that does not expect the callback may have an optional parameter of its own.
@@ -327,6 +342,13 @@ function useRequest(store: PresenceStore, request: HookRequest, snapshot: TopicS
       store.requestProbe();
     }
   });
+}
+
+/** Logs once the client, and so its logger, exists. */
+function useUnknownOptions(store: PresenceStore, others: object, expected: string): void {
+  const names = Object.keys(others).join();
+  const log = useSelector(store, () => (names ? store.client?.internalLog : undefined), undefined);
+  useEffect(() => log && logUnknown(log, others, expected), [log, names]);
 }
 
 /** @param request Must be memoized. */

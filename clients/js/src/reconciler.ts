@@ -36,16 +36,30 @@ export interface Subscription {
 }
 
 /**
+ * The steps of a move to another node, once the new connection is open. The application's messages wait until it is over.
+ * - `pausing`: no step starts, so that the calls on the old connection can complete.
+ * - `restoring`: everything is subscribed on the new connection, while the old one still delivers messages.
+ * - `flushing`: the old connection delivers the last messages that the new one may have missed.
+ */
+export type MoveStage = "pausing" | "restoring" | "flushing";
+
+/**
  * The loop that sends the difference between the desired and the confirmed state. Each subscription has one step in flight at most, so
  * the server receives its calls in order.
  */
 export class Reconciler implements RetryContext {
   readonly subscriptions = new Set<Subscription>();
+  moveStage: MoveStage | undefined;
+
+  /** The old connection of a move, while restoring and flushing. */
+  previousSession: Session | undefined;
+  afterRun = (): void => {};
   readonly #connection: Connection;
   readonly #tokens: TokenRenewal;
   readonly #inFlight = new Map<Subscription, Step>();
   #isRunning = false;
   #mustRunAgain = false;
+  #isAnyKeptActive = false;
   #areRemovalsScheduled = false;
   #removalsAccepted = 0;
 
@@ -64,6 +78,25 @@ export class Reconciler implements RetryContext {
   /** Whether a subscription has an error that another token could resolve. */
   get needsCredentials(): boolean {
     return this.#retries.some(({ error }) => error && isAboutCredentials(error));
+  }
+
+  get isIdle(): boolean {
+    return this.#inFlight.size === 0;
+  }
+
+  get isRestoring(): boolean {
+    return this.moveStage === "restoring" && this.session !== undefined;
+  }
+
+  /** Whether the new connection of a move has all that it is going to get soon. */
+  get isRestored(): boolean {
+    return !this.#isAnyKeptActive && !this.#has("add");
+  }
+
+  /** Whether a subscription that was active, and is now waiting for the server, stays active. If so, the move waits for it. */
+  keepActive(): boolean {
+    this.#isAnyKeptActive ||= this.isRestoring;
+    return this.isRestoring;
   }
 
   isBusy(subscription: Subscription): boolean {
@@ -86,12 +119,15 @@ export class Reconciler implements RetryContext {
     try {
       change?.();
       while (this.#mustRunAgain) {
-        this.#mustRunAgain = false;
+        this.#mustRunAgain = this.#isAnyKeptActive = false;
         this.subscriptions.forEach(subscription => subscription.publish());
-        this.#startDueSteps();
+        if (this.moveStage !== "pausing") {
+          this.#startDueSteps();
+        }
       }
     } finally {
       this.#isRunning = false;
+      this.afterRun();
     }
   }
 

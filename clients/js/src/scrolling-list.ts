@@ -1,6 +1,8 @@
+import { passive } from "./listeners.js";
 import type { PresenceClient } from "./presence-client.js";
 import { checkRowHeight, FIRST_RANGE, layOut, type ListContent, type ListOptions, ScrollFollower } from "./scroll-follower.js";
 import type { AnyMeta, PageFilter } from "./types.js";
+import { Unproxied } from "./unproxied.js";
 import type { PageView } from "./views.js";
 
 export interface ScrollingListOptions<TMeta extends object = AnyMeta> extends ListOptions {
@@ -12,13 +14,14 @@ export interface ScrollingListOptions<TMeta extends object = AnyMeta> extends Li
 }
 
 /** A virtual list of a topic's users. It loads the rows near the scroll position, and keeps the reader's place when users join or leave. */
-export class ScrollingList<TMeta extends object = AnyMeta> {
+export class ScrollingList<TMeta extends object = AnyMeta> extends Unproxied {
   /** The underlying view, for its `total`, `groups`, `status` and `error`. The list sets its range. */
   readonly page: PageView<TMeta>;
   readonly #follower: ScrollFollower;
   #filter: PageFilter;
 
   constructor(client: PresenceClient, topic: string, { element, rowHeight, render, ...filter }: ScrollingListOptions<TMeta>) {
+    super();
     checkRowHeight(rowHeight);
     let range = FIRST_RANGE;
     const draw = () => {
@@ -35,7 +38,7 @@ export class ScrollingList<TMeta extends object = AnyMeta> {
     });
     this.page = client.watchPage(topic, { ...filter, ...range });
     this.page.addListener("change", draw);
-    this.page.addListener("status", draw);
+    this.page.addListener("status", passive(draw));
   }
 
   /** Replaces the prefix and the group, and scrolls to the top. */

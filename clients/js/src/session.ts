@@ -9,7 +9,7 @@ const CALL_BYTES_MAX = 32_000;
 const REPLY_TIMEOUT_MS = 35_000;
 
 // No hub has this method. SignalR rejects it as soon as none of the earlier calls is waiting for its turn.
-const PROBE_METHOD = "presence.probe";
+export const PROBE_METHOD = "presence.probe";
 
 export const byteLength = (text: string): number => new TextEncoder().encode(text).length;
 
@@ -27,7 +27,13 @@ export class Session {
 
   /** Whether the hub has accepted `EnablePresenceNotices`. Servers before 0.3 and hubs that only offer some of our methods do not. */
   isStandardHub = false;
-  readonly #hub: HubConnection;
+  readonly hub: HubConnection;
+
+  /** Called when the last pending call has its reply. */
+  onIdle = (): void => {};
+
+  /** Called when the server has accepted a join. */
+  onJoined = (): void => {};
   readonly #isShared: boolean;
   readonly #drop: (cause: Error) => void;
 
@@ -40,7 +46,7 @@ export class Session {
    * @param drop Ends the connection because it has failed, or a newer login has replaced it.
    */
   constructor(hub: HubConnection, isShared: boolean, ended: AbortSignal, drop: (cause: Error) => void) {
-    this.#hub = hub;
+    this.hub = hub;
     this.#isShared = isShared;
     this.ended = ended;
     this.#drop = drop;
@@ -50,6 +56,10 @@ export class Session {
       // Replies that have already arrived settle their calls first.
       queueMicrotask(() => this.#pending.forEach(reject => reject(new Error("The connection has ended."))));
     });
+  }
+
+  get isIdle(): boolean {
+    return this.#pending.size === 0;
   }
 
   /** Calls a hub method. Rejects with a `RefusedError`, or with a `ConnectionLostError` if the session has ended. */
@@ -67,8 +77,8 @@ export class Session {
       return await this.#send<T>(method, args);
     } catch (error) {
       if (!this.ended.aborted) {
-        if (isOpen(this.#hub) && RefusedError.isAnswer(error, method) && !RefusedError.isOfNode(error)) {
-          const refusal = RefusedError.from(error);
+        const refusal = RefusedError.from(error);
+        if (isOpen(this.hub) && RefusedError.isAnswer(error, method) && !RefusedError.isOfNode(error) && refusal.code !== "Superseded") {
           if (refusal.code === "Replaced") {
             this.#drop(refusal);
           }
@@ -76,7 +86,7 @@ export class Session {
           throw refusal;
         }
 
-        // The socket is closing, a request failed, or the node is stopping.
+        // The socket is closing, a request failed, the node is stopping, or it knows a later connection of this client.
         this.#drop(asError(error));
       }
 
@@ -90,11 +100,15 @@ export class Session {
         this.#restartReplyTimer();
       }
 
-      void this.#hub.invoke<T>(method, ...args).then(resolve, reject).then(() => {
+      void this.hub.invoke<T>(method, ...args).then(resolve, reject).then(() => {
         const [oldest] = this.#pending;
         this.#pending.delete(reject);
         if (oldest === reject) {
           this.#restartReplyTimer();
+        }
+
+        if (this.isIdle) {
+          this.onIdle();
         }
       });
     });
@@ -113,6 +127,6 @@ export class Session {
     const resume = () => afterHalf(() => this.#drop(new Error(message)));
 
     // The probe pauses the timeout while our call waits behind one of the application, which a reconnect would cancel.
-    afterHalf(this.#isShared ? () => void this.#hub.invoke(PROBE_METHOD).then(resume, resume) : resume);
+    afterHalf(this.#isShared ? () => void this.hub.invoke(PROBE_METHOD).then(resume, resume) : resume);
   }
 }

@@ -1,3 +1,5 @@
+import type { Log } from "./log.js";
+import type { PresenceClient } from "./presence-client.js";
 import type { RefusedError } from "./refused-error.js";
 import type { Topic } from "./topic.js";
 import { TopicRequest } from "./topic-request.js";
@@ -49,25 +51,28 @@ export const LOADING: TopicSnapshot<any> = { users: [], count: 0, isLoading: tru
 export class SharedTopic {
   snapshot = LOADING;
   readonly #topic: Topic;
+  readonly #log: Log;
   readonly #request: TopicRequest;
   readonly #notify: () => void;
   #hooks: readonly HookRequest[] = [];
   #users = LOADING.users;
   #isDenied = false;
 
-  constructor(topic: Topic, mode: Mode, notify: () => void) {
-    this.#topic = topic;
+  constructor({ topics, internalLog: log }: PresenceClient, { topic: name, mode }: HookRequest, notify: () => void) {
+    const topic = (this.#topic = topics.getOrAdd(name));
+    this.#log = log;
     this.#notify = notify;
     this.#request = new TopicRequest(
       { ...MODES[mode], isDeclarative: true },
       {
         synced: () => this.#synced(),
         statusChanged: () => {
+          log.failure(`The subscription to ${JSON.stringify(name)}`, this.#request.error, { isObserved: false });
           this.#isDenied = this.#request.error !== undefined && !topic.serves(this.#request);
           this.#publish();
         },
-        message: message => this.#hooks.forEach(hook => hook.onMessage?.(message)),
-        messagesMissed: () => this.#hooks.forEach(hook => hook.onMissed?.()),
+        message: message => this.#hooks.forEach(hook => log.guard(() => hook.onMessage?.(message))),
+        messagesMissed: () => this.#hooks.forEach(hook => log.guard(() => hook.onMissed?.())),
       },
     );
     this.#request.wantsMessages = mode === "listen";
@@ -86,7 +91,7 @@ export class SharedTopic {
 
   leave(): void {
     if (!this.#request.closedBy) {
-      this.#topic.remove(this.#request, new Error("The component was unmounted.")).catch(console.error);
+      this.#topic.remove(this.#request, new Error("The component was unmounted.")).catch(this.#log.error);
     }
   }
 

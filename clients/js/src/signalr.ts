@@ -1,6 +1,7 @@
 import type * as SignalR from "@microsoft/signalr";
 import { onDeadline } from "./deadline.js";
-import type { TokenCallback } from "./types.js";
+import { callTokenCallback } from "./token-source.js";
+import type { AbortableTokenCallback } from "./types.js";
 
 const SOCKET_OPEN_TIMEOUT_MS = 15_000;
 const SOCKET_CONNECTING = 0;
@@ -9,7 +10,7 @@ const SOCKET_CONNECTING = 0;
 type Options = SignalR.IHttpConnectionOptions & { WebSocket?: typeof WebSocket };
 
 /** Builds a connection that skips negotiation, so that it needs no sticky sessions. */
-export async function buildHub(url: string, getToken: TokenCallback | undefined): Promise<SignalR.HubConnection> {
+export async function buildHub(url: string, getToken: AbortableTokenCallback | undefined): Promise<SignalR.HubConnection> {
   // A static import would break pages without a build step, which load SignalR as a global.
   const { HubConnectionBuilder, HttpTransportType, LogLevel } =
     (globalThis as { signalR?: typeof SignalR }).signalR ??
@@ -18,12 +19,36 @@ export async function buildHub(url: string, getToken: TokenCallback | undefined)
     }));
   const options: Options = { skipNegotiation: true, transport: HttpTransportType.WebSockets };
   if (getToken) {
-    options.accessTokenFactory = async () => (await getToken()) ?? "";
+    options.accessTokenFactory = (signal?: AbortSignal) => callTokenCallback(getToken, signal);
   }
 
-  // The default level would log the URL, which contains the token.
-  return new HubConnectionBuilder().withUrl(url, options).configureLogging(LogLevel.Warning).build();
+  // The client logs failures itself. SignalR would also log every rejected attempt to move, and the URL, which contains the token.
+  return new HubConnectionBuilder().withUrl(url, options).configureLogging(LogLevel.None).build();
 }
+
+/** Returns the fields of SignalR's inner connection, and the name of the one that holds its options. */
+function findOptions(hub: SignalR.HubConnection): [Record<string, Options | undefined>, string | undefined] {
+  const fields = (hub as unknown as { connection?: Record<string, Options | undefined> }).connection ?? {};
+  return [fields, Object.keys(fields).find(field => typeof fields[field]?.withCredentials === "boolean")];
+}
+
+/**
+ * Replaces the token that SignalR sends with the requests of long polling and server-sent events. It would keep the first one, and close
+ * the connection when the server rejects that. Its HTTP client is recognized by the token callback that it holds.
+ */
+export function setHttpToken(hub: SignalR.HubConnection, token: string): void {
+  const [fields, name = ""] = findOptions(hub);
+  const callback = fields[name]?.accessTokenFactory;
+  for (const field of Object.values(fields) as (Record<string, unknown> | undefined)[]) {
+    if (callback && field?.getCookieString && Object.values(field).includes(callback)) {
+      Object.keys(field).filter(key => typeof field[key] === "string").forEach(key => (field[key] = token));
+    }
+  }
+}
+
+/** Whether any call, including the application's own, has no reply yet. SignalR keeps their callbacks in an object, by number. */
+export const hasPendingCalls = (hub: SignalR.HubConnection): boolean =>
+  Object.values(hub).some(field => field?.constructor === Object && Object.keys(field).some(id => /^\d+$/.test(id)));
 
 // The application's options for each connection, so that a second client on a connection does not wrap the wrappers of the first.
 const originalOptions = new WeakMap<SignalR.HubConnection, Options>();
@@ -38,11 +63,10 @@ const originalOptions = new WeakMap<SignalR.HubConnection, Options>();
  */
 export function interceptWaits(
   hub: SignalR.HubConnection,
-  wrapTokenCallback: (callback: TokenCallback) => () => Promise<string>,
+  wrapTokenCallback: (callback: AbortableTokenCallback) => () => Promise<string>,
   getSignal: () => AbortSignal,
 ): void {
-  const fields = (hub as unknown as { connection?: Record<string, Options | undefined> }).connection ?? {};
-  const name = Object.keys(fields).find(field => typeof fields[field]?.withCredentials === "boolean");
+  const [fields, name] = findOptions(hub);
   if (name === undefined) {
     return;
   }

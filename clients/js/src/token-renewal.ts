@@ -1,12 +1,13 @@
+import type { HubConnection } from "@microsoft/signalr";
 import type { Connection } from "./connection.js";
-import { onDeadline } from "./deadline.js";
 import { policyOf } from "./error-policy.js";
 import { RefusedError } from "./refused-error.js";
 import { retryDelay } from "./retry-delay.js";
 import { asError, type Session } from "./session.js";
-import type { TokenCallback } from "./types.js";
+import { setHttpToken } from "./signalr.js";
+import { callTokenCallback, TokenSource } from "./token-source.js";
+import type { AbortableTokenCallback } from "./types.js";
 
-const TOKEN_TIMEOUT_MS = 15_000;
 const RENEW_AHEAD_MAX_MS = 60_000;
 const RENEW_INTERVAL_MIN_MS = 1000;
 
@@ -32,12 +33,14 @@ export interface RenewalObserver {
 export class TokenRenewal {
   readonly #connection: Connection;
   readonly #observer: RenewalObserver;
-  #callback: TokenCallback | undefined;
+  readonly #passesSignal: boolean;
+  #source: TokenSource | undefined;
 
   // The token that the server has; empty if there is none, and undefined if the application started the connection.
   #current: string | undefined;
 
-  // Whether the application asked for a renewal after the connection attempt had fetched its token.
+  // The token of the latest connection attempt.
+  #attempted: string | undefined;
   #isOutdated = false;
 
   // A token for the next connection, because the open one could not accept it.
@@ -55,31 +58,39 @@ export class TokenRenewal {
   #requestedAt = -Infinity;
   #requestPause = REQUEST_PAUSE_MIN_MS;
 
-  constructor(connection: Connection, observer: RenewalObserver) {
+  constructor(connection: Connection, passesSignal: boolean, observer: RenewalObserver) {
+    this.#passesSignal = passesSignal;
     this.#connection = connection;
     this.#observer = observer;
   }
 
+  /** Whether the token of the latest connection attempt is older than one that was requested or accepted since. */
+  get isAttemptOutdated(): boolean {
+    return this.#isOutdated && this.#source !== undefined;
+  }
+
   /** Adopts the application's callback, and returns the one that SignalR calls to connect. */
-  wrap(callback: TokenCallback): () => Promise<string> {
-    this.#callback = callback;
+  wrap(hub: HubConnection, callback: AbortableTokenCallback): () => Promise<string> {
+    const source = (this.#source ??= new TokenSource(signal => callTokenCallback(callback, this.#passesSignal ? signal : undefined)));
     return async () => {
       // SignalR also needs tokens for HTTP requests and stateful reconnects. The next renewal must still send such a token.
-      if (this.#connection.session) {
-        return this.#fetch(this.#connection.phase);
+      const { session, phase } = this.#connection;
+      if (session?.hub === hub) {
+        return source.fetch(phase);
       }
 
       this.#isOutdated = false;
-      return (this.#current = this.#prefetched ?? (await this.#fetch(this.#connection.phase)));
+      return (this.#attempted = (session ? undefined : this.#prefetched) ?? (await source.fetch(phase)));
     };
   }
 
   sessionStarted(session: Session): void {
+    this.#current = this.#attempted;
     this.discardPrefetched();
     this.#canRenew = true;
     this.#failures = 0;
-    this.#expiresAt = this.#callback && this.#current !== "" ? undefined : Infinity;
-    if (this.#isOutdated && this.#callback) {
+    this.#expiresAt = this.#source && this.#current !== "" ? undefined : Infinity;
+    if (this.isAttemptOutdated) {
       void this.#enqueue(session, "ifTokenChanged");
     } else if (this.#expiresAt === undefined) {
       void this.#attempt(session, () => this.#send(session, null)).catch(() => {});
@@ -101,17 +112,23 @@ export class TokenRenewal {
     this.#prefetched = undefined;
   }
 
+  /** The user or their permissions may have changed, so tokens that were requested earlier must not be used. */
+  discardUnused(): void {
+    this.discardPrefetched();
+    this.#source?.discardLateTokens();
+  }
+
   /**
    * Renews now.
    * @param includingCookie Whether to reconnect if the client has no token, because only a new connection can send a new cookie.
    */
   async renew({ includingCookie }: { includingCookie: boolean }): Promise<void> {
     const { session } = this.#connection;
-    this.discardPrefetched();
+    this.discardUnused();
+    this.#isOutdated = true;
     if (!session) {
-      this.#isOutdated = true;
       this.#connection.connectNow();
-    } else if (this.#callback) {
+    } else if (this.#source) {
       await this.#enqueue(session, includingCookie && this.#current === "" ? "always" : "ifTokenChanged");
     } else if (includingCookie) {
       this.#connection.reconnectForToken();
@@ -124,14 +141,14 @@ export class TokenRenewal {
    */
   request(session: Session, wasAllowed: boolean): boolean {
     const elapsed = performance.now() - this.#requestedAt;
-    if (elapsed < this.#requestPause || !(this.#callback || wasAllowed)) {
+    if (elapsed < this.#requestPause || !(this.#source || wasAllowed)) {
       return false;
     }
 
     this.#requestedAt = performance.now();
     this.#requestPause =
       elapsed > 2 * REQUEST_PAUSE_MAX_MS ? REQUEST_PAUSE_MIN_MS : Math.min(REQUEST_PAUSE_GROWTH * this.#requestPause, REQUEST_PAUSE_MAX_MS);
-    if (this.#callback) {
+    if (this.#source) {
       void this.#enqueue(session, wasAllowed ? "always" : "ifTokenChanged");
     } else {
       this.#connection.reconnectForToken();
@@ -187,7 +204,7 @@ export class TokenRenewal {
   }
 
   async #replaceToken(session: Session, reconnect: Reconnect): Promise<void> {
-    const token = await this.#fetch(session.ended);
+    const token = await this.#source!.fetch(session.ended);
     const isChanged = token !== this.#current;
     const isAccepted = isChanged && token !== "" && this.#canRenew && (await this.#send(session, token));
     if (session.ended.aborted) {
@@ -196,6 +213,8 @@ export class TokenRenewal {
 
     if (isAccepted) {
       this.#current = token;
+      this.#isOutdated = true;
+      setHttpToken(session.hub, token);
       this.discardPrefetched();
       this.#observer.renewed();
       return;
@@ -227,16 +246,5 @@ export class TokenRenewal {
       this.#expiresAt ??= Infinity;
       return false;
     }
-  }
-
-  #fetch(signal: AbortSignal): Promise<string> {
-    return new Promise((resolve, reject) => {
-      const cancel = onDeadline(TOKEN_TIMEOUT_MS, signal, () => {
-        const limit = signal.aborted ? "before the connection was closed" : `within ${TOKEN_TIMEOUT_MS / 1000} seconds`;
-        reject(new Error(`The token callback did not return ${limit}.`));
-      });
-      const call = async () => String((await this.#callback?.()) || "");
-      void call().then(resolve, reject).then(cancel);
-    });
   }
 }

@@ -79,6 +79,10 @@ export class TopicRequest {
     return this.#callers.some(caller => caller.ref === undefined);
   }
 
+  get wasAccepted(): boolean {
+    return this.#accepted !== undefined;
+  }
+
   get hasAnsweredCallers(): boolean {
     return this.#callers.some(caller => caller.ref !== undefined);
   }
@@ -166,6 +170,16 @@ export class TopicRequest {
       this.error = error;
       this.observer.statusChanged();
     }
+  }
+
+  deliver(message: TopicMessage): void {
+    // Messages can arrive before the join is accepted. A gap after them must be reported too.
+    this.#delivery = this.#delivery === "none" ? "flowing" : this.#delivery;
+    this.observer.message(message);
+  }
+
+  markGap(): void {
+    this.#delivery = "interrupted";
   }
 
   /** Reports a gap in the messages when they flow again, so that the application can fetch all that it has missed. */

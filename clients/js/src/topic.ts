@@ -25,8 +25,12 @@ export class Topic implements Subscription {
   #generation = 0;
   #confirmed: ConfirmedTopic;
 
+  // The presence on the old connection of a move.
+  #previousMembership: Membership | undefined;
+  #isLeavingPrevious = false;
+
   readonly #leaveCallers: { resolve(): void; reject(error: Error): void }[] = [];
-  readonly #heldSends: (() => void)[] = [];
+  readonly #heldSends: ((session?: Session) => void)[] = [];
   #firstDataTimer: ReturnType<typeof setTimeout> | undefined;
 
   /** @param onUnused Called when neither the client nor the server has any state for the topic. */
@@ -69,8 +73,8 @@ export class Topic implements Subscription {
     );
   }
 
-  /** Calls `send` once no join is pending, because by default only members may send. */
-  afterJoin(send: () => void): void {
+  /** Calls `send` once no join is pending, because by default only members may send, and no move, which could reorder messages. */
+  afterJoin(send: (session?: Session) => void): void {
     this.#heldSends.push(send);
     this.#releaseSends();
   }
@@ -95,10 +99,8 @@ export class Topic implements Subscription {
     }
 
     this.#reconciler.run(() => {
-      // An operator has removed the presence, and a rejoin would undo that.
       if (error.code === "Disconnected" && !onlyMessages) {
-        this.#generation++;
-        this.#joiners.forEach(request => request.endByRemoval(error));
+        this.#endByRemoval(error);
       }
 
       for (const retry of new Set(affected.filter(request => !request.closedBy).map(request => this.#retryOf(request)))) {
@@ -110,6 +112,13 @@ export class Topic implements Subscription {
 
       this.#reportInterruption(affected, error);
     });
+  }
+
+  /** The old connection of a move has lost its subscription. */
+  takeEndedOfPrevious(error: RefusedError): void {
+    if (error.code === "Disconnected" && this.#previousMembership) {
+      this.#reconciler.run(() => this.#endByRemoval(error));
+    }
   }
 
   /** The server has rejected an update after its reply. The meta is sent again, and that call gets the verdict. */
@@ -125,6 +134,7 @@ export class Topic implements Subscription {
   }
 
   reset(): void {
+    this.#previousMembership = this.#confirmed.membership;
     this.#confirmed = new ConfirmedTopic(this.#name);
     this.data.suspend();
   }
@@ -168,12 +178,13 @@ export class Topic implements Subscription {
       }
     }
 
+    this.#leavePreviousIfObsolete();
     this.requests.forEach(request => this.#publishTo(request));
     this.#limitWaitForData();
     this.#releaseSends();
-    if (!this.#reconciler.isBusy(this) && !this.#hasSurplus) {
+    if (!this.#reconciler.isBusy(this) && !this.#hasSurplus && !this.#isLeavingPrevious) {
       this.#leaveCallers.splice(0).forEach(caller => caller.resolve());
-      if (this.requests.length === 0) {
+      if (this.requests.length === 0 && this.#heldSends.length === 0) {
         this.retries.forEach(retry => retry.clear());
         this.#onUnused();
       }
@@ -215,7 +226,10 @@ export class Topic implements Subscription {
   }
 
   get #hasObsoleteMembership(): boolean {
-    const { membership } = this.#confirmed;
+    return this.#isObsolete(this.#confirmed.membership);
+  }
+
+  #isObsolete(membership: Membership | undefined): boolean {
     return (
       membership !== undefined &&
       (this.#joiners.length === 0 || membership.generation !== this.#generation || !Object.is(membership.key, this.#desiredMembership.key))
@@ -326,6 +340,24 @@ export class Topic implements Subscription {
     }
   }
 
+  /** An operator has removed the presence, and a rejoin would undo that. */
+  #endByRemoval(error: RefusedError): void {
+    this.#generation++;
+    this.#joiners.forEach(request => request.endByRemoval(error));
+  }
+
+  /** A presence that ends during a move may never reach the new connection, so the old one sends its last messages and leaves. */
+  #leavePreviousIfObsolete(): void {
+    const previous = this.#reconciler.previousSession;
+    if (previous && this.#isObsolete(this.#previousMembership)) {
+      this.#previousMembership = undefined;
+      this.#isLeavingPrevious = true;
+      this.#heldSends.splice(0).forEach(send => send(previous));
+      this.requests.forEach(request => request.markGap());
+      void previous.invoke("Leave", this.#name).catch(() => {}).then(() => this.#reconciler.run(() => (this.#isLeavingPrevious = false)));
+    }
+  }
+
   #clearObsoleteErrors(): void {
     const { feed, membership, isListening, isUncertain } = this.#confirmed;
     const isNeeded = {
@@ -371,8 +403,11 @@ export class Topic implements Subscription {
       request.resolveCallers();
     }
 
-    request.setStatus(error ? statusAfter(error) : isServed && hasData && !lacksMessages ? "active" : "pending", error);
-    request.trackDelivery({ isListening, isServed });
+    const isActive = (isServed && hasData && !lacksMessages) || (request.status === "active" && this.#reconciler.keepActive());
+    request.setStatus(error ? statusAfter(error) : isActive ? "active" : "pending", error);
+    if (!this.#reconciler.isRestoring) {
+      request.trackDelivery({ isListening, isServed });
+    }
   }
 
   #limitWaitForData(): void {
@@ -391,7 +426,8 @@ export class Topic implements Subscription {
     const willListen = !this.#confirmed.isListening && this.#retry.listen.isDue;
     const isEntering = (request: TopicRequest) =>
       this.serves(request) ? request.wantsMessages && willListen : this.#retryOf(request).isDue;
-    if (!this.#reconciler.session || !this.#retry.leave.isDue || !this.requests.some(isEntering)) {
+    const { session, moveStage } = this.#reconciler;
+    if (!session || (!moveStage && (!this.#retry.leave.isDue || !this.requests.some(isEntering)))) {
       this.#heldSends.splice(0).forEach(send => send());
     }
   }

@@ -1,13 +1,19 @@
-import type { HubConnection } from "@microsoft/signalr";
-import type { Connection } from "./connection.js";
+import type { Connection, HubEvents } from "./connection.js";
+import { MessageInbox } from "./message-inbox.js";
 import type { Reconciler } from "./reconciler.js";
 import { type Notice, RefusedError } from "./refused-error.js";
+import type { Session } from "./session.js";
 import { Topic } from "./topic.js";
-import type { RequestObserver } from "./topic-request.js";
+import type { TopicRequest } from "./topic-request.js";
 import type { Diff, Entries, TopicMessage } from "./types.js";
 
 /** The topics of one client, to which it routes the server's events. */
 export class Topics {
+  readonly inbox: MessageInbox = new MessageInbox({
+    deliver: (name, message) => this.#forListeners(name, request => request.deliver(message)),
+    missed: name =>
+      this.#reconciler.run(() => (name ? [name] : this.#names).forEach(each => this.#forListeners(each, request => request.markGap()))),
+  });
   readonly #connection: Connection;
   readonly #reconciler: Reconciler;
   readonly #byName = new Map<string, Topic>();
@@ -15,6 +21,10 @@ export class Topics {
   constructor(connection: Connection, reconciler: Reconciler) {
     this.#connection = connection;
     this.#reconciler = reconciler;
+  }
+
+  get #names(): string[] {
+    return [...this.#byName.keys()];
   }
 
   /** The topic is discarded again unless the caller adds a request to it. */
@@ -28,9 +38,9 @@ export class Topics {
   }
 
   send(topicName: string, name: string, payload: unknown): Promise<void> {
-    const send = () => this.#connection.invoke<void>("SendToTopic", topicName, name, payload);
-    const topic = this.#byName.get(topicName);
-    return topic ? new Promise(resolve => topic.afterJoin(() => resolve(send()))) : send();
+    const send = (session?: Session) => (session ?? this.#connection).invoke<void>("SendToTopic", topicName, name, payload);
+    const topic = this.#reconciler.moveStage ? this.getOrAdd(topicName) : this.#byName.get(topicName);
+    return topic ? new Promise(resolve => topic.afterJoin(session => resolve(send(session)))) : send();
   }
 
   /** Ends every `Presence`. The requests of mounted components stay, and resume if the client is started again. */
@@ -43,7 +53,7 @@ export class Topics {
     }
   }
 
-  handleEventsOf(hub: HubConnection): void {
+  handleEventsOf(hub: HubEvents): void {
     const on = <T>(event: string, handle: (topic: Topic, payload: T) => void) =>
       hub.on(event, (name: string, payload: T) => {
         const topic = this.#byName.get(name);
@@ -51,17 +61,26 @@ export class Topics {
           handle(topic, payload);
         }
       });
-    const notifyListeners = (topic: Topic, notify: (observer: RequestObserver) => void) =>
-      topic.requests.forEach(request => request.wantsMessages && !request.closedBy && notify(request.observer));
-
     on<Entries>("presence_state", (topic, state) => this.#reconciler.run(() => topic.data.takeState(state)));
     on<{ keys: number }>("presence_count", (topic, { keys }) => this.#reconciler.run(() => topic.data.takeCount(keys)));
     on<Diff>("presence_diff", (topic, diff) => topic.data.takeDiff(diff));
-    on<TopicMessage>("presence_message", (topic, message) => notifyListeners(topic, observer => observer.message(message)));
-    on("presence_missed", topic => notifyListeners(topic, observer => observer.messagesMissed()));
     on("presence_update_rejected", topic => topic.resendMeta());
     on<Notice>("presence_ended", (topic, notice) =>
       topic.takeEnded(RefusedError.fromNotice(notice), { onlyMessages: notice.subscription === "messages" }),
     );
+    hub.on("presence_message", (name: string, message: TopicMessage) => this.#connection.session && this.inbox.receive(name, message));
+    hub.on("presence_missed", (name: string) => this.#forListeners(name, request => request.observer.messagesMissed()));
+    hub.onPrevious("presence_message", (name: string, message: TopicMessage) => this.inbox.receiveFromPrevious(name, message));
+    hub.onPrevious("presence_missed", (name: string) => this.inbox.previousHasGap(name));
+    hub.onPrevious("presence_ended", (name: string | null, notice: Notice) => {
+      if (name !== null) {
+        this.inbox.previousHasGap(name);
+        this.#byName.get(name)?.takeEndedOfPrevious(RefusedError.fromNotice(notice));
+      }
+    });
+  }
+
+  #forListeners(name: string, action: (request: TopicRequest) => void): void {
+    this.#byName.get(name)?.requests.forEach(request => request.wantsMessages && !request.closedBy && action(request));
   }
 }

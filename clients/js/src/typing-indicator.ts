@@ -10,13 +10,15 @@ export type TypingPayload = { isTyping?: boolean } | null;
 
 /** Throttles this user's `typing` messages for one topic, and tracks who is typing. Creating it has no side effects. */
 export class TypingIndicator {
+  readonly #logError: (error: unknown) => void;
   readonly #sendMessage: (payload: TypingPayload) => Promise<void>;
   readonly #expiryTimers = new Map<string, ReturnType<typeof setTimeout>>();
   #keys: readonly string[] = [];
   #listener: (() => void) | undefined;
   #sentAt = -Infinity;
 
-  constructor(sendMessage: (payload: TypingPayload) => Promise<void>) {
+  constructor(sendMessage: (payload: TypingPayload) => Promise<void>, logError: (error: unknown) => void) {
+    this.#logError = logError;
     this.#sendMessage = sendMessage;
   }
 
@@ -53,7 +55,7 @@ export class TypingIndicator {
 
   /** The connection's status already reports a lost connection. */
   #send(payload: TypingPayload): void {
-    this.#sendMessage(payload).catch((error: unknown) => error instanceof ConnectionLostError || console.error(error));
+    this.#sendMessage(payload).catch((error: unknown) => error instanceof ConnectionLostError || this.#logError(error));
   }
 
   #setTyping(key: string, isTyping: boolean): void {

@@ -1,4 +1,4 @@
-import type { HubConnection } from "@microsoft/signalr";
+import type { HubEvents } from "./connection.js";
 import { type Notice, RefusedError } from "./refused-error.js";
 import type { ViewFrame } from "./view-content.js";
 
@@ -23,7 +23,7 @@ export class ViewRouter {
     this.#handlers.delete(id);
   }
 
-  handleEventsOf(hub: HubConnection): void {
+  handleEventsOf(hub: HubEvents): void {
     hub.on("presence_view", (id: string, frame: ViewFrame) => this.#handlers.get(id)?.received(frame));
     hub.on("presence_view_closed", (id: string, notice: Notice) => this.#handlers.get(id)?.closed(RefusedError.fromNotice(notice)));
   }

@@ -38,6 +38,9 @@ export interface ViewObserver {
 /** The subscription behind one of the application's views. A long list of keys or topics needs several views on the server. */
 export class ViewSubscription implements Subscription {
   readonly retries: readonly Retry[];
+
+  /** Whether the content is that of the desired queries, and is up to date or being restored by a move. */
+  isActive = false;
   readonly #reconciler: Reconciler;
   readonly #router: ViewRouter;
   readonly #observer: ViewObserver;
@@ -68,8 +71,7 @@ export class ViewSubscription implements Subscription {
     return this.#parts.some(part => part.content);
   }
 
-  /** Whether the content is that of the desired queries, and the server keeps it up to date. */
-  get isCurrent(): boolean {
+  get #isCurrent(): boolean {
     return this.#parts.every(({ desired, server, content }) => isSame(desired, server?.accepted) && !server?.awaited &&
       isSame(desired, content?.query));
   }
@@ -82,6 +84,7 @@ export class ViewSubscription implements Subscription {
   setQueries(queries: readonly (ViewQuery | undefined)[]): void {
     this.#reconciler.run(() => {
       this.#reconciler.subscriptions.add(this);
+      this.isActive = false;
       this.#watchRetry.restart();
       for (let index = 0; index < Math.max(queries.length, this.#parts.length); index++) {
         const part = (this.#parts[index] ??= { desired: undefined });
@@ -138,6 +141,7 @@ export class ViewSubscription implements Subscription {
       this.#reconciler.subscriptions.delete(this);
     }
 
+    this.isActive = this.#isCurrent || (this.isActive && !this.error && this.#reconciler.keepActive());
     this.#observer.statusMayHaveChanged();
   }
 

@@ -1,9 +1,12 @@
 import { Listeners } from "./listeners.js";
+import type { Log } from "./log.js";
 import { isValidName, NAME_BYTES_MAX, type NameKind, RESERVED_KEY, splitNames } from "./names.js";
+import { describeUnknown, logUnknown } from "./options.js";
 import type { PresenceClient } from "./presence-client.js";
 import { RefusedError } from "./refused-error.js";
 import { statusAfter } from "./retry.js";
 import type { AnyMeta, CountsOptions, PageRange, PresenceUser, SubscriptionStatus, TopicSummary } from "./types.js";
+import { Unproxied } from "./unproxied.js";
 import { NO_GROUPS, type ViewContent, type ViewQuery } from "./view-content.js";
 import { ViewSubscription } from "./view-subscription.js";
 
@@ -19,13 +22,17 @@ export interface ViewEvents {
  * The live result of a query that the server evaluates. It keeps its last value while the client is disconnected, and is subscribed again
  * on each connection until you call `close`.
  */
-export abstract class View {
+export abstract class View extends Unproxied {
+  /** @internal */
+  protected readonly log: Log;
+
   /** @internal */
   protected readonly subscription: ViewSubscription;
 
   /** Why the application's last query was not sent, in whole or in part. @internal */
   protected inputError: RefusedError | undefined;
-  readonly #listeners = new Listeners<ViewEvents>(this, ["change", "status"]);
+  readonly #listeners: Listeners<ViewEvents>;
+  readonly #subject: string;
   #reported: { status?: SubscriptionStatus; error?: RefusedError | undefined } = {};
   #inputJson: string | undefined;
   #result: unknown;
@@ -34,7 +41,11 @@ export abstract class View {
   #isClosed = false;
 
   /** @internal */
-  constructor(client: PresenceClient) {
+  constructor(client: PresenceClient, subject: string) {
+    super();
+    this.log = client.internalLog;
+    this.#subject = subject;
+    this.#listeners = new Listeners<ViewEvents>(this, client.internalLog, ["change", "status"]);
     this.subscription = new ViewSubscription(client.reconciler, client.viewRouter, {
       contentChanged: () => this.contentChanged(),
       statusMayHaveChanged: () => this.#scheduleReport(),
@@ -48,7 +59,7 @@ export abstract class View {
       return statusAfter(error);
     }
 
-    return this.#isClosed ? "ended" : !subscription.hasQuery ? "idle" : subscription.isCurrent ? "active" : "pending";
+    return this.#isClosed ? "ended" : !subscription.hasQuery ? "idle" : subscription.isActive ? "active" : "pending";
   }
 
   /** Why the status is `retrying` or `failed`. After a rejected query, the previous one stays in effect. */
@@ -119,6 +130,7 @@ export abstract class View {
     const { status, error } = this;
     if (status !== this.#reported.status || error !== this.#reported.error) {
       this.#reported = { status, error };
+      this.log.failure(this.#subject, error, { isObserved: this.#listeners.observes("status") });
       this.#listeners.emit("status", status, error);
     }
   }
@@ -127,11 +139,10 @@ export abstract class View {
 /** A range of a topic's users, in the server's order. Open it with `PresenceClient.watchPage`. */
 export class PageView<TMeta extends object = AnyMeta> extends View {
   readonly topic: string;
-  #loggedProblem: string | undefined;
 
   /** @internal */
   constructor(client: PresenceClient, topic: string, range: PageRange) {
-    super(client);
+    super(client, `The page view of ${describe(topic)}`);
     this.topic = topic;
     this.setRange(range);
   }
@@ -165,12 +176,7 @@ export class PageView<TMeta extends object = AnyMeta> extends View {
     // Unused members are omitted, because servers of version 0.4 reject them.
     const used = Object.entries({ prefix, group, anchor, anchorRow }).filter(([, value]) => (value ?? "") !== "");
     const query: ViewQuery = { topic: this.topic, offset, limit, ...Object.fromEntries(used) };
-    const unknown = describeUnknown(others, "offset, limit, prefix, group, anchor or anchorRow");
-    if (unknown && unknown !== this.#loggedProblem) {
-      // Not the view's error, because applications written for 0.4 may pass an object with further properties.
-      console.error(invalidInput((this.#loggedProblem = unknown)));
-    }
-
+    logUnknown(this.log, others, "offset, limit, prefix, group, anchor or anchorRow");
     if (!this.recordInput(query)) {
       return;
     }
@@ -230,7 +236,7 @@ export class KeysView<TMeta extends object = AnyMeta> extends LookupView<Presenc
 
   /** @internal */
   constructor(client: PresenceClient, topic: string, keys: readonly string[]) {
-    super(client);
+    super(client, `The keys view of ${describe(topic)}`);
     this.topic = topic;
     this.setKeys(keys);
   }
@@ -258,7 +264,7 @@ export class CountsView<TMeta extends object = AnyMeta> extends LookupView<Topic
   /** @internal */
   constructor(client: PresenceClient, topics: readonly string[], options: CountsOptions) {
     const preview = previewOf(options);
-    super(client);
+    super(client, "The counts view");
     this.#options = preview > 0 ? { preview } : {};
     this.setTopics(topics);
   }
@@ -295,11 +301,6 @@ export function previewOf(options: CountsOptions): number {
   }
 
   return preview;
-}
-
-function describeUnknown(others: object, expected: string): string | undefined {
-  const [name] = Object.keys(others);
-  return name === undefined ? undefined : `Unknown option ${describe(name)}. Expected ${expected}.`;
 }
 
 /** Finds what the server could not report: JSON turns NaN into null, and SignalR closes the connection for an oversized message. */

@@ -34,6 +34,7 @@ async function convergence(folder) {
       await new History(library, {
         server: new ModelServer(server),
         prefix: "",
+        isBorrowed: percentages[0] % 3 === 0,
         tokenSeconds: server.tokenSeconds,
         wait: milliseconds => clock.tickAsync(milliseconds),
         idleMs: 20_000,
@@ -63,7 +64,7 @@ const PLANTED_BUGS = [
   {
     name: "the token callback has no deadline",
     file: "token-renewal.js",
-    replace: ["await this.#fetch(this.#connection.phase)", "await callback()"],
+    replace: ["await source.fetch(phase)", "await callback()"],
     symptom: /the client is connected/,
   },
   {

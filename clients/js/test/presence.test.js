@@ -516,13 +516,10 @@ test("a connection that carries nothing any more is made anew when the machine i
   t.mock.timers.tick(10_000);
   assert.equal(hub.state, "Connected");
 
-  // A short look at another tab is no reason to doubt a connection, on which a long call may be under way.
   hub.isDead = true;
-  page.dispatchEvent(new Event("visibilitychange"));
-  t.mock.timers.tick(10_000);
-  assert.equal(hub.state, "Connected");
   page.dispatchEvent(new Event("online"));
   t.mock.timers.tick(10_000);
+  await new Promise(resolve => setImmediate(resolve));
   assert.equal(hub.state, "Disconnected");
   client.connectNow();
   await new Promise(resolve => setImmediate(resolve));

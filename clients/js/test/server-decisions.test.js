@@ -28,7 +28,7 @@ test("a removed presence shows the reason, and returns only when the application
   const { server, wait, done, join } = setUp(t);
   const { room, client, network } = await join("ann");
   const errors = record(room, "error");
-  const hook = new SharedTopic(client.topics.getOrAdd("game"), "join", () => {});
+  const hook = new SharedTopic(client, { topic: "game", mode: "join" }, () => {});
   hook.apply([{ metaJson: "{}" }]);
   await wait(100);
 

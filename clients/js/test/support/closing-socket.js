@@ -16,7 +16,7 @@ export class ClosingSocket {
     for (const { protocol, type, target, arguments: args, invocationId } of text.split(RECORD_END).filter(Boolean).map(record => JSON.parse(record))) {
       if (protocol) {
         this.#receive({});
-      } else if (type === 1 && !target.startsWith("Enable")) {
+      } else if (type === 1 && !/^(Enable|Identify)/.test(target)) {
         this.calls.push([target, ...args]);
         this.#receive({ type: 3, invocationId, result: `${this.calls.length}` });
       }

@@ -41,13 +41,14 @@ export class FakeHub {
   }
 
   invoke(method, ...args) {
-    if (["EnablePresenceNotices", "EnableConcurrentPresenceCalls", "WatchPresenceKeys", "presence.probe"].includes(method)) {
+    if (["EnablePresenceNotices", "EnableConcurrentPresenceCalls", "WatchPresenceKeys", "IdentifyPresenceClient"].includes(method) ||
+      (method === "presence.probe" && !this.isDead)) {
       this.noticesEnabled += Number(method === "EnablePresenceNotices");
       return Promise.reject(new Error(`Failed to invoke '${method}' due to an error on the server. HubException: Method does not exist.`));
     }
 
-    if (method === "UnlistenToTopic" && args[0] === "") {
-      return this.isDead ? new Promise(() => {}) : Promise.resolve("");
+    if (method === "presence.probe") {
+      return new Promise(() => {});
     }
 
     return new Promise((resolve, reject) => {

@@ -31,6 +31,7 @@ export function histories({ isRealTime }) {
     command(1, "restart"),
     command(1, "renewToken"),
     command(2, "drop"),
+    command(4, "move", fc.nat(2)),
     command(2, "setLatency", isRealTime ? oneOf(0, 20) : oneOf(0, 20, 3000)),
     command(4, "rejectCall", oneOf(...RETRIED_CODES)),
     command(2, "rejectCall", oneOf("InternalError")),
@@ -43,7 +44,7 @@ export function histories({ isRealTime }) {
 
   // Each history omits some kinds of fault, because one that causes a reconnect hides what the others have broken.
   const faults = [
-    "restart", "renewToken", "drop", "rejectCall", "rejectFinally", "toggleAccess", "breakToken", "loseCall", "setUnreachable",
+    "restart", "renewToken", "drop", "move", "rejectCall", "rejectFinally", "toggleAccess", "breakToken", "loseCall", "setUnreachable",
   ];
   return fc
     .tuple(fc.array(any, { minLength: isRealTime ? 30 : 0, maxLength: 60, size: "max" }), fc.subarray(faults))
@@ -75,7 +76,8 @@ export class History {
 
   /**
    * @param library The exports of the client's build.
-   * @param world Has a `server`, a `prefix` for all names, `tokenSeconds`, `wait(ms)`, `idleMs`, and `eventually(assertions)`.
+   * @param world Has a `server`, a `prefix` for all names, `tokenSeconds`, `isBorrowed`, `wait(ms)`, `idleMs`,
+   * and `eventually(assertions)`.
    */
   constructor(library, world) {
     this.#library = library;
@@ -84,7 +86,9 @@ export class History {
     this.topics = ["red", "blue"].map(name => world.prefix + name);
     this.peerKeys = ["bob", "cat"].map(name => world.prefix + name);
     this.#network = new Network(world.server);
-    this.#client = new library.PresenceClient(this.#network.buildHub(() => this.#getToken()));
+    const getToken = () => this.#getToken();
+    const target = world.isBorrowed ? [this.#network.buildHub(getToken)] : [this.#network.serveUrl(), getToken];
+    this.#client = new library.PresenceClient(...target, { logger: { debug() {}, warn() {}, error: error => console.error(error) } });
     this.#client.start();
     this.#store = new library.PresenceStore(() => this.#client);
     this.#closeStore = this.#store.open();
@@ -216,6 +220,11 @@ export class History {
     this.#network.drop();
   }
 
+  move(rejectedSockets) {
+    this.#network.rejectedSockets = rejectedSockets;
+    this.#network.askToMove();
+  }
+
   setLatency(milliseconds) {
     this.#network.latency = milliseconds;
   }
@@ -306,7 +315,7 @@ export class History {
 
   async #checkConvergence() {
     const { eventually, wait, idleMs } = this.#world;
-    Object.assign(this.#network, { faults: [], latency: 0, isUnreachable: false });
+    Object.assign(this.#network, { faults: [], latency: 0, isUnreachable: false, rejectedSockets: 0 });
     this.#tokenFaults = [];
 
     // By design, a call that failed with a final error is not repeated on the same connection.
@@ -342,6 +351,7 @@ export class History {
 
   #assertState(references) {
     assert.equal(this.#client.status, "connected", "the client is connected");
+    assert.equal(this.#network.sockets.filter(socket => socket.readyState !== 3).length, 1, "the client has one socket");
     assert.deepEqual([...this.#unsettled], [], "every call has settled");
     references.forEach(reference => this.#assertTopic(reference));
     const entriesOf = topic => (this.#denied.has(topic) ? undefined : references.find(room => room.topic === topic).state);

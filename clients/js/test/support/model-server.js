@@ -20,6 +20,9 @@ export class ModelServer {
 
   /** Whether view frames are held back, as for a slow reader. */
   holdsViewFrames = false;
+
+  /** How long a published message takes to reach the node of the next connection, in milliseconds. */
+  lag = 0;
   nextRef = 1000;
   #tokens = 0;
 
@@ -47,6 +50,12 @@ export class ModelServer {
 
   isOnline(key) {
     return [...this.connections].some(({ topics }) => [...topics.values()].some(({ presence }) => presence?.key === key));
+  }
+
+  publish(topic, message) {
+    for (const each of this.connections) {
+      setTimeout(() => each.listening.has(topic) && each.emit("presence_message", topic, message), each.lag);
+    }
   }
 
   broadcast() {
@@ -79,6 +88,7 @@ class ModelConnection {
   constructor(server, token, client) {
     this.#server = server;
     this.#client = client;
+    this.lag = server.lag;
     server.connections.add(this);
     this.#setToken(token);
   }
@@ -86,6 +96,8 @@ class ModelConnection {
   send({ protocol, target, invocationId, arguments: args }) {
     if (protocol) {
       this.#client.receive({});
+    } else if (target === "FlushPresenceMessages") {
+      setTimeout(() => this.#client.receive({ type: 3, invocationId }), this.lag);
     } else if (target && this.#server.connections.has(this)) {
       this.#client.receive({ type: 3, invocationId, ...this.#call(target, args) });
       this.#server.broadcast();

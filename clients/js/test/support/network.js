@@ -29,9 +29,12 @@ export class Network {
 
   /** Whether new sockets never open. */
   isUnreachable = false;
+
+  /** How many of the next sockets are rejected, as with HTTP 503. */
+  rejectedSockets = 0;
   sockets = [];
 
-  /** @param server Has connect(token, { receive, closed }), which returns { send, close }. */
+  /** @param server Has connect(token, { receive, closed, query }), which returns { send, close }. */
   constructor(server) {
     this.server = server;
   }
@@ -42,7 +45,20 @@ export class Network {
   }
 
   drop() {
-    this.sockets.at(-1)?.close();
+    this.sockets.forEach(socket => socket.close());
+  }
+
+  /** Asks the client to move, as a draining node does. */
+  askToMove() {
+    this.sockets.findLast(socket => socket.readyState === 1)?.emit("presence_move");
+  }
+
+  /** Returns a URL for a client that builds its own connections, which then use this network. */
+  serveUrl() {
+    const url = `http://hub/${networks.size}`;
+    networks.set(url, this);
+    globalThis.signalR = { HttpTransportType, LogLevel, HubConnectionBuilder: NetworkHubBuilder };
+    return url;
   }
 
   buildHub(accessTokenFactory) {
@@ -56,17 +72,30 @@ export class Network {
   }
 }
 
+const networks = new Map();
+
+class NetworkHubBuilder {
+  withUrl(url, { accessTokenFactory }) {
+    return { configureLogging: () => ({ build: () => networks.get(url).buildHub(accessTokenFactory) }) };
+  }
+}
+
 class Socket {
   readyState = 0;
+  isDead = false;
   openViewIds = new Set();
   #network;
   #peer;
   #inbox = [];
 
-  constructor(network, _url, _protocols, { headers }) {
+  constructor(network, url, _protocols, { headers }) {
     this.#network = network;
     network.sockets.push(this);
-    if (!network.isUnreachable) {
+    this.query = new URL(url).searchParams;
+    if (network.rejectedSockets > 0) {
+      network.rejectedSockets--;
+      this.close();
+    } else if (!network.isUnreachable) {
       this.#later(() => {
         this.readyState = 1;
         this.onopen({});
@@ -74,12 +103,17 @@ class Socket {
       this.#peer = network.server.connect(headers.Authorization.slice("Bearer ".length), {
         receive: message => this.#receive(message),
         closed: () => this.#later(() => this.close()),
+        query: this.query,
       });
     }
   }
 
+  emit(target, ...args) {
+    this.#receive({ type: 1, target, arguments: args });
+  }
+
   send(text) {
-    for (const message of decode(text)) {
+    for (const message of this.isDead ? [] : decode(text)) {
       const { target, invocationId } = message;
       if (target) {
         this.#network.calls.push([target, ...message.arguments]);

@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { createRequire } from "node:module";
+import { HttpTransportType, HubConnectionBuilder, LogLevel } from "@microsoft/signalr";
 import fc from "fast-check";
 import { snapshotOfView } from "../../dist/hook-views.js";
 import { Presence, PresenceClient } from "../../dist/index.js";
@@ -42,8 +43,8 @@ function hostFor(prefix, isLegacy) {
     hasAccessInTokens: true,
     deny: (user, list) => denied.set(user, list),
     issueToken: user => tokenOf(user, 3600, names.filter(name => !denied.get(user)?.includes(name))),
-    connect(token, { receive, closed }) {
-      const socket = new WebSocket(url.replace("http", "ws"), { headers: { Authorization: `Bearer ${token}` } });
+    connect(token, { receive, closed, query }) {
+      const socket = new WebSocket(`${url.replace("http", "ws")}?${query}`, { headers: { Authorization: `Bearer ${token}` } });
       const opened = new Promise(resolve => socket.on("open", resolve));
       socket.on("message", data => decode(data).forEach(receive)).on("close", closed).on("error", closed);
 
@@ -98,16 +99,23 @@ const scenarios = {
     }));
   },
 
+  renew(...numbers) {
+    const transports = ["WebSockets", "LongPolling", "ServerSentEvents"];
+    return Promise.all(transports.map(transport => scenarios.renewOver(transport, ...numbers.map(Number))));
+  },
+
   /** Bob sends ten messages per second while Ann's tokens are renewed, until `renewals` of them have expired. */
-  async renew(...numbers) {
-    const [renewals, tokenSeconds, endpointSeconds] = numbers.map(Number);
+  async renewOver(transport, renewals, tokenSeconds, endpointSeconds) {
     const expiries = [];
-    const ann = PresenceClient.connect(url, async () => {
+    const accessTokenFactory = async () => {
       await sleep(endpointSeconds * 1000);
       expiries.push(Date.now() + (tokenSeconds + 1) * 1000);
       return tokenOf("ann", tokenSeconds);
-    });
-    const [annRoom, bobRoom] = [ann, PresenceClient.connect(url, () => tokenOf("bob"))].map(client => new Presence(client, "room"));
+    };
+    const builder = new HubConnectionBuilder().withUrl(url, { transport: HttpTransportType[transport], accessTokenFactory });
+    const ann = new PresenceClient(builder.configureLogging(LogLevel.None).build());
+    ann.start();
+    const [annRoom, bobRoom] = [ann, connectAs(`bob-${transport}`)].map(client => new Presence(client, transport));
     const [sent, received, problems] = [[], [], []];
     annRoom.on("chat", n => received.push(n));
     bobRoom.onLeave(key => problems.push(`${key} left`));
@@ -119,8 +127,29 @@ const scenarios = {
       assert.deepEqual(problems, []);
     }
 
+    await annRoom.send("last");
     await eventually(() => assert.deepEqual(received, sent));
     console.log(`${expiries.length - 1} renewals, ${received.length} of ${sent.length} messages, ${problems.length} leaves or reconnects`);
+  },
+
+  /** The server asks the client to move when it sends "move", and publishes numbers all the time. */
+  async move() {
+    let moves = 0;
+    const logger = { ...console, debug: message => (moves += Number(message.includes("Moved"))) };
+    const client = PresenceClient.connect(url, undefined, { logger });
+    const [room, received, problems] = [new Presence(client, "room:1"), [], []];
+    room.on("tick", number => received.push(number));
+    await room.join("ann");
+    [client, room].forEach(source => source.addListener("status", status => problems.push(status)));
+    room.onMessagesMissed(() => problems.push("missed"));
+    for (let round = 1; round <= 3; round++) {
+      await room.send("move");
+      await eventually(() => assert.equal(moves, round));
+    }
+
+    const before = received.length;
+    await eventually(() => assert.ok(received.length > before + 10));
+    assert.deepEqual([problems, received], [[], received.map((_, index) => received[0] + index)]);
   },
 
   async longLists() {

@@ -8,6 +8,7 @@ export function setUp(t, options) {
   const clock = useVirtualTime();
   t.after(() => clock.uninstall());
   t.mock.method(Math, "random", () => 0.5);
+  t.mock.method(console, "warn", () => {});
   const server = new ModelServer(options);
   const wait = milliseconds => clock.tickAsync(milliseconds);
 
@@ -15,10 +16,11 @@ export function setUp(t, options) {
   const done = async call => (await Promise.all([call, wait(100)]))[0];
 
   /** Connects a user, who joins "room" and records its messages. The test can replace `getToken`. */
-  async function join(name, getToken = () => server.issueToken(name)) {
+  async function join(name, getToken = () => server.issueToken(name), { isOwned = false, ...clientOptions } = {}) {
     const user = { getToken, network: new Network(server), messages: [] };
-    user.hub = user.network.buildHub(() => user.getToken());
-    user.client = new PresenceClient(user.hub);
+    user.hub = user.network.buildHub(signal => user.getToken(signal));
+    const target = isOwned ? [user.network.serveUrl(), signal => user.getToken(signal)] : [user.hub];
+    user.client = new PresenceClient(...target, clientOptions);
     user.client.start();
     user.room = new Presence(user.client, "room");
     user.room.on("chat", payload => user.messages.push(payload));

@@ -1,0 +1,61 @@
+namespace PresenceTracker.SignalR.Client.Connections;
+
+/// <summary>
+/// Calls the application's token callback with a timeout. A token that arrives after its timeout serves the next request, because all calls
+/// can be late if each waits for the previous one. Used only within the <see cref="ClientLoop"/>.
+/// </summary>
+internal sealed class TokenSource(ClientLoop loop, Func<Task<string?>> provider)
+{
+    private static readonly TimeSpan CallbackTimeout = TimeSpan.FromSeconds(15);
+
+    private readonly HashSet<TaskCompletionSource<string?>> _waiting = [];
+    private (string Token, TimeSpan ArrivedAt)? _late;
+
+    // Incremented when the calls in progress become too old to serve other requests.
+    private int _generation;
+
+    public void DiscardLateTokens() => (_generation, _late) = (_generation + 1, null);
+
+    public void Fetch(Action<string?> fetched, Action<Exception> failed)
+    {
+        var call = _late is { } late && loop.Now - late.ArrivedAt < CallbackTimeout ? Task.FromResult<string?>(late.Token) : provider();
+        var (result, generation) = (new TaskCompletionSource<string?>(), _generation);
+        _waiting.Add(result);
+        loop.When(result.Task, CallbackTimeout, "The access token provider", error =>
+        {
+            _waiting.Remove(result);
+            if (error is null)
+                fetched(result.Task.Result);
+            else
+                failed(error);
+        });
+        loop.When(call, error =>
+        {
+            if (_waiting.Remove(result))
+                Complete(result, call, error);
+            else if (error is null && generation == _generation && call.Result is { Length: > 0 } token)
+                UseLate(token);
+        });
+    }
+
+    private void Complete(TaskCompletionSource<string?> result, Task<string?> call, Exception? error)
+    {
+        if (error is not null)
+        {
+            result.SetException(error);
+            return;
+        }
+
+        DiscardLateTokens();
+        result.SetResult(call.Result);
+    }
+
+    private void UseLate(string token)
+    {
+        _generation++;
+        _late = _waiting.Count == 0 ? (token, loop.Now) : null;
+        foreach (var request in _waiting)
+            request.SetResult(token);
+        _waiting.Clear();
+    }
+}

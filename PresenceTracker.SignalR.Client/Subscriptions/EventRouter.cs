@@ -1,0 +1,75 @@
+using System.Text.Json;
+using Microsoft.AspNetCore.SignalR;
+using PresenceTracker.SignalR.Client.Connections;
+
+namespace PresenceTracker.SignalR.Client.Subscriptions;
+
+/// <summary>Routes the server's events on one transport to the subscriptions.</summary>
+internal sealed class EventRouter(Reconciler reconciler, IHubTransport transport)
+{
+    public void Start()
+    {
+        OnMembers("presence_state", (members, state) => members.ApplyState(state));
+        OnMembers("presence_diff", (members, diff) => members.ApplyDiff(diff));
+        OnMembers("presence_count", (members, count) => members.ApplyCount(count));
+        On("presence_message", 2, arguments => reconciler.Inbox.Receive(arguments[0].GetString()!, arguments[1]), needsPass: _ => false);
+        On("presence_missed", 1, arguments => Find(arguments[0])?.OnMessagesMissed());
+        On("presence_update_rejected", 2, arguments => Find(arguments[0])?.OnUpdateRejected());
+        On("keys_state", 1, arguments => reconciler.Keys.OnState(arguments[0]));
+        On("keys_diff", 1, arguments => reconciler.Keys.OnDiff(arguments[0]));
+        On("presence_keys_rejected", 1, arguments => reconciler.Keys.OnKeysRejected(arguments[0]));
+        On("presence_ended", 2, arguments =>
+        {
+            if (arguments[0].ValueKind == JsonValueKind.Null)
+                reconciler.Keys.OnEnded(LogEnded(reconciler.Keys, arguments[1]));
+            else if (Find(arguments[0]) is { } topic)
+                topic.OnEnded(LogEnded(topic, arguments[1]));
+        });
+        On("presence_view_closed", 2, arguments =>
+        {
+            if (FindView(arguments[0]) is { } view)
+                view.OnClosed(LogEnded(view, arguments[1]));
+        });
+        On("presence_view", 2, arguments => FindView(arguments[0])?.OnFrame(arguments[1]), arguments => ViewData.IsReset(arguments[1]));
+    }
+
+    private HubViewSubscription? FindView(JsonElement id) => reconciler.Views.Find(id.GetString()!);
+
+    private TopicSubscription? Find(JsonElement topic) => reconciler.Topics.GetValueOrDefault(topic.GetString()!);
+
+    private HubException LogEnded(Subscription subscription, JsonElement notice)
+    {
+        var error = HubExceptionExtensions.FromNotice(notice);
+        var (subject, code) = (subscription.Subject, error.GetErrorCode());
+        reconciler.Loop.Events.Log(logger => logger.Ended(subject, code, error.Message));
+        return error;
+    }
+
+    private void OnMembers(string name, Action<TopicMembers, JsonElement> apply)
+    {
+        On(name, 2, Handle, needsPass: _ => reconciler.Mover.Stage == MoveStage.Restoring);
+
+        void Handle(JsonElement[] arguments)
+        {
+            if (Find(arguments[0]) is not { } topic)
+                return;
+            apply(topic.Members, arguments[1]);
+            topic.PublishToRooms();
+        }
+    }
+
+    /// <param name="needsPass">Lets a frequent event that cannot cause a call skip the pass over all subscriptions.</param>
+    private void On(string name, int argumentCount, Action<JsonElement[]> handle, Func<JsonElement[], bool>? needsPass = null) =>
+        transport.On(name, argumentCount, arguments =>
+        {
+            lock (reconciler.Loop.Gate)
+            {
+                if (transport != reconciler.Connector.Transport)
+                    reconciler.Mover.OnOtherEvent(transport, name, arguments);
+                else if (needsPass?.Invoke(arguments) == false)
+                    handle(arguments);
+                else
+                    reconciler.Loop.Post(() => handle(arguments));
+            }
+        });
+}

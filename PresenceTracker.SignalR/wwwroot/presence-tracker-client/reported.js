@@ -1,9 +1,0 @@
-/** Wraps a callback so that its errors go to the console. SignalR would swallow them, and a rejected promise would end Node.js. */
-export const reported = (callback) => async function (...args) {
-    try {
-        await callback.apply(this, args);
-    }
-    catch (error) {
-        console.error(error);
-    }
-};

@@ -1,0 +1,3 @@
+/** The base of all public classes. Their private fields do not work through a proxy, and Vue proxies only objects without a string tag. */
+export declare abstract class Unproxied {
+}

@@ -1,0 +1,112 @@
+import type { HubConnection } from "@microsoft/signalr";
+import type { Connection } from "./connection.js";
+import { onDeadline } from "./deadline.js";
+import type { Log } from "./log.js";
+import type { Reconciler } from "./reconciler.js";
+import { retryDelay } from "./retry-delay.js";
+import { asError, isOpen, Session } from "./session.js";
+import type { TokenRenewal } from "./token-renewal.js";
+import type { Topics } from "./topics.js";
+
+// A draining node closes the old connection 10 seconds after it has asked.
+const STAGE_TIMEOUT_MS = { pausing: 2000, restoring: 6000, flushing: 5000 };
+
+// Limits the backoff to two seconds, because a draining node does not wait long.
+const BACKOFF_STEPS_MAX = 2;
+
+/** Moves the client to another node when its own asks for that. See `MoveStage` for the steps. */
+export class Mover {
+  readonly #connection: Connection;
+  readonly #reconciler: Reconciler;
+  readonly #topics: Topics;
+  readonly #tokens: TokenRenewal;
+  readonly #log: Log;
+  #isRunning = false;
+  #wake = (): void => {};
+
+  constructor(connection: Connection, reconciler: Reconciler, topics: Topics, tokens: TokenRenewal, log: Log) {
+    this.#connection = connection;
+    this.#reconciler = reconciler;
+    this.#topics = topics;
+    this.#tokens = tokens;
+    this.#log = log;
+    reconciler.afterRun = () => this.#wake();
+  }
+
+  async moveIfAsked(): Promise<void> {
+    if (this.#isRunning) {
+      return;
+    }
+
+    this.#isRunning = true;
+    const connection = this.#connection;
+    for (let failures = 0; connection.isAskedToMove; failures = Math.min(failures + 1, BACKOFF_STEPS_MAX)) {
+      await this.#move(connection.session!).catch(error => this.#log.failure("The move", asError(error), { isObserved: true }));
+      if (connection.isAskedToMove) {
+        await new Promise<void>(resolve => onDeadline(retryDelay(failures, Math.random()), connection.phase, resolve));
+      }
+    }
+
+    this.#isRunning = false;
+  }
+
+  async #move(old: Session): Promise<void> {
+    const next = await this.#connection.openNext();
+    const [reconciler, over] = [this.#reconciler, new AbortController()];
+    const previous = new Session(old.hub, false, over.signal, () => {});
+    old.onIdle = previous.onIdle = () => this.#wake();
+    let isFlushed = false;
+    try {
+      reconciler.moveStage = "pausing";
+      const session = await this.#when(old, () => old.isIdle && reconciler.isIdle, isIdle => this.#switchTo(next, previous, isIdle));
+      await this.#when(session, () => reconciler.isRestored, () => reconciler.run(() => (reconciler.moveStage = "flushing")));
+      const flush = previous.invoke("FlushPresenceMessages").then(() => true, () => false);
+      isFlushed = await this.#when(session, () => previous.isIdle, isIdle => isIdle && flush);
+      this.#log.debug("Moved to another node.");
+    } finally {
+      over.abort();
+      this.#connection.closeOther();
+      reconciler.run(() => {
+        reconciler.moveStage = reconciler.previousSession = undefined;
+        this.#topics.inbox.endOverlap({ isFlushed });
+      });
+    }
+  }
+
+  #switchTo(next: HubConnection, previous: Session, isIdle: boolean): Session {
+    const obstacle =
+      !isOpen(next) ? "The server closed the new connection."
+      : !isIdle ? "A call on the old connection is still pending."
+      : this.#tokens.isAttemptOutdated && "The token was renewed after the new connection had opened.";
+    if (obstacle) {
+      throw new Error(obstacle);
+    }
+
+    let session!: Session;
+    this.#reconciler.run(() => {
+      Object.assign(this.#reconciler, { moveStage: "restoring", previousSession: previous });
+      this.#topics.inbox.beginOverlap();
+      session = this.#connection.switchTo(next);
+    });
+    return session;
+  }
+
+  /** Calls `proceed` at a moment when the condition holds, or when the time is up. Rejects if the session ends first. */
+  async #when<T>(session: Session, condition: () => boolean, proceed: (holds: boolean) => T | Promise<T>): Promise<T> {
+    let isOver = session.ended.aborted;
+    const cancel = onDeadline(STAGE_TIMEOUT_MS[this.#reconciler.moveStage!], session.ended, () => {
+      isOver = true;
+      this.#wake();
+    });
+    while (!isOver && !condition()) {
+      await new Promise<void>(resolve => (this.#wake = resolve));
+    }
+
+    cancel();
+    if (session.ended.aborted) {
+      throw new Error("The connection was lost.");
+    }
+
+    return proceed(condition());
+  }
+}
