@@ -7,6 +7,8 @@ internal sealed class Balancer : IAsyncDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, port: 0);
     private readonly ConcurrentDictionary<Socket, bool> _sockets = new();
+    private readonly ConcurrentDictionary<Socket, Socket> _clientsByServer = new();
+    private readonly ConcurrentDictionary<Socket, bool> _halfOpen = new();
     private readonly CancellationTokenSource _end = new();
     private readonly int[] _ports;
     private readonly Task _accepting;
@@ -31,9 +33,19 @@ internal sealed class Balancer : IAsyncDisposable
         _healed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
 
         // Keys is a snapshot. A live enumeration would also break the new connection of a client that reconnects immediately.
-        foreach (var socket in _sockets.Keys)
+        foreach (var socket in _sockets.Keys.Concat(_halfOpen.Keys))
         {
             Reset(socket);
+        }
+    }
+
+    /// <summary>Breaks all connections for their clients only. The servers notice nothing until <see cref="Partition"/>.</summary>
+    public void BreakClientSide()
+    {
+        foreach (var (server, client) in _clientsByServer.ToArray())
+        {
+            _halfOpen[server] = true;
+            Reset(client);
         }
     }
 
@@ -73,8 +85,10 @@ internal sealed class Balancer : IAsyncDisposable
             if (await ConnectAsync() is { } server)
             {
                 _sockets[server] = true;
+                _clientsByServer[server] = client;
                 await Task.WhenAll(PumpAsync(client, server), PumpAsync(server, client));
                 _sockets.TryRemove(server, out _);
+                _clientsByServer.TryRemove(server, out _);
             }
         }
         finally
@@ -104,7 +118,7 @@ internal sealed class Balancer : IAsyncDisposable
         return null;
     }
 
-    private static async Task PumpAsync(Socket from, Socket to)
+    private async Task PumpAsync(Socket from, Socket to)
     {
         var buffer = new byte[16 * 1024];
         try
@@ -117,10 +131,14 @@ internal sealed class Balancer : IAsyncDisposable
                 }
             }
 
-            to.Shutdown(SocketShutdown.Send);
+            if (!_halfOpen.ContainsKey(to))
+                to.Shutdown(SocketShutdown.Send);
         }
         catch (Exception ended) when (ended is SocketException or ObjectDisposedException)
         {
+            if (_halfOpen.ContainsKey(from) || _halfOpen.ContainsKey(to))
+                return;
+
             Reset(from);
             Reset(to);
         }
