@@ -55,7 +55,13 @@ internal sealed class SessionDriver(ClientSession session, TimeProvider time)
     private SessionEffect? NextEffect()
     {
         lock (_gate)
-            return (_isExecuting = Core.Effects.TryDequeue(out var effect)) ? effect : null;
+        {
+            // Most connections are idle, so they do not keep a token source.
+            _isExecuting = Core.Effects.TryDequeue(out var effect);
+            if (!_isExecuting && _epoch is not null && !Core.HiddenKeys.IsLoading && Core.Slots.Values.All(slot => slot.Attempt is null))
+                _epoch = null;
+            return effect;
+        }
     }
 
     private void ExecuteAll(SessionCall? ownCall)
