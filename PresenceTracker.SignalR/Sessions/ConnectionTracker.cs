@@ -1,4 +1,3 @@
-using PresenceTracker.Owners;
 using PresenceTracker.Protocol.Logins;
 using PresenceTracker.Protocol.Replication;
 using PresenceTracker.SignalR.Hubs;
