@@ -45,11 +45,12 @@ internal sealed partial class RejectionLog(SessionRegistry sessions, ILogger log
         Refused(context.Connection.Id, sessions.Options.UserIdOf(context.User), reason, topic, key);
 
     /// <summary>A call was rejected.</summary>
+    /// <param name="connection">Null in a test server, or for a mock.</param>
     /// <param name="key">The key that the client asked for, if any.</param>
-    public void Refused(string connection, string? userId, Refusal reason, string? topic, string? key)
+    public void Refused(string? connection, string? userId, Refusal reason, string? topic, string? key)
     {
         sessions.Metrics.Refused(reason.Code);
-        Add("rejected", connection, userId, reason, topic, key);
+        Add("rejected", connection ?? "", userId, reason, topic, key);
     }
 
     /// <summary>The server has ended a subscription. That is not counted here, because the connection may close as a result.</summary>
