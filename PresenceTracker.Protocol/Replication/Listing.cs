@@ -3,7 +3,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// <summary>
 /// Decides which presences readers see. That includes held presences, which stay listed for a leave grace after their connection or node
 /// is lost. If several nodes hold the same lease, each node ends its own presence once it lists a newer one.
-/// Of a client with an ID, only the latest attempt is listed in each topic.
+/// If a client has an ID, each topic lists only its latest connection attempt.
 /// </summary>
 /// <remarks>A dot is the sequence number of the operation that last wrote a presence.</remarks>
 /// <param name="self">Identifies the presences that this run of the local shard writes.</param>

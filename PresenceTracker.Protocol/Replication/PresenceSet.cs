@@ -108,8 +108,8 @@ public sealed class PresenceSet
     /// <summary>
     /// Lists a presence of this node. If the owner already tracks the key in the topic, this only cancels a running leave grace. If
     /// another node has a newer presence of the same lease, the local presence ends in the same batch, and
-    /// <see cref="ChangeBatch.EndedAutomatically"/> reports it. So it does if a later attempt of the client is listed, but then nothing
-    /// is written, and the status is <see cref="TrackStatus.NotTracked"/>.
+    /// <see cref="ChangeBatch.EndedAutomatically"/> reports it. The same applies if a later attempt of the client is listed. In that case
+    /// nothing is written, and the status is <see cref="TrackStatus.NotTracked"/>.
     /// </summary>
     /// <param name="term">For a lease, <see cref="NextTerm"/> or the term that it had before a crash. 0 for other owners.</param>
     /// <param name="since">As <see cref="Presence.SinceUnixSeconds"/>.</param>
