@@ -29,11 +29,13 @@ internal sealed class Backend
         app.MapGet("/hub", (HttpRequest request) => TypedResults.Redirect($"{balancer.Assign().Url}/hubs/presence{request.QueryString}"));
         app.MapPost("/webhook", (Webhook webhook) =>
         {
-            foreach (var change in webhook.Data.Events.Where(change => change.KeyChange is not null))
+            foreach (var change in webhook.Data.Events.Where(change => change.KeyChange is not null && !IsProbe(change.Key!)))
                 (change.KeyChange == "went" ? _went : _came)[change.Key!] = true;
         });
         return app.StartAsync();
     }
+
+    private static bool IsProbe(string key) => key.StartsWith(ProbeClient.KeyPrefix, StringComparison.Ordinal);
 
     internal sealed record Webhook(Batch Data);
 

@@ -10,14 +10,12 @@ internal sealed class Crowd(int count, bool watchesOurs, Balancer balancer, Mess
     public const int RoomSize = 10;
     public const int RoomsPerClient = 3;
     public const int Listeners = 50;
-    public const int UpdatesPerSecond = 25;
 
     private const int PingSeconds = 15;
 
     private readonly ConcurrentQueue<PlainClient> _plain = new();
     private readonly List<PresenceRoom> _rooms = [];
     private readonly ConcurrentDictionary<string, bool> _shownOffline = new();
-    private readonly ConcurrentQueue<Task<TimeSpan?>> _updates = new();
 
     public int ShownOffline => _shownOffline.Count;
 
@@ -47,20 +45,6 @@ internal sealed class Crowd(int count, bool watchesOurs, Balancer balancer, Mess
             while (index % 100 == 0 && _plain.Count(client => !client.IsSettled) > 200)
                 await Task.Delay(20);
         }
-
-        _ = UpdateAsync();
-    }
-
-    /// <summary>Returns the p99 latency of the updates since the last call, in milliseconds.</summary>
-    public async Task<double> TakeLatencyAsync()
-    {
-        var updates = _updates.ToArray();
-        _updates.Clear();
-        var latencies = await Task.WhenAll(updates);
-        var worst = latencies.Chunk(2 * UpdatesPerSecond).Select(chunk => $"{chunk.Max()?.TotalMilliseconds:f0}");
-        Console.Error.WriteLine($"...   highest latency in each 2 s, in ms: {string.Join(' ', worst)}");
-        var sorted = latencies.OfType<TimeSpan>().Order().ToArray();
-        return sorted[(int)(sorted.Length * 0.99)].TotalMilliseconds;
     }
 
     private static bool IsComplete(PresenceRoom room) =>
@@ -95,13 +79,5 @@ internal sealed class Crowd(int count, bool watchesOurs, Balancer balancer, Mess
             foreach (var client in _plain.Where((_, index) => index % Slices == tick % Slices))
                 client.Ping();
         }
-    }
-
-    private async Task UpdateAsync()
-    {
-        var (clients, random) = (_plain.ToArray(), new Random(1));
-        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1) / UpdatesPerSecond);
-        for (var id = 2; await timer.WaitForNextTickAsync(); id++)
-            _updates.Enqueue(clients[random.Next(clients.Length)].TimeUpdateAsync(id));
     }
 }

@@ -1,10 +1,11 @@
 namespace PresenceTracker.Benchmarks.Deployments;
 
 /// <summary>Connects a crowd to the servers, replaces them in turn, and finally kills one. Reports progress on standard error.</summary>
-internal sealed class Deployment : IDisposable
+internal sealed class Deployment : IAsyncDisposable
 {
     private readonly HttpClient _http = new();
     private readonly Backend _backend = new();
+    private readonly ProbeProcess _probes = new();
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly DeploymentPlan _plan;
     private readonly Balancer _balancer;
@@ -24,10 +25,12 @@ internal sealed class Deployment : IDisposable
     public async Task<DeploymentResult> RunAsync()
     {
         var cpuPerJoin = await ConnectAsync();
+        foreach (var server in _servers)
+            await _probes.ConnectAsync(server);
         using var publishing = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
         var published = PublishAsync(publishing);
         await MeasureAsync(() => Task.Delay(TimeSpan.FromSeconds(3)));
-        Report($"before the deployment: p99 {await _crowd.TakeLatencyAsync():f0} ms");
+        Report($"before the deployment: p99 {await _probes.TakeLatencyAsync():f0} ms");
 
         List<Replacement> replacements = [];
         while (replacements.Count < _plan.Replacements)
@@ -42,10 +45,11 @@ internal sealed class Deployment : IDisposable
         return new(cpuPerJoin, replacements, offline, gone, received, wrong, notices, await KillOldestAsync());
     }
 
-    public void Dispose()
+    public ValueTask DisposeAsync()
     {
         Array.ForEach(_servers, server => server.Dispose());
         _http.Dispose();
+        return _probes.DisposeAsync();
     }
 
     /// <returns>The CPU time per client, in milliseconds.</returns>
@@ -67,8 +71,8 @@ internal sealed class Deployment : IDisposable
 
     private async Task<Replacement> ReplaceOldestAsync()
     {
-        await StartServerAsync();
-        await _crowd.TakeLatencyAsync();
+        await _probes.ConnectAsync(await StartServerAsync());
+        await _probes.TakeLatencyAsync();
         var oldest = Running.First();
         var clients = (double)_plan.Clients / _plan.Servers;
         Report($"stopping a server with {clients:n0} clients");
@@ -77,33 +81,33 @@ internal sealed class Deployment : IDisposable
             await oldest.TerminateAsync().WaitAsync(TimeSpan.FromSeconds(35));
             await WaitForAsync("rejoins", () => _crowd.Moving);
         });
-        var result = new Replacement(seconds, await _crowd.TakeLatencyAsync(), cpu[^1] / clients, cpu.Sum() / clients);
+        var result = new Replacement(seconds, await _probes.TakeLatencyAsync(), cpu[^1] / clients, cpu.Sum() / clients);
         Report($"replaced in {seconds:f1} s: p99 {result.LatencyMs:f0} ms, {result.CpuMsPerRejoin:f2} ms of CPU time per rejoin");
         await SettleAsync();
         return result;
     }
 
-    /// <returns>The p99 latency until the rooms are correct again.</returns>
-    private async Task<double> KillOldestAsync()
+    /// <summary>Waits until the rooms are correct again.</summary>
+    private async Task<Failover> KillOldestAsync()
     {
         if (_plan.Servers == 1)
-            await StartServerAsync();
-        await _crowd.TakeLatencyAsync();
+            await _probes.ConnectAsync(await StartServerAsync());
+        await _probes.TakeLatencyAsync();
         Running.First().Kill();
-        await SettleAsync();
-        var latency = await _crowd.TakeLatencyAsync();
-        Report($"recovered from kill -9: p99 {latency:f0} ms");
-        return latency;
+        var (seconds, _) = await MeasureAsync(SettleAsync);
+        var result = new Failover(seconds, await _probes.TakeLatencyAsync());
+        Report($"recovered from kill -9 in {seconds:f1} s: p99 {result.LatencyMs:f0} ms");
+        return result;
     }
 
-    private async Task StartServerAsync()
+    private async Task<DeployedServer> StartServerAsync()
     {
         string[] command = _plan.Host is null
             ? [typeof(Deployment).Assembly.Location, DeployedApplication.Name]
             : [_plan.Host, .. _backend.WebhookArguments];
         _servers = [.. _servers, new DeployedServer(command, Running)];
         await _balancer.AddAsync(_servers[^1]);
-        _newestReady = _servers[^1];
+        return _newestReady = _servers[^1];
     }
 
     private async Task PublishAsync(PeriodicTimer timer)

@@ -16,7 +16,7 @@ internal sealed class DeploymentProcess() : LoadProcess(CreateCommand())
     /// <summary>The entry point of the child.</summary>
     public static async Task ServeAsync()
     {
-        using var deployment = new Deployment(JsonSerializer.Deserialize<DeploymentPlan>(Console.ReadLine()!)!);
+        await using var deployment = new Deployment(JsonSerializer.Deserialize<DeploymentPlan>(Console.ReadLine()!)!);
         Console.WriteLine(JsonSerializer.Serialize(await deployment.RunAsync()));
     }
 
@@ -35,6 +35,8 @@ internal sealed record DeploymentPlan(string? Host, int Clients, int Replacement
 
 internal sealed record Replacement(double Seconds, double LatencyMs, double CpuMsPerRejoin, double ClusterCpuMsPerRejoin);
 
+internal sealed record Failover(double Seconds, double LatencyMs);
+
 internal sealed record DeploymentResult(
     double CpuMsPerJoin,
     List<Replacement> Replacements,
@@ -43,5 +45,5 @@ internal sealed record DeploymentResult(
     int MessagesReceived,
     int MessagesWrong,
     int Notices,
-    double LatencyAfterKillMs
+    Failover Failover
 );

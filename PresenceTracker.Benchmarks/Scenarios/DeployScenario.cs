@@ -24,8 +24,9 @@ internal sealed class DeployScenario(bool isApplication, int clients, int server
                 + $"{Crowd.RoomSize}. One member of each room is our .NET client, which reports who goes offline. The others are minimal "
                 + "SignalR and Phoenix clients with the retry delays of those libraries. For each Host in turn, a new one starts, and the "
                 + "old one gets SIGTERM. The balancer polls readiness once a second and picks the Host with the fewest clients, so all "
-                + "move to the new one. It copies no bytes: clients connect directly, ours after a redirect. Latency is the time to its "
-                + $"own diff for up to {Crowd.UpdatesPerSecond} updates per second, in the worst replacement. "
+                + "move to the new one. It copies no bytes: clients connect directly, ours after a redirect. Latency is the time from an "
+                + $"update to its own diff, in the worst replacement. {ProbeProcess.ClientsPerServer} more clients of each Host measure it "
+                + $"from a separate process, with {ProbeProcess.UpdatesPerSecond} updates per second in all. "
                 + $"{Crowd.Listeners} of our clients "
                 + "receive up to 10 numbered messages per second until the kill. They connect first, so a drain moves them first. "
                 + "CPU time per rejoin covers the whole first "
@@ -56,8 +57,9 @@ internal sealed class DeployScenario(bool isApplication, int clients, int server
             Line("messages received", "", run => run.MessagesReceived),
             Line("notices of missed messages", "", run => run.Notices),
             Line("p99 latency of clients that are not moving", " ms", run => run.Replacements.Max(each => each.LatencyMs), 250),
-            Line("p99 latency after kill -9 of a server", " ms", run => run.LatencyAfterKillMs, 1_000),
+            Line("p99 latency after kill -9 of a server", " ms", run => run.Failover.LatencyMs, 1_000),
             Line("SIGTERM until all clients have rejoined", " s", run => run.Replacements.Max(each => each.Seconds)),
+            Line("kill -9 until all rooms are correct", " s", run => run.Failover.Seconds),
             Line("CPU time per first connection, on new servers", " ms", run => run.CpuMsPerJoin),
             Line("CPU time of all servers per rejoin", " ms", run => run.Replacements[0].ClusterCpuMsPerRejoin),
             Line("CPU time of the new server per rejoin", " ms", CpuPerRejoin) with
