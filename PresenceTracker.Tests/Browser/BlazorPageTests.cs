@@ -7,7 +7,7 @@ namespace PresenceTracker.Tests.Browser;
 /// <summary>The Blazor Server sample in a real browser, with each server in its own process.</summary>
 [Collection(UserProgramCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
-public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
+public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>, IAsyncLifetime
 {
     // Longer than any test, so a leave that a test observes did not wait for the grace.
     private const string LongGrace = "01:00:00";
@@ -17,6 +17,10 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
 
     // This preset detects a failed node sooner.
     private static readonly string[] LocalPreset = ["--Presence:Hocon", "presence.membership.preset = local"];
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => chromium.ClosePagesAsync();
 
     [BrowserFact]
     public async Task Users_on_two_servers_stay_listed_during_a_reload_and_leave_when_the_tab_closes()

@@ -31,6 +31,9 @@ public sealed class Chromium : IAsyncLifetime
         _playwright?.Dispose();
     }
 
+    /// <summary>Closes all pages. Left open, they would keep polling, reconnecting and painting during later tests.</summary>
+    internal Task ClosePagesAsync() => Task.WhenAll((_browser?.Contexts ?? []).ToArray().Select(context => context.CloseAsync()));
+
     /// <summary>Opens a page in a new browser context, which shares no cookies or storage with other pages.</summary>
     internal async Task<IPage> NewPageAsync(BrowserNewContextOptions? options = null)
     {

@@ -10,7 +10,8 @@ namespace PresenceTracker.Tests.Browser;
 [Trait(Suite.Name, Suite.Integration)]
 public sealed partial class PageTests(Chromium chromium, SharedHostProcess shared)
     : IClassFixture<Chromium>,
-        IClassFixture<SharedHostProcess>
+        IClassFixture<SharedHostProcess>,
+        IAsyncLifetime
 {
     private const string PhoneUserAgent =
         "Mozilla/5.0 (iPhone; CPU iPhone OS 18_0 like Mac OS X) AppleWebKit/605.1.15 (KHTML, like Gecko) Version/18.0 "
@@ -27,6 +28,10 @@ public sealed partial class PageTests(Chromium chromium, SharedHostProcess share
 
     // A killed node is marked down within 9 s. The rest is a margin for a busy machine.
     private static readonly LocatorAssertionsToContainTextOptions WithinFailureDetection = new() { Timeout = 20_000 };
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => chromium.ClosePagesAsync();
 
     [BrowserFact]
     public async Task Two_users_on_two_nodes_see_each_other_until_one_node_is_killed()

@@ -1,7 +1,6 @@
 namespace PresenceTracker.Tests.Clients;
 
 /// <summary>The client in <c>clients/js</c>: its unit tests, its package, and Node.js users on real Hosts.</summary>
-[Collection(SlowProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class JavaScriptClientTests
 {

@@ -4,7 +4,6 @@ namespace PresenceTracker.Tests.Clients;
 
 /// <summary>A game client in C# 9, which Unity uses, is published without warnings and runs against a Host.</summary>
 [Trait(Suite.Name, Suite.Integration)]
-[Collection(UserProgramCollection.Name)]
 public sealed class PublishedClientTests
 {
     private const string Program = """
@@ -112,7 +111,7 @@ public sealed class PublishedClientTests
         await ConsoleProcess.ExecuteAsync(TimeSpan.FromMinutes(10), "dotnet", publish);
         await using var host = await HostNode.StartAsync();
 
-        var printed = await ConsoleProcess.ExecuteAsync(Expect.WaitTimeout, Path.Combine(output, "Game"), $"{host.Hub}");
+        var printed = await ConsoleProcess.ExecuteAsync(Path.Combine(output, "Game"), $"{host.Hub}");
 
         Assert.Equal(
             ["ann Blue Red 2", "unknown type", "views ann Blue 1", "bob Blue Red 2", "unknown type", "views bob Blue 1"],

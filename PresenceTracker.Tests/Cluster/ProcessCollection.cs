@@ -1,10 +1,9 @@
+using PresenceTracker.Tests.Clients;
 using PresenceTracker.Tests.Cluster.Applications;
 using PresenceTracker.Tests.Library.Wire;
 using PresenceTracker.Tests.SignalR.Sockets;
 using PresenceTracker.Tests.Simulator;
 
-// Many tests mostly wait for timers or child processes, so more of them run at once than a small machine has cores.
-[assembly: CollectionBehavior(MaxParallelThreads = 5)]
 [assembly: TestCollectionOrderer(PresenceTracker.Tests.Cluster.LongestFirst.TypeName, "PresenceTracker.Tests")]
 
 namespace PresenceTracker.Tests.Cluster;
@@ -17,8 +16,8 @@ public sealed class ProcessCollection
 }
 
 /// <summary>
-/// Tests that start processes but do not measure time. They run one at a time to limit the number of processes, but in parallel with other
-/// collections.
+/// Tests that start many processes but do not measure time. They run one at a time to limit the number of processes, but in parallel with
+/// other collections.
 /// </summary>
 [CollectionDefinition(Name)]
 public sealed class SlowProcessCollection
@@ -43,10 +42,11 @@ public sealed class LongestFirst : ITestCollectionOrderer
         nameof(NodePortTests),
         nameof(SlowSocketClientTests),
         nameof(ClientsTests),
+        nameof(JavaScriptClientTests),
     ];
 
     public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections) =>
         testCollections
-            .OrderBy(collection => Slowest.Any(name => collection.DisplayName.EndsWith(name, StringComparison.Ordinal)) ? 0 : 1)
+            .OrderBy(collection => Slowest.TakeWhile(name => !collection.DisplayName.EndsWith(name, StringComparison.Ordinal)).Count())
             .ThenBy(collection => collection.DisplayName);
 }

@@ -4,7 +4,6 @@ using System.Runtime.InteropServices;
 namespace PresenceTracker.Tests.Host;
 
 /// <summary>The Host's console output, exit codes and signal handling.</summary>
-[Collection(SlowProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class HostProcessTests
 {

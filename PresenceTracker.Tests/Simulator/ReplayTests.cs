@@ -3,7 +3,6 @@ using PresenceTracker.Simulator.Reports;
 namespace PresenceTracker.Tests.Simulator;
 
 /// <summary>Tests the simulator's command line, and that a seed reproduces its run.</summary>
-[Collection(SlowProcessCollection.Name)]
 public sealed class ReplayTests
 {
     [Theory]
