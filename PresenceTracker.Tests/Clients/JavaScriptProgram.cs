@@ -32,7 +32,6 @@ internal sealed class JavaScriptProgram : IDisposable
     /// <summary>Compiles the program. Compiler errors fail the test.</summary>
     public Task CompileAsync() =>
         ConsoleProcess.ExecuteAsync(
-            Expect.WaitTimeout,
             "node",
             Path.Combine(JavaScriptClient.Folder, "node_modules", "typescript", "lib", "tsc.js"),
             "--project",
@@ -41,7 +40,7 @@ internal sealed class JavaScriptProgram : IDisposable
 
     /// <returns>What the compiled program prints.</returns>
     public Task<string> RunAsync() =>
-        ConsoleProcess.ExecuteAsync(Expect.WaitTimeout, "node", Path.Combine(_folder.FullName, Path.ChangeExtension(_source, "js")));
+        ConsoleProcess.ExecuteAsync("node", Path.Combine(_folder.FullName, Path.ChangeExtension(_source, "js")));
 
     public void Dispose() => _folder.Dispose();
 
@@ -50,7 +49,6 @@ internal sealed class JavaScriptProgram : IDisposable
         await JavaScriptClient.NpmAsync("pack", "--ignore-scripts", "--pack-destination", _folder.FullName, JavaScriptClient.Folder);
         Directory.CreateDirectory(Package);
         await ConsoleProcess.ExecuteAsync(
-            Expect.WaitTimeout,
             "tar",
             "-xzf",
             Directory.GetFiles(_folder.FullName, "*.tgz").Single(),

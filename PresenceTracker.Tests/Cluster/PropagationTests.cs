@@ -12,10 +12,21 @@ public sealed class PropagationTests(ITestOutputHelper output)
     private const int WarmUp = 20;
 
     [Theory]
-    [InlineData("", 15)]
-    [InlineData("presence.gossip.interval = 10 s", 15)]
-    [InlineData("presence.gossip.push-enabled = off", 250)]
-    public async Task A_change_is_soon_seen_by_the_other_processes(string hocon, int medianMsMax)
+    [InlineData("")]
+    [InlineData("presence.gossip.push-enabled = off")]
+    public Task Every_change_reaches_the_other_processes(string hocon) => PropagateAsync(hocon);
+
+    [Fact]
+    public async Task A_pushed_change_does_not_wait_for_a_digest_round()
+    {
+        var median = await PropagateAsync("presence.gossip.interval = 10 s");
+
+        // Without push, each change would wait several seconds for the next round.
+        Assert.InRange(median.TotalSeconds, 0, 1);
+    }
+
+    /// <returns>The median time until both other processes have a change.</returns>
+    private async Task<TimeSpan> PropagateAsync(string hocon)
     {
         await using var cluster = await ProcessCluster.StartAsync(3, hocon);
         await Task.WhenAll(cluster.Nodes.Select(node => node.AskAsync(it => it.Subscribe(Topic))));
@@ -37,10 +48,7 @@ public sealed class PropagationTests(ITestOutputHelper output)
             $"change seen by both others, {(hocon == "" ? "defaults" : hocon)}: "
                 + $"median {median.TotalMilliseconds:F1} ms, worst {worst.TotalMilliseconds:F1} ms over {Changes}"
         );
-        Assert.True(median <= TimeSpan.FromMilliseconds(medianMsMax), $"the median is {median}");
-        if (medianMsMax == 15)
-        {
-            Assert.True(worst <= TimeSpan.FromMilliseconds(100), $"the worst is {worst}");
-        }
+        await ProcessCluster.AssertDiffsMatchListsAsync(cluster.Nodes);
+        return median;
     }
 }

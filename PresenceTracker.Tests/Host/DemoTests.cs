@@ -12,7 +12,7 @@ public sealed class DemoTests
     private const int Nodes = 3;
 
     // The script builds the Host first.
-    private static readonly TimeSpan BuildTimeout = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan BuildTimeout = TimeSpan.FromMinutes(5);
 
     [Fact]
     public async Task The_demo_starts_three_nodes_prints_working_URLs_and_stops_them_all_on_Ctrl_C()

@@ -9,7 +9,7 @@ public sealed class JoinsAroundStopTests(ITestOutputHelper output)
     private const int Clients = 100;
     private const int RoomsPerClient = 10;
 
-    private static readonly TimeSpan ListedTimeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan ListedTimeout = TimeSpan.FromSeconds(60);
 
     [Fact]
     public async Task A_thousand_joins_in_the_second_around_a_SIGTERM_are_all_listed_on_the_other_Hosts()

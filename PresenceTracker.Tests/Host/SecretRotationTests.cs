@@ -77,7 +77,8 @@ public sealed class SecretRotationTests : IAsyncLifetime
         await newcomer.ReadyAsync();
         await HostCluster.WaitForCountAsync([.. hosts, newcomer], Room, _tracked, WaitTimeout);
         await Expect.UntilAsync(() => _events.Select(one => one.Key).Distinct().Count() == _tracked, "a webhook for each join");
-        await Expect.UntilAsync(() => outdated.HasExited && outdated.Log.Contains("another value", StringComparison.Ordinal), "a refusal");
+        await outdated.ExitedAsync();
+        await Expect.UntilAsync(() => outdated.Log.Contains("another value", StringComparison.Ordinal), "a refusal");
         foreach (var host in hosts)
             Assert.Equal(HttpStatusCode.Unauthorized, await PutAsync(host, "late", "old"));
         Assert.Equal(0, _badSignatures);

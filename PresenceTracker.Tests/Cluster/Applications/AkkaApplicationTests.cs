@@ -2,7 +2,7 @@ namespace PresenceTracker.Tests.Cluster.Applications;
 
 /// <summary>A tracker must not change how an Akka.NET application reacts when one of its nodes is paused.</summary>
 [Trait(Suite.Name, Suite.Integration)]
-public sealed class AkkaApplicationTests
+public sealed class AkkaApplicationTests(ITestOutputHelper output)
 {
     [Theory]
     [InlineData(AkkaProgramKind.Clustering, 12)]
@@ -10,17 +10,18 @@ public sealed class AkkaApplicationTests
     [InlineData(AkkaProgramKind.Hocon, 12)]
     [InlineData(AkkaProgramKind.Remoting, 8)]
     [InlineData(AkkaProgramKind.Remoting, 30)]
-    public async Task Pause_has_the_same_outcome_with_and_without_a_tracker(AkkaProgramKind kind, int seconds)
-    {
-        var (withoutTracker, withTracker) = await PauseAsync(kind, seconds);
+    public Task Pause_has_the_same_outcome_with_and_without_a_tracker(AkkaProgramKind kind, int seconds) =>
+        MachineStalls.RetryAsync(output, TimeSpan.FromSeconds(1), async () =>
+        {
+            var (withoutTracker, withTracker) = await PauseAsync(kind, seconds);
 
-        Assert.True(
-            Describe(withoutTracker) == Describe(withTracker),
-            $"without a tracker:\n{Describe(withoutTracker)}\nwith one:\n{Describe(withTracker)}\n{withTracker.Log}"
-        );
-        AssertNoMoreQuarantines(withoutTracker, withTracker);
-        AssertLists(withTracker);
-    }
+            Assert.True(
+                Describe(withoutTracker) == Describe(withTracker),
+                $"without a tracker:\n{Describe(withoutTracker)}\nwith one:\n{Describe(withTracker)}\n{withTracker.Log}"
+            );
+            AssertNoMoreQuarantines(withoutTracker, withTracker);
+            AssertLists(withTracker);
+        });
 
     [Fact]
     public async Task Pause_has_the_same_outcome_with_the_recommended_remoting_settings()

@@ -4,11 +4,9 @@ namespace PresenceTracker.Tests.Cluster.Applications;
 internal sealed class AkkaProcess(AkkaProgramOptions options)
     : ConsoleProcess(typeof(AkkaProcess).Assembly.Location, AkkaProgram.Name, JsonSerializer.Serialize(options))
 {
-    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
-
     public int Port => options.Port;
 
-    public Task StartedAsync() => PrintsAsync("^started$", StartTimeout);
+    public Task StartedAsync() => PrintsAsync("^started$");
 
     /// <summary>
     /// Runs a command and returns the program's state. <c>work</c> starts its workers, <c>watch PORT</c> watches those of another node,

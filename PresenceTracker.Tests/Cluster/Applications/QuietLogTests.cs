@@ -9,6 +9,14 @@ public sealed class QuietLogTests(ITestOutputHelper output)
     // The level prefixes of the Host's logger and of Akka.NET's.
     private static readonly string[] Levels = ["info:", "warn:", "fail:", "[INFO]", "[WARNING]", "[ERROR]"];
 
+    private static readonly string[] RemotingSources =
+    [
+        "/system/endpointManager",
+        "/system/transports",
+        "TcpServerHandler",
+        "TcpClientHandler",
+    ];
+
     private static readonly TimeSpan ObservationTime = TimeSpan.FromMinutes(5);
 
     [Fact]
@@ -43,23 +51,28 @@ public sealed class QuietLogTests(ITestOutputHelper output)
 
         foreach (var (index, survivor) in survivors.Index())
         {
-            var entries = EntriesOf(survivor.Log())[before[index]..];
+            var entries = MergeDisconnect(EntriesOf(survivor.Log())[before[index]..]);
             Figures.Print(
                 output,
                 $"{survivor.Name} has logged {entries.Length} entries in {ObservationTime.TotalMinutes} minutes after a node was killed "
                     + $"(limit: {EntriesMax})"
             );
-            Assert.True(entries.Length is >= 1 and <= EntriesMax, $"{survivor.Name}:\n{string.Join('\n', entries)}");
+            Assert.True(entries.Length <= EntriesMax, $"{survivor.Name}:\n{string.Join('\n', entries)}");
         }
     }
 
-    // Stack trace lines are not entries. After a disconnect, Akka.Remote logs each late tick of one of its timers, even without a tracker.
-    // Their number depends on the machine's load, so they count as one.
-    private static string[] EntriesOf(string log)
+    // Stack trace lines are not entries.
+    private static string[] EntriesOf(string log) => [.. log.Split('\n').Where(line => ContainsAny(line, Levels))];
+
+    // Akka.Remote logs a lost connection twice, and then each message and timer tick that was in flight, even without a tracker. Their
+    // number depends on the machine's load, so they count as one. Once the node is down, every entry counts.
+    private static string[] MergeDisconnect(string[] entries)
     {
-        var entries = log.Split('\n')
-            .Where(line => Levels.Any(level => line.Contains(level, StringComparison.Ordinal)))
-            .ToLookup(entry => entry.Contains("[AckIdleCheckTimer]", StringComparison.Ordinal));
-        return [.. entries[false], .. entries[true].Take(1)];
+        var down = Array.FindIndex(entries, entry => entry.Contains(" is down", StringComparison.Ordinal));
+        Assert.True(down >= 0, $"No node was logged as down:\n{string.Join('\n', entries)}");
+        var isRemoting = entries[..down].ToLookup(entry => ContainsAny(entry, RemotingSources));
+        return [.. isRemoting[true].Take(1), .. isRemoting[false], .. entries[down..]];
     }
+
+    private static bool ContainsAny(string line, string[] texts) => texts.Any(text => line.Contains(text, StringComparison.Ordinal));
 }

@@ -13,6 +13,9 @@ internal class ChildProcess : IAsyncDisposable
     private const int SignalStop = 19;
     private const int SignalTerminate = 15;
 
+    /// <summary>A process that starts in two seconds on an idle machine can take fifteen beside other tests.</summary>
+    protected static readonly TimeSpan ResponseTimeout = TimeSpan.FromSeconds(90);
+
     private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(60);
 
     private readonly ConcurrentQueue<string> _log = new();

@@ -8,7 +8,7 @@ internal class ConsoleProcess(string program, params IEnumerable<string> argumen
 {
     /// <summary>Runs a command and returns its output. Fails the test with that output if the exit code is not 0.</summary>
     public static Task<string> ExecuteAsync(string program, params IEnumerable<string> arguments) =>
-        ExecuteAsync(TimeSpan.FromMinutes(5), program, arguments);
+        ExecuteAsync(TimeSpan.FromMinutes(10), program, arguments);
 
     /// <param name="timeout">The time after which the process is killed.</param>
     public static async Task<string> ExecuteAsync(TimeSpan timeout, string program, params IEnumerable<string> arguments)
@@ -25,7 +25,7 @@ internal class ConsoleProcess(string program, params IEnumerable<string> argumen
     public async Task<Match> PrintsAsync(string pattern, TimeSpan? timeout = null)
     {
         List<string> printed = [];
-        using var deadline = new CancellationTokenSource(timeout ?? Expect.WaitTimeout);
+        using var deadline = new CancellationTokenSource(timeout ?? ResponseTimeout);
         try
         {
             while (await Process.StandardOutput.ReadLineAsync(deadline.Token) is { } line)
@@ -64,7 +64,7 @@ internal class ConsoleProcess(string program, params IEnumerable<string> argumen
     /// <summary>Waits for the process to exit, and returns its unread standard output followed by its standard error.</summary>
     public async Task<string> ReadToEndAsync(TimeSpan? timeout = null)
     {
-        var printed = await Process.StandardOutput.ReadToEndAsync().WaitAsync(timeout ?? Expect.WaitTimeout);
+        var printed = await Process.StandardOutput.ReadToEndAsync().WaitAsync(timeout ?? ResponseTimeout);
         await ExitedAsync();
         return printed + string.Join('\n', Lines);
     }

@@ -165,18 +165,17 @@ internal sealed class EventStreams : IAsyncDisposable
 
     private EventStreams(EventStream[] streams) => _streams = streams;
 
-    public static async Task<EventStreams> OpenAsync(Uri host, string topic, int streams) =>
-        new(await Task.WhenAll(Enumerable.Range(0, streams).Select(_ => EventStream.OpenAsync(host, topic))));
-
-    /// <summary>Tracks a new key in the topic.</summary>
-    /// <returns>The time from the request until every stream has received the join.</returns>
-    public async Task<TimeSpan> SeenByAllAsync(HostProcess host, string topic, string key)
+    /// <summary>Opens a few at a time, because a server rejects a connection that has waited too long for admission.</summary>
+    public static async Task<EventStreams> OpenAsync(Uri host, string topic, int streams)
     {
-        var began = RunningTime.Now;
-        await host.PutAsync(topic, key, lease: "10m");
-        var seen = await Task.WhenAll(_streams.Select(stream => stream.JoinedAsync(key)));
-        return RunningTime.Between(began, seen.Max());
+        var opened = new EventStream[streams];
+        await Crowd.EachAsync(streams, async n => opened[n] = await EventStream.OpenAsync(host, topic));
+        return new EventStreams(opened);
     }
+
+    /// <summary>Reads each stream until the key joins.</summary>
+    /// <returns>The arrival timestamp at the slowest stream.</returns>
+    public async Task<long> JoinedAsync(string key) => (await Task.WhenAll(_streams.Select(stream => stream.JoinedAsync(key)))).Max();
 
     public async ValueTask DisposeAsync() => await Task.WhenAll(_streams.Select(stream => stream.DisposeAsync().AsTask()));
 }

@@ -61,7 +61,7 @@ internal sealed class HostProcess : ChildProcess
     }
 
     /// <summary>Waits until the readiness check succeeds.</summary>
-    public Task<TimeSpan> ReadyAsync() => Eventually.HoldsAsync($"{Name} ready", TimeSpan.FromSeconds(30), async () =>
+    public Task<TimeSpan> ReadyAsync() => Eventually.HoldsAsync($"{Name} ready", ResponseTimeout, async () =>
         {
             if (HasExited)
             {
