@@ -3,7 +3,7 @@ using Microsoft.Playwright;
 namespace PresenceTracker.Tests.Browser;
 
 /// <summary>One headless Chromium for all tests of a class. It starts when the first page is requested.</summary>
-public sealed class Chromium : IAsyncLifetime
+public class Chromium : IAsyncLifetime
 {
     internal const string PathVariable = "PRESENCE_CHROMIUM";
 
@@ -14,6 +14,11 @@ public sealed class Chromium : IAsyncLifetime
     private IBrowser? _browser;
 
     internal static string Path { get; } = Environment.GetEnvironmentVariable(PathVariable) ?? "/usr/bin/chromium";
+
+    /// <summary>The headless shell if it is installed, because the full browser spends seconds of CPU time on each new window.</summary>
+    protected virtual string Executable => File.Exists(HeadlessShellPath) ? HeadlessShellPath : Path;
+
+    private static string HeadlessShellPath => $"{Path}-headless-shell";
 
     public Task InitializeAsync()
     {
@@ -44,7 +49,7 @@ public sealed class Chromium : IAsyncLifetime
         _browser ??= await _playwright.Chromium.LaunchAsync(
             new()
             {
-                ExecutablePath = Path,
+                ExecutablePath = Executable,
                 Args = ["--no-sandbox"],
                 IgnoreDefaultArgs = ["--disable-back-forward-cache"],
             }
@@ -52,4 +57,10 @@ public sealed class Chromium : IAsyncLifetime
         var context = await _browser.NewContextAsync(options);
         return await context.NewPageAsync();
     }
+}
+
+/// <summary>The full browser, for tests of the back/forward cache.</summary>
+public sealed class FullChromium : Chromium
+{
+    protected override string Executable => Path;
 }

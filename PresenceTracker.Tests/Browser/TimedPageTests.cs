@@ -7,7 +7,7 @@ namespace PresenceTracker.Tests.Browser;
 /// <summary>Tests of the Host's page that depend on timing: its responsiveness, and how soon a user leaves.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
-public sealed class TimedPageTests(Chromium chromium, ITestOutputHelper output) : IClassFixture<Chromium>
+public sealed class TimedPageTests(FullChromium chromium, ITestOutputHelper output) : IClassFixture<FullChromium>
 {
     // Far less than the server's client timeout of 30 s, so that timeout cannot be the cause of the leave.
     private static readonly LocatorAssertionsToHaveCountOptions WithinGrace = new() { Timeout = 12_000 };
