@@ -111,7 +111,7 @@ public sealed class OneTrackerTests
         bool asksForTrackerFirst
     )
     {
-        var (calls, greeter) = (0, new TaskCompletionSource<Tracker>());
+        var (calls, greeter) = (0, new TaskCompletionSource<Tracker>(TaskCreationOptions.RunContinuationsAsynchronously));
         using var host = BuildHostWithAkkaCallback(isAkkaFirst, (akka, services) =>
         {
             calls++;
@@ -172,7 +172,7 @@ public sealed class OneTrackerTests
     [Fact]
     public async Task A_second_tracker_that_a_service_starts_with_the_host_causes_a_warning()
     {
-        var warned = new TaskCompletionSource<string>();
+        var warned = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var host = BuildPlainHost("late", services => services.AddHostedService(_ => new AkkaService(system =>
             {
                 var listener = system.ActorOf(dsl => dsl.Receive<Akka.Event.Warning>((log, _) => warned.TrySetResult($"{log.Message}")));
@@ -189,7 +189,7 @@ public sealed class OneTrackerTests
     [Fact]
     public async Task A_second_tracker_that_a_BackgroundService_starts_causes_a_warning()
     {
-        var warned = new TaskCompletionSource<string>();
+        var warned = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var background = new BackgroundAkkaService(() =>
         {
             var system = ActorSystem.Create("mine", $"{Warnings}, presence.cluster-name = background");
@@ -246,7 +246,7 @@ public sealed class OneTrackerTests
         using var host = BuildPlainHost("beside");
         await host.StartAsync().InTime();
         using var system = ActorSystem.Create("mine", $"{Warnings}, presence.cluster-name = beside");
-        var warned = new TaskCompletionSource<string>();
+        var warned = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
         system.EventStream.Subscribe(
             system.ActorOf(dsl => dsl.Receive<Akka.Event.Warning>((warning, _) => warned.TrySetResult($"{warning.Message}"))),
             typeof(Akka.Event.Warning)
@@ -301,7 +301,7 @@ public sealed class OneTrackerTests
 
     private sealed class BackgroundAkkaService(Func<ActorSystem> start) : BackgroundService
     {
-        private readonly TaskCompletionSource _started = new();
+        private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         public Task Started => _started.Task;
 

@@ -37,12 +37,10 @@ public sealed class BodyLimitTests
             await Problem.AssertAsync(await http.SendAsync(request), HttpStatusCode.RequestEntityTooLarge);
         }
 
-        using var lines = new HttpRequestMessage(HttpMethod.Post, "/api/presences")
-        {
-            Content = new ByteArrayContent(
-                Encoding.UTF8.GetBytes(string.Concat(Enumerable.Repeat(new string(' ', 8_191) + '\n', 8_192)) + '\n')
-            ),
-        };
+        // One invalid line, which the server skips quickly.
+        var body = new byte[(64 * 1024 * 1024) + 1];
+        body.AsSpan().Fill((byte)'x');
+        using var lines = new HttpRequestMessage(HttpMethod.Post, "/api/presences") { Content = new ByteArrayContent(body) };
         lines.Headers.TransferEncodingChunked = true;
         var problem = await Problem.AssertAsync(await http.SendAsync(lines), HttpStatusCode.RequestEntityTooLarge);
         Assert.Equal("body", (string)problem["limit"]!);

@@ -16,6 +16,9 @@ internal static class SmallBufferConnection
     private const int TcpMaxSegment = 2;
     private const int SegmentBytes = 536;
 
+    /// <summary>Far more than the buffers of such a connection to a <see cref="HubApp"/> hold. They are small only on Linux.</summary>
+    public static int OverflowBytes => OperatingSystem.IsLinux() ? 2_000_000 : 24_000_000;
+
     public static SocketsHttpHandler NewHandler() =>
         new()
         {

@@ -111,7 +111,7 @@ public sealed class AzureSignalRTests : WebServerTest
     {
         await app.StartAsync().InTime();
         var hub = new Uri($"{app.Urls.Single()}/hubs/presence");
-        await Eventually.HoldsAsync("the SDK to connect to the service", Expect.WaitTimeout, async () =>
+        await Eventually.HoldsAsync("the SDK to redirect clients to the service", Expect.WaitTimeout, async () =>
         {
             var answer = await NegotiateAsync(hub, WithKey);
             return answer.Contains("accessToken", StringComparison.Ordinal) ? null : answer;

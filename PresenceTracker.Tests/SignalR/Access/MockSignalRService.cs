@@ -18,7 +18,9 @@ internal sealed class MockSignalRService : IAsyncDisposable
     private readonly ConcurrentDictionary<string, ConnectionContext> _clients = new();
     private readonly SemaphoreSlim _writeLock = new(1);
     private readonly WebApplication _app;
-    private PipeWriter _server = null!;
+
+    // The SDK redirects clients before it has connected, and drops a connection whose first message is not the handshake response.
+    private readonly TaskCompletionSource<PipeWriter> _server = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public MockSignalRService()
     {
@@ -44,13 +46,12 @@ internal sealed class MockSignalRService : IAsyncDisposable
     private async Task ServeServerAsync(ConnectionContext server)
     {
         server.Features.Get<ITransferFormatFeature>()!.ActiveFormat = TransferFormat.Binary;
-        _server = server.Transport.Output;
         while (await server.Transport.Input.ReadAsync() is { IsCompleted: false, IsCanceled: false, Buffer: var buffer })
         {
             while (_protocol.TryParseMessage(ref buffer, out var message))
             {
                 if (message is Service.HandshakeRequestMessage)
-                    await SendAsync(new Service.HandshakeResponseMessage());
+                    await AcceptServerAsync(server.Transport.Output);
                 else if (message is Service.PingMessage)
                     await SendAsync(Service.PingMessage.Instance);
                 else if (message is Service.ConnectionDataMessage data && _clients.TryGetValue(data.ConnectionId, out var client))
@@ -59,6 +60,12 @@ internal sealed class MockSignalRService : IAsyncDisposable
 
             server.Transport.Input.AdvanceTo(buffer.Start, buffer.End);
         }
+    }
+
+    private async Task AcceptServerAsync(PipeWriter server)
+    {
+        await server.WriteAsync(_protocol.GetMessageBytes(new Service.HandshakeResponseMessage()));
+        _server.SetResult(server);
     }
 
     private async Task ServeClientAsync(ConnectionContext client)
@@ -82,10 +89,11 @@ internal sealed class MockSignalRService : IAsyncDisposable
 
     private async Task SendAsync(Service.ServiceMessage message)
     {
+        var server = await _server.Task.InTime();
         await _writeLock.WaitAsync();
         try
         {
-            await _server.WriteAsync(_protocol.GetMessageBytes(message));
+            await server.WriteAsync(_protocol.GetMessageBytes(message));
         }
         finally
         {

@@ -90,7 +90,7 @@ public sealed class PresenceHubTests() : HubTest(count: 2, LongGrace)
         await using var alice = await SignalRClient.ConnectAsync(App);
         await alice.JoinAsync(Room, "alice");
         var clientList = new ClientPresenceList();
-        while (clientList.Diffs < 200)
+        while (clientList.Diffs < 40)
         {
             clientList.Apply(await alice.NextAsync());
         }

@@ -47,7 +47,7 @@ public sealed class SlowHubClientTests
         var owner = Owner.Lease(TimeSpan.FromHours(1));
         var filler = new string('x', 3_000);
         var updates = 0;
-        for (var bytes = 0L; bytes < 24_000_000; updates++)
+        for (var bytes = 0L; bytes < SmallBufferConnection.OverflowBytes; updates++)
         {
             await app.Tracker.TrackOrUpdateAsync(Room, "bob", owner, new { updates, filler });
             bytes += (await fast.NextDiffAsync()).Data.GetRawText().Length;

@@ -55,7 +55,7 @@ public sealed class SlowSocketClientTests
         // Fill all buffers, so that a send is blocked before the fake clock advances.
         var owner = Owner.Lease(TimeSpan.FromHours(1));
         var filler = new string('x', 3_900);
-        for (var bytes = 0L; bytes < 24_000_000; )
+        for (var bytes = 0L; bytes < SmallBufferConnection.OverflowBytes; )
         {
             await app.Tracker.TrackOrUpdateAsync(Room, "bob", owner, new { bytes, filler });
             bytes += (await fast.ReadAsync())!.Length;

@@ -115,7 +115,8 @@ public sealed class SocketFeedTests
     [Fact]
     public async Task A_join_and_leave_within_one_batching_window_are_not_sent()
     {
-        await using var app = await HubApp.StartAsync(configure: options =>
+        var time = new FakeTimeProvider();
+        await using var app = await HubApp.StartAsync(add: HubApp.BatchingClock(time), configure: options =>
             (options.DiffWindowPerConnection, options.DiffWindowMax) = (TimeSpan.FromSeconds(4), TimeSpan.FromSeconds(4))
         );
         using var client = await SocketClient.ConnectAsync(app.Url);
@@ -127,7 +128,17 @@ public sealed class SocketFeedTests
         await app.Tracker.UntrackAsync("room:1", "brief", Owner.Lease(TimeSpan.FromHours(1)));
         await app.Tracker.TrackAsync("room:1", "second", Owner.Lease(TimeSpan.FromHours(1)));
 
-        await client.ExpectAsync(Joined("second"));
+        // The feed may not have started its timer yet, so the clock advances until the diff arrives.
+        var received = client.ExpectAsync(Joined("second"));
+        await Expect.UntilAsync(
+            () =>
+            {
+                time.Advance(TimeSpan.FromSeconds(1));
+                return received.IsCompleted;
+            },
+            "the window to end"
+        );
+        await received;
     }
 
     [Fact]

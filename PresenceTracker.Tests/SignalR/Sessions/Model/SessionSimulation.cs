@@ -34,7 +34,10 @@ internal sealed class SessionSimulation
         }
         catch (Exception violation)
         {
-            return $"{violation.Message}\n{string.Join('\n', simulation._driver.Trace.TakeLast(40))}\n{violation.StackTrace}";
+            var steps =
+                from step in simulation._driver.Trace.TakeLast(40)
+                select $"{step.Input} {step.Cause?.Name} -> {string.Join(' ', step.Effects.Select(effect => effect.GetType().Name))}";
+            return $"{violation.Message}\n{string.Join('\n', steps)}\n{violation.StackTrace}";
         }
     }
 

@@ -23,7 +23,7 @@ internal sealed class SimulatedDriver
 
     public double FailureRate { get; set; }
 
-    public List<string> Trace { get; } = [];
+    public List<(string? Input, SlotId? Cause, SessionEffect[] Effects)> Trace { get; } = [];
 
     private bool Fails => _random.NextDouble() < FailureRate;
 
@@ -38,7 +38,7 @@ internal sealed class SimulatedDriver
     {
         Core.Handle(input, _world.Now, slot);
         var count = Core.Effects.Count;
-        Trace.Add($"{name} {cause?.Name} -> {string.Join(' ', Core.Effects.Select(effect => effect.GetType().Name))}");
+        Trace.Add((name, cause, [.. Core.Effects]));
         while (Core.Effects.TryDequeue(out var effect))
         {
             Checker.OnEffect(effect, cause);
