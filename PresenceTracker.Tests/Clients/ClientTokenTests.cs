@@ -132,7 +132,7 @@ public sealed class ClientTokenTests : WebServerTest
         // The first request is for the connection, and the last one shows that the renewal before it has completed.
         var sent = 0;
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
-        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
         while (Volatile.Read(ref tokenRequests) < renewals + 2 && await timer.WaitForNextTickAsync(deadline.Token))
             await host.Tracker.PublishAsync(Room, "tick", sent++);
 

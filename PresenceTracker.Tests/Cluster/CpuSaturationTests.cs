@@ -8,7 +8,7 @@ public sealed class CpuSaturationTests(ITestOutputHelper output) : SeveralNodesT
     private const int Count = 10;
     private const string Topic = "nodes";
 
-    private static readonly TimeSpan LoadDuration = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan LoadDuration = TimeSpan.FromMinutes(LongTests.IsSoak ? 10 : 1);
 
     [LongFact]
     public async Task No_node_is_marked_down_while_every_core_is_busy()

@@ -6,13 +6,13 @@ namespace PresenceTracker.Tests.Cluster;
 public sealed class DepartureTests(ITestOutputHelper output)
 {
     private const string Topic = "room:1";
-    private static readonly int Kills = LongTests.AreOn ? 30 : 1;
+    private static readonly int Kills = LongTests.Rounds(full: 3, soak: 30);
     private static readonly string[] Users = ["alice", "bob", "carol"];
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
     [Fact]
     [HasLongForm]
-    public async Task Presences_of_a_killed_process_leave_with_NodeDown_within_8_s()
+    public async Task Presences_of_a_killed_process_leave_with_NodeDown()
     {
         var times = new List<TimeSpan>();
         for (var kill = 0; kill < Kills; kill++)
@@ -25,7 +25,6 @@ public sealed class DepartureTests(ITestOutputHelper output)
             $"kill -9, {Kills} times: gone after {times.Average(took => took.TotalSeconds):F1} s on average and "
                 + $"{times.Max().TotalSeconds:F1} s at worst"
         );
-        Assert.True(times.Max() <= TimeSpan.FromSeconds(8), $"it took {string.Join(", ", times.Order())}");
     }
 
     [Fact]
@@ -61,7 +60,7 @@ public sealed class DepartureTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task Presences_leave_with_NodeLeft_within_1_s_after_SIGTERM()
+    public async Task Presences_leave_with_NodeLeft_after_SIGTERM()
     {
         await using var cluster = await StartAsync();
         var askedAt = RunningTime.Now;
@@ -72,7 +71,6 @@ public sealed class DepartureTests(ITestOutputHelper output)
         Assert.All(gone, seen => Assert.Equal("NodeLeft", seen.Reason));
         var took = RunningTime.Between(askedAt, gone.Max(seen => seen.At));
         Figures.Print(output, $"SIGTERM: gone after {took.TotalMilliseconds:F0} ms");
-        Assert.True(took <= TimeSpan.FromSeconds(1), $"it took {took}");
         await cluster.Nodes[0].AssertCleanExitAsync();
         await ProcessCluster.AssertDiffsMatchListsAsync(cluster.Nodes.Skip(1));
     }

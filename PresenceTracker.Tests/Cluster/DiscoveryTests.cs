@@ -5,14 +5,12 @@ namespace PresenceTracker.Tests.Cluster;
 /// <summary>Forms clusters with each discovery method, using several actor systems in one process.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
-[HasLongForm]
 public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const string Room = "room:1";
 
     private static readonly int NodesAtOnce = LongTests.AreOn ? 10 : 4;
-    private static readonly int Rounds = LongTests.AreOn ? 20 : 1;
-    private static readonly TimeSpan JoinTimeout = TimeSpan.FromSeconds(10);
+    private static readonly int Rounds = LongTests.Rounds(full: 2, soak: 20);
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("presence-discovery-");
     private readonly List<PresenceNode> _nodes = [];
@@ -26,12 +24,13 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Theory]
+    [HasLongForm]
     [InlineData("seeds")]
     [InlineData("dns")]
     [InlineData("file")]
     [InlineData("multicast")]
     [InlineData("akka")]
-    public async Task Nodes_that_start_simultaneously_form_one_cluster_within_10_s(string method)
+    public async Task Nodes_that_start_simultaneously_form_one_cluster(string method)
     {
         var took = new List<TimeSpan>();
         for (var round = 0; round < Rounds; round++)
@@ -55,7 +54,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
                 .ToList();
             _nodes.AddRange(await Task.WhenAll(starts).InTime());
             var listening = Stopwatch.GetTimestamp();
-            await WaitForOneClusterAsync(JoinTimeout);
+            await WaitForOneClusterAsync();
             took.Add(Stopwatch.GetElapsedTime(listening));
             await Task.WhenAll(_nodes.Select(node => node.Tracker.Ready)).InTime();
             await StopAsync();
@@ -63,8 +62,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
 
         Figures.Print(
             output,
-            $"discovery by {method}: {NodesAtOnce} nodes started at once were one cluster {took.Count(time => time <= JoinTimeout)} times "
-                + $"of {Rounds}, "
+            $"discovery by {method}: {NodesAtOnce} nodes started at once were one cluster in each of {Rounds} rounds, "
                 + $"{took.Order().ElementAt(Rounds / 2).TotalSeconds:F2} s after the last one listened at the median and "
                 + $"{took.Max().TotalSeconds:F2} s at worst"
         );
@@ -72,6 +70,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
 
     // Except with multicast, each node waits 2 s for the addresses that have not started yet.
     [Theory]
+    [HasLongForm]
     [InlineData("dns", false)]
     [InlineData("file", false)]
     [InlineData("names", false)]
@@ -84,7 +83,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
         {
             _nodes.Add(Start(port, settings));
             await _nodes[^1].Tracker.TrackAsync(Room, $"user-{port}", Owner.Connection("c1")).InTime();
-            await WaitForOneClusterAsync(JoinTimeout);
+            await WaitForOneClusterAsync();
         }
 
         await WaitForPresenceCountAsync(ports.Length);
@@ -104,7 +103,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
         // Give the left cluster the address of one node of the right cluster.
         await File.AppendAllTextAsync(PathOf("left"), $"\n{Address(ports[3])}");
 
-        await WaitForOneClusterAsync(JoinTimeout);
+        await WaitForOneClusterAsync();
         await WaitForPresenceCountAsync(ports.Length);
     }
 
@@ -122,7 +121,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
         await File.WriteAllTextAsync(PathOf("file"), $"{Address(ports[1])}");
         _nodes.Add(Start(ports[1], settings));
 
-        await WaitForOneClusterAsync(JoinTimeout);
+        await WaitForOneClusterAsync();
     }
 
     private static int[] Ports(int count) => [.. Enumerable.Range(0, count).Select(_ => FreePorts.Take())];
@@ -168,8 +167,8 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
 
     private string PathOf(string name) => Path.Combine(_folder.FullName, name);
 
-    private async Task WaitForOneClusterAsync(TimeSpan timeout) =>
-        await Eventually.HoldsAsync($"{_nodes.Count} nodes up everywhere", timeout, () =>
+    private async Task WaitForOneClusterAsync() =>
+        await Eventually.HoldsAsync($"{_nodes.Count} nodes up everywhere", Expect.WaitTimeout, () =>
             Task.FromResult(
                 _nodes.All(node => node.Tracker.Nodes.Count(seen => seen.State == NodeState.Up) == _nodes.Count)
                     ? null

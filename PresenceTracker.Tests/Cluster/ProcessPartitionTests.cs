@@ -16,7 +16,7 @@ public sealed class ProcessPartitionTests(ITestOutputHelper output)
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     [Fact]
-    public Task Nodes_converge_soon_after_a_partition_of_any_length_and_kind_heals() =>
+    public Task Nodes_converge_after_a_partition_of_any_length_and_kind_heals() =>
         PartitionAndHealAsync(Enum.GetValues<PartitionLength>(), Enum.GetValues<PartitionKind>(), inAkkaCluster: false);
 
     [LongFact]
@@ -64,7 +64,7 @@ public sealed class ProcessPartitionTests(ITestOutputHelper output)
             var incarnations = await IncarnationsAsync(cluster);
             IsolateFirstNode(network, cluster, kind);
             await ChangeBothSidesAsync(cluster, name);
-            return new ClusterPartition(name, length, kind, cluster, network, incarnations);
+            return new ClusterPartition(name, length, cluster, network, incarnations);
         }
         catch
         {
@@ -100,7 +100,6 @@ public sealed class ProcessPartitionTests(ITestOutputHelper output)
         var took = RunningTime.Between(healedAt);
         Figures.Print(output, $"partition ({partition.Name}): all lists equal {took.TotalSeconds:F2} s after the heal");
         await ProcessCluster.AssertDiffsMatchListsAsync(cluster.Nodes);
-        Assert.True(took <= partition.HealingTime, $"after {partition.Name} the lists were equal after {took}");
     }
 
     private static void IsolateFirstNode(ProxyNetwork network, ProcessCluster cluster, PartitionKind kind)

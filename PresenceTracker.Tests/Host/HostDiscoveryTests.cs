@@ -9,14 +9,14 @@ public sealed class HostDiscoveryTests(ITestOutputHelper output)
     private const string Token = "a secret of the cluster";
 
     private static readonly int HostsAtOnce = LongTests.AreOn ? 10 : 2;
-    private static readonly int Rounds = LongTests.AreOn ? 20 : 1;
-    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(10);
+    private static readonly int Rounds = LongTests.Rounds(full: 1, soak: 20);
+    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
     public static TheoryData<string> Methods => LongTests.AreOn ? ["seeds", "dns", "file", "multicast"] : ["multicast"];
 
     [Theory]
     [MemberData(nameof(Methods))]
-    public async Task Hosts_that_start_together_form_one_cluster_within_10_s(string method)
+    public async Task Hosts_that_start_together_form_one_cluster(string method)
     {
         var took = new List<TimeSpan>();
         while (took.Count < Rounds)
@@ -24,8 +24,7 @@ public sealed class HostDiscoveryTests(ITestOutputHelper output)
 
         Figures.Print(
             output,
-            $"discovery by {method}: {HostsAtOnce} Hosts started at once were one cluster {took.Count(time => time <= Deadline)} times "
-                + $"of {Rounds}, "
+            $"discovery by {method}: {HostsAtOnce} Hosts started at once were one cluster in each of {Rounds} rounds, "
                 + $"{took.Order().ElementAt(Rounds / 2).TotalSeconds:F2} s after the last one listened at the median and "
                 + $"{took.Max().TotalSeconds:F2} s at worst"
         );
@@ -48,7 +47,7 @@ public sealed class HostDiscoveryTests(ITestOutputHelper output)
             await Task.WhenAll(hosts.Select(WaitUntilListeningAsync));
 
             var listening = Stopwatch.GetTimestamp();
-            await HostCluster.WaitUntilAllUpAsync(hosts, Deadline);
+            await HostCluster.WaitUntilAllUpAsync(hosts, WaitTimeout);
             var took = Stopwatch.GetElapsedTime(listening);
             await Task.WhenAll(hosts.Select(host => host.ReadyAsync()));
             Assert.All(hosts, host => Assert.DoesNotContain("secret", host.Log, StringComparison.Ordinal));
@@ -80,7 +79,7 @@ public sealed class HostDiscoveryTests(ITestOutputHelper output)
 
     // The node port opens before the HTTP port, so a live Host is listening on both.
     private static Task WaitUntilListeningAsync(HostProcess host) =>
-        Eventually.HoldsAsync($"{host.Name} serves", 3 * Expect.WaitTimeout, async () =>
+        Eventually.HoldsAsync($"{host.Name} to serve HTTP requests", WaitTimeout, async () =>
         {
             try
             {

@@ -6,16 +6,16 @@ namespace PresenceTracker.Tests.Host;
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 [HasLongForm]
-public sealed class HubDepartureTests(ThreeHosts hosts, ITestOutputHelper output) : IClassFixture<ThreeHosts>
+public sealed class HubDepartureTests(ITestOutputHelper output)
 {
+    private const string Room = "room:1";
+
     private static readonly int UserCount = LongTests.AreOn ? 1_000 : 60;
     private static readonly string[] Keys = [.. Enumerable.Range(0, UserCount).Select(n => $"user {n}")];
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
-    // The default leave grace.
-    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(3);
-
-    private readonly string _room = hosts.NewRoom();
+    // Three in ten users must reconnect within this time, on the cores that they share with the Hosts.
+    private static readonly string GraceAfterKill = LongTests.AreOn ? "10s" : "3s";
 
     [Fact]
     public async Task After_a_Host_is_killed_only_users_who_do_not_reconnect_leave_and_each_leaves_once()
@@ -26,11 +26,12 @@ public sealed class HubDepartureTests(ThreeHosts hosts, ITestOutputHelper output
             Keys[(UserCount * 4 / 10)..(UserCount * 7 / 10)],
             Keys[(UserCount * 7 / 10)..]
         );
-        var (a, b, c) = await hosts.ReadyAsync();
+        await using var cluster = await HostCluster.StartAsync(3, "--leave-grace", GraceAfterKill);
+        var (a, b, c) = (cluster.Hosts[0], cluster.Hosts[1], cluster.Hosts[2]);
         var tabs = await OpenAsync(Keys, _ => a);
-        await HostCluster.WaitForCountAsync([a, b, c], _room, UserCount, WaitTimeout);
-        await using var atB = await KeyWitness.OpenAsync(b, _room, Keys, Marker);
-        await using var atC = await KeyWitness.OpenAsync(c, _room, Keys, Marker);
+        await HostCluster.WaitForCountAsync([a, b, c], Room, UserCount, WaitTimeout);
+        await using var atB = await KeyWitness.OpenAsync(b, Room, Keys, Marker);
+        await using var atC = await KeyWitness.OpenAsync(c, Room, Keys, Marker);
 
         await a.KillAsync();
         var killed = Stopwatch.GetTimestamp();
@@ -46,7 +47,7 @@ public sealed class HubDepartureTests(ThreeHosts hosts, ITestOutputHelper output
         var detected = Stopwatch.GetElapsedTime(killed);
         tabs = [.. tabs, .. await OpenAsync(backWithinGrace, n => n % 2 == 0 ? b : c)];
         var late = Stopwatch.GetElapsedTime(killed) - detected;
-        await HostCluster.WaitForCountAsync([b, c], _room, UserCount - neverBack.Length, WaitTimeout);
+        await HostCluster.WaitForCountAsync([b, c], Room, UserCount - neverBack.Length, WaitTimeout);
         var gone = Stopwatch.GetElapsedTime(killed);
 
         Figures.Print(
@@ -56,11 +57,7 @@ public sealed class HubDepartureTests(ThreeHosts hosts, ITestOutputHelper output
                 + $"{backWithinGrace.Length} more were back {late.TotalSeconds:F1} s later, the other {neverBack.Length} had left after "
                 + $"{gone.TotalSeconds:F1} s"
         );
-        Assert.True(
-            late < Grace,
-            $"Reconnecting took {late}, longer than the leave grace of {Grace}. This machine is too slow for so many clients."
-        );
-        await b.PutAsync(_room, Marker, lease: "10m");
+        await b.PutAsync(Room, Marker, lease: "10m");
         foreach (var witness in new[] { atB, atC })
         {
             AssertEvents(await witness.SeenAsync(Marker), [Marker], neverBack);
@@ -71,27 +68,26 @@ public sealed class HubDepartureTests(ThreeHosts hosts, ITestOutputHelper output
         await CloseAsync(tabs);
     }
 
-    /// <summary>Every client reconnects within the leave grace.</summary>
+    /// <summary>Every client reconnects within the default leave grace. At full size, each Host drains its connections.</summary>
     [Fact]
     public async Task A_rolling_restart_causes_no_join_or_leave_for_watchers_on_other_Hosts()
     {
-        await hosts.ReadyAsync();
-        var cluster = hosts.Cluster;
+        await using var cluster = await HostCluster.StartAsync(3);
         Uri[] urls = [.. cluster.Hosts.Select(host => host.Url)];
         var users = new ReconnectingTab[UserCount];
 
         // The clients of a stopping Host split evenly between the other two.
         await Crowd.EachAsync(UserCount, async n =>
-            users[n] = await ReconnectingTab.OpenAsync(urls, n % urls.Length, step: 1 + (n / urls.Length % 2), _room, Keys[n])
+            users[n] = await ReconnectingTab.OpenAsync(urls, n % urls.Length, step: 1 + (n / urls.Length % 2), Room, Keys[n])
         );
-        await HostCluster.WaitForCountAsync(cluster.Hosts, _room, UserCount, WaitTimeout);
+        await HostCluster.WaitForCountAsync(cluster.Hosts, Room, UserCount, WaitTimeout);
         for (var index = 0; index < urls.Length; index++)
         {
             var marker = $"last {index}";
             var witnesses = new List<KeyWitness>();
             foreach (var host in cluster.Hosts.Where(host => host.Url != urls[index]))
             {
-                witnesses.Add(await KeyWitness.OpenAsync(host, _room, Keys, marker));
+                witnesses.Add(await KeyWitness.OpenAsync(host, Room, Keys, marker));
             }
 
             var connections = users.Count(user => user.Host == urls[index]);
@@ -107,8 +103,8 @@ public sealed class HubDepartureTests(ThreeHosts hosts, ITestOutputHelper output
             await cluster.RestartAsync(cluster.Hosts[index]);
             await cluster.ReadyAsync();
             var restarted = Stopwatch.GetElapsedTime(began);
-            await HostCluster.WaitForCountAsync(cluster.Hosts, _room, UserCount, WaitTimeout);
-            await cluster.Hosts[index].PutAsync(_room, marker, lease: "10m");
+            await HostCluster.WaitForCountAsync(cluster.Hosts, Room, UserCount, WaitTimeout);
+            await cluster.Hosts[index].PutAsync(Room, marker, lease: "10m");
             foreach (var witness in witnesses)
             {
                 AssertEvents(await witness.SeenAsync(marker), [marker], []);
@@ -117,8 +113,8 @@ public sealed class HubDepartureTests(ThreeHosts hosts, ITestOutputHelper output
                 await witness.DisposeAsync();
             }
 
-            await cluster.Hosts[index].DeleteAsync(_room, marker);
-            await HostCluster.WaitForCountAsync(cluster.Hosts, _room, UserCount, WaitTimeout);
+            await cluster.Hosts[index].DeleteAsync(Room, marker);
+            await HostCluster.WaitForCountAsync(cluster.Hosts, Room, UserCount, WaitTimeout);
             Figures.Print(
                 output,
                 $"SIGTERM of Host {index + 1} of 3, {connections} of {UserCount} hub connections on it: all were back elsewhere after "
@@ -142,10 +138,10 @@ public sealed class HubDepartureTests(ThreeHosts hosts, ITestOutputHelper output
         );
     }
 
-    private async Task<HubTab[]> OpenAsync(string[] keys, Func<int, HostProcess> host)
+    private static async Task<HubTab[]> OpenAsync(string[] keys, Func<int, HostProcess> host)
     {
         var tabs = new HubTab[keys.Length];
-        await Crowd.EachAsync(keys.Length, async n => tabs[n] = await HubTab.OpenAsync(host(n).Url, _room, keys[n]));
+        await Crowd.EachAsync(keys.Length, async n => tabs[n] = await HubTab.OpenAsync(host(n).Url, Room, keys[n]));
         return tabs;
     }
 

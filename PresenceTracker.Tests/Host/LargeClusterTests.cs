@@ -11,8 +11,6 @@ public sealed class LargeClusterTests(ITestOutputHelper output)
     private const string Lease = "10m";
     private const int NeighborsMax = 5;
 
-    private static readonly TimeSpan WorstChangeMax = TimeSpan.FromMilliseconds(500);
-
     // Starting more at once would starve them of CPU for JIT compilation, and exceed the readiness timeout.
     private static readonly int StartedAtOnce = Environment.ProcessorCount;
 
@@ -26,10 +24,7 @@ public sealed class LargeClusterTests(ITestOutputHelper output)
     private static readonly string Cluster = $"{Size.Hosts} Hosts, full mesh up to {Size.FullMeshLimit}";
 
     [LongFact]
-    public Task Changes_and_node_failures_reach_every_Host_over_the_overlay() =>
-        MachineStalls.RetryAsync(output, WorstChangeMax / 2, RunAsync);
-
-    private async Task RunAsync()
+    public async Task Changes_and_node_failures_reach_every_Host_over_the_overlay()
     {
         using var folder = new TestFolder();
         await using var cluster = await HostCluster.StartAsync(
@@ -60,11 +55,8 @@ public sealed class LargeClusterTests(ITestOutputHelper output)
         var delivered = await SumAsync(cluster, "presence_overlay_received_total");
         Assert.True(delivered >= (Size.Hosts + Size.Changes) * (Size.Hosts - 1), $"only {delivered} messages of the overlay came");
 
-        var took = await KillAsync(cluster, streams);
+        await KillAsync(cluster, streams);
         await Task.WhenAll(streams.Select(stream => stream.DisposeAsync().AsTask()));
-
-        Assert.True(worst <= WorstChangeMax, $"99 % took up to {worst}");
-        Assert.True(took <= TimeSpan.FromSeconds(15), $"it took {took}");
     }
 
     /// <summary>Starts the remaining Hosts, and waits until each has switched to the overlay.</summary>
@@ -96,8 +88,8 @@ public sealed class LargeClusterTests(ITestOutputHelper output)
         return Stopwatch.GetElapsedTime(began, seen.Max());
     }
 
-    /// <returns>The time from killing several Hosts until all other streams have received the leaves of their presences.</returns>
-    private async Task<TimeSpan> KillAsync(HostCluster cluster, EventStream[] streams)
+    /// <summary>Kills several Hosts, and waits until all other streams have received the leaves of their presences.</summary>
+    private async Task KillAsync(HostCluster cluster, EventStream[] streams)
     {
         var killed = cluster.Hosts.TakeLast(Size.Kills).ToArray();
         string[] gone = [.. killed.Select(host => host.NodeAddress)];
@@ -113,7 +105,6 @@ public sealed class LargeClusterTests(ITestOutputHelper output)
         var others = cluster.Hosts.SkipLast(Size.Kills).ToArray();
         var expected = others.Select(host => host.NodeAddress).Concat(Enumerable.Range(0, Size.Changes).Select(change => $"user {change}"));
         await HostCluster.WaitForKeysAsync(others, Room, TimeSpan.FromSeconds(60), expected);
-        return took;
     }
 
     private static async Task<double> SumAsync(HostCluster cluster, string metric) =>

@@ -22,11 +22,12 @@ public sealed class RandomFaultsTests(ITestOutputHelper output)
     private const int Hosts = 5;
     private const int ViolationsShown = 20;
     private const int ShortSeconds = 6;
-    private const int LongSeconds = 600;
+    private const int SoakSeconds = 600;
 
     // A run of this length has each kind of fault several times.
     private const int FullCoverageSeconds = 300;
 
+    private static readonly int LongSeconds = LongTests.IsSoak ? SoakSeconds : FullCoverageSeconds;
     private static readonly int Seconds = ReadInteger(SecondsVariable) ?? (LongTests.AreOn ? LongSeconds : ShortSeconds);
 
     // The share of the run that must be checked. Lists may be wrong around a fault, so that time is not checked. In a short run, which has

@@ -13,7 +13,7 @@ public sealed class RollingRestartTests(ThreeHosts hosts, ITestOutputHelper outp
 {
     private const int UserCount = 200;
 
-    private static readonly int Rounds = LongTests.AreOn ? 10 : 1;
+    private static readonly int Rounds = LongTests.Rounds(full: 2, soak: 10);
 
     [NodeFact]
     public async Task JavaScript_clients_stay_listed_during_a_rolling_restart()

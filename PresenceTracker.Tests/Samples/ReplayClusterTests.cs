@@ -3,10 +3,7 @@ using Replay;
 
 namespace PresenceTracker.Tests.Samples;
 
-/// <summary>
-/// Runs the Replay sample at full speed against three Hosts. It plays three weeks of the trace, or the whole year with
-/// <c>PRESENCE_LONG_TESTS=1</c>.
-/// </summary>
+/// <summary>Runs the Replay sample at full speed against three Hosts, for the whole year of the trace.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class ReplayClusterTests(ITestOutputHelper output)

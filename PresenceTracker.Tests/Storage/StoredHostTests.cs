@@ -9,6 +9,8 @@ public sealed class StoredHostTests(PostgresServer server, ITestOutputHelper out
 {
     private const string Room = "room:1";
 
+    private static readonly int Kills = LongTests.IsSoak ? 25 : 5;
+
     private readonly TestFolder _folder = new();
     private readonly List<HostProcess> _hosts = [];
 
@@ -16,11 +18,11 @@ public sealed class StoredHostTests(PostgresServer server, ITestOutputHelper out
     public Task Acknowledged_decisions_survive_when_all_nodes_are_killed() => KillRepeatedlyAsync(rounds: 1, Files());
 
     [LongFact]
-    public Task Acknowledged_decisions_survive_25_kills_with_SQLite() => KillRepeatedlyAsync(rounds: 25, Files());
+    public Task Acknowledged_decisions_survive_repeated_kills_with_SQLite() => KillRepeatedlyAsync(Kills, Files());
 
     [LongFact]
-    public async Task Acknowledged_decisions_survive_25_kills_with_PostgreSQL() =>
-        await KillRepeatedlyAsync(rounds: 25, [.. Enumerable.Repeat(await server.CreateDatabaseAsync(), 2)]);
+    public async Task Acknowledged_decisions_survive_repeated_kills_with_PostgreSQL() =>
+        await KillRepeatedlyAsync(Kills, [.. Enumerable.Repeat(await server.CreateDatabaseAsync(), 2)]);
 
     [PostgresFact]
     public Task The_store_catches_up_after_a_short_outage() => RunOutageAsync(TimeSpan.FromSeconds(1));
@@ -41,7 +43,7 @@ public sealed class StoredHostTests(PostgresServer server, ITestOutputHelper out
     private async Task KillRepeatedlyAsync(int rounds, string[] stores)
     {
         var seed = int.TryParse(Environment.GetEnvironmentVariable("STORE_SEED"), out var given) ? given : 1;
-        output.WriteLine($"STORE_SEED={seed} PRESENCE_LONG_TESTS=1 dotnet test --filter Acknowledged_decisions");
+        output.WriteLine($"STORE_SEED={seed} PRESENCE_LONG_TESTS=soak dotnet test --filter Acknowledged_decisions");
         var random = new Random(seed);
 
         // For each key, the reason of its last acknowledged ban, or null for an unban, and then those of unanswered calls.

@@ -87,7 +87,8 @@ public sealed partial class TidyTests
             from file in Files
             where file.EndsWith("Tests.cs", StringComparison.Ordinal)
             let text = Repository.Read(file)
-            where text.Contains("LongTests.AreOn") && !text.Contains("[HasLongForm]") && Path.GetFileName(file) != "LongTests.cs"
+            where text.Contains("LongTests.AreOn") || text.Contains("LongTests.Rounds")
+            where !text.Contains("[HasLongForm]") && Path.GetFileName(file) != "LongTests.cs"
             select $"{file} has a long form that never runs. Add [HasLongForm], or use [LongFact] and remove the short form."
         );
 

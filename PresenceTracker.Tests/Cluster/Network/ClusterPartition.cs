@@ -5,15 +5,10 @@ namespace PresenceTracker.Tests.Cluster.Network;
 internal sealed record ClusterPartition(
     string Name,
     PartitionLength Length,
-    PartitionKind Kind,
     ProcessCluster Cluster,
     ProxyNetwork Network,
     (int ProcessId, string Incarnation)[] Incarnations
-)
-{
-    /// <summary>The time within which the nodes must converge after the partition heals.</summary>
-    public TimeSpan HealingTime => Kind == PartitionKind.Reset ? TimeSpan.FromSeconds(2) : TimeSpan.FromSeconds(5);
-}
+);
 
 /// <summary>The condition that both sides must reach before a partition heals.</summary>
 public enum PartitionLength

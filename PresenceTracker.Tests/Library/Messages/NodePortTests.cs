@@ -69,9 +69,12 @@ public sealed class NodePortTests : WebServerTest
         Assert.Equal("fresh", (await messages.TakeAsync(1))[0].Name);
 
         Task LogsAsync(string text) =>
-            Expect.UntilAsync(
-                () => log.Entries.Any(entry => entry.Level == LogLevel.Warning && entry.Text.Contains(text, StringComparison.Ordinal)),
-                text
+            Eventually.HoldsAsync(text, TimeSpan.FromMinutes(1), () =>
+                Task.FromResult(
+                    log.Entries.Any(entry => entry.Level == LogLevel.Warning && entry.Text.Contains(text, StringComparison.Ordinal))
+                        ? null
+                        : "no such warning"
+                )
             );
     }
 }

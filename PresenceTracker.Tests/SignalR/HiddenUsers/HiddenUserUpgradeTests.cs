@@ -20,7 +20,7 @@ public sealed class HiddenUserUpgradeTests : WebServerTest
         var (local, remote) = (Launch(ports[0], release.Program), Launch(ports[1], release.Program));
         await WaitUntilUpAsync();
 
-        // The previous release can hide no user, so it must not accept a token that asks for it.
+        // That release can hide no user, so it must not accept a token that asks for it.
         foreach (var token in (string[])[TokenOf("ann", hide: ["bob"]), TokenOf("ann", invisible: true)])
         {
             using var http = new HttpClient { BaseAddress = remote.Url, DefaultRequestHeaders = { Authorization = new("Bearer", token) } };

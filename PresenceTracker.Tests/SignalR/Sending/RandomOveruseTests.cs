@@ -30,7 +30,7 @@ public sealed class RandomOveruseTests(ITestOutputHelper output) : WebServerTest
     [MemberData(nameof(Seeds))]
     public async Task Queued_bytes_stay_within_the_budgets_and_other_clients_lose_nothing(ulong seed)
     {
-        output.WriteLine($"Replay: PRESENCE_OVERUSE_SEED={seed} dotnet test --filter {nameof(RandomOveruseTests)}");
+        output.WriteLine($"Replay: PRESENCE_LONG_TESTS=1 PRESENCE_OVERUSE_SEED={seed} dotnet test --filter {nameof(RandomOveruseTests)}");
         var app = DisposeAfterTest(
             await HubApp.StartAsync(
                 add: services => services.AddSingleton<TimeProvider>(_time),
