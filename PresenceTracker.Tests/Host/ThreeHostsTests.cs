@@ -41,7 +41,7 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
     }
 
     [Fact]
-    public async Task Presences_of_a_killed_Host_disappear_and_do_not_return_after_its_restart()
+    public async Task Presences_of_a_killed_Host_disappear_within_15_s_and_do_not_return_after_its_restart()
     {
         var (a, b, c) = await hosts.ReadyAsync();
         await a.PutAsync(_room, "alice", lease: "10m");
@@ -55,6 +55,7 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
 
         var took = RunningTime.Between(began);
         Figures.Print(output, $"kill -9 of a Host: gone elsewhere after {took.TotalSeconds:F1} s");
+        Assert.True(took <= TimeSpan.FromSeconds(15), $"it took {took}");
 
         (a, b, c) = await hosts.ReadyAsync();
         Assert.Equal(["bob"], (await a.ListAsync(_room)).Keys);
@@ -92,6 +93,7 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
 
         // The leases ended because the Host left, and not because failure detection marked it down.
         Assert.NotEqual("down", (await a.NodeStatesAsync()).GetValueOrDefault(b.NodeAddress));
+        Assert.True(ended <= TimeSpan.FromSeconds(10), $"the process had ended after {ended}");
         Assert.True(exitCode == 0, $"exit code {exitCode}\n{b.Log}");
         await onB.Ended.InTime();
         await hubOfB.ClosedAsync();
