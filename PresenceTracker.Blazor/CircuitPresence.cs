@@ -154,7 +154,7 @@ public sealed partial class CircuitPresence
 
         // A leave must not wait behind a slow join.
         Client.Dispose();
-        Client.Revoke(spec => spec.Owner is not null && !_pages.Contains(spec.Topic!, spec.Key!), Refusal.ConnectionClosed);
+        Client.Revoke(spec => spec.Owner is not null && !IsExpectedBack(spec.Topic!, spec.Key!), Refusal.ConnectionClosed);
         return leaving;
     }
 
@@ -170,7 +170,10 @@ public sealed partial class CircuitPresence
     private Task RunAsync(string topic, Func<CircuitTopic, Task> step) =>
         Queues.RunAsync(topic, () => Find(topic) is { } joined ? step(joined) : Task.CompletedTask);
 
-    // If the user is loading another page that will join the topic, the key stays listed for the leave grace.
+    // The user is loading another page that will join the topic, or is moving to another node. Blazor retains only 100 disconnected
+    // circuits by default, so it closes most of those that a shutdown disconnects.
+    private bool IsExpectedBack(string topic, string key) => _pages.Contains(topic, key) || (Tracker.IsShuttingDown && !Client.IsConnected);
+
     private Task EndAsync(string topic) =>
-        _topics.TryRemove(topic, out var joined) ? joined.LeaveAsync(withGrace: _pages.Contains(topic, joined.Key)) : Task.CompletedTask;
+        _topics.TryRemove(topic, out var joined) ? joined.LeaveAsync(withGrace: IsExpectedBack(topic, joined.Key)) : Task.CompletedTask;
 }

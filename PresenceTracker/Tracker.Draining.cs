@@ -16,6 +16,9 @@ public sealed partial class Tracker
 
     internal DrainState DrainState { get; set; }
 
+    /// <summary>Whether the node is draining, or its host is shutting down.</summary>
+    internal bool IsShuttingDown => DrainState != DrainState.None || HostShutdown is { Started.IsCancellationRequested: true };
+
     /// <summary>Like <see cref="IsReady"/>, but also true while the node drains.</summary>
     internal bool IsInSync => _runtime.IsReady;
 

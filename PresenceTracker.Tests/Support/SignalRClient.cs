@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using Microsoft.AspNetCore.Http.Connections;
 
 namespace PresenceTracker.Tests.Support;
 
@@ -10,9 +11,9 @@ internal sealed class SignalRClient : IAsyncDisposable
     private readonly TaskCompletionSource<Exception?> _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<string> _loginPlace = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private SignalRClient(Uri hub)
+    private SignalRClient(Uri hub, HttpTransportType transports)
     {
-        _connection = new HubConnectionBuilder().WithUrl(hub).Build();
+        _connection = new HubConnectionBuilder().WithUrl(hub, transports).Build();
         foreach (var name in new[] { HubEvent.State, HubEvent.Diff, HubEvent.Count })
         {
             _connection.On<string, JsonElement>(name, (topic, data) => _events.Writer.TryWrite(new HubEvent(name, topic, data)));
@@ -35,9 +36,11 @@ internal sealed class SignalRClient : IAsyncDisposable
 
     public static Task<SignalRClient> ConnectAsync(WebServer server) => ConnectAsync(server.Hub);
 
-    public static async Task<SignalRClient> ConnectAsync(Uri hub)
+    public static Task<SignalRClient> ConnectAsync(Uri hub) => ConnectOverAsync(hub, HttpTransports.All);
+
+    public static async Task<SignalRClient> ConnectOverAsync(Uri hub, HttpTransportType transports)
     {
-        var client = new SignalRClient(hub);
+        var client = new SignalRClient(hub, transports);
         await client._connection.StartAsync().InTime();
         return client;
     }

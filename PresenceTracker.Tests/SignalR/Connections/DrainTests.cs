@@ -2,7 +2,6 @@ using System.Net.Sockets;
 using System.Net.WebSockets;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Hubs;
 
@@ -158,10 +157,13 @@ public sealed class DrainTests : IAsyncLifetime
         await hub.JoinAsync(Room, "ann");
         await _staying.StopAsync().InTime();
         await Expect.UntilAsync(() => _stopping.Tracker.Nodes.Count == 1, "the other node to leave");
+        Assert.Equal(1, Gate.Count);
+        Assert.True(_stopping.Tracker.IsReady);
 
         await _stopping.StopAsync().InTime();
 
-        Assert.Empty(_log.Entries);
+        Assert.Equal(DrainState.None, _stopping.Tracker.DrainState);
+        Assert.True(Gate.IsClosed);
     }
 
     [Fact]
@@ -201,23 +203,5 @@ public sealed class DrainTests : IAsyncLifetime
         var stopped = Task.Factory.StartNew(lifetime.StopApplication, TaskCreationOptions.LongRunning);
         Assert.StartsWith("Draining ", (await _log.NextAsync()).Text, StringComparison.Ordinal);
         return stopped;
-    }
-
-    private sealed class DrainClock : FakeTimeProvider
-    {
-        private readonly TaskCompletionSource _hasTimer = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
-        {
-            var timer = base.CreateTimer(callback, state, dueTime, period);
-            _hasTimer.TrySetResult();
-            return timer;
-        }
-
-        public async Task AdvanceAsync(int seconds)
-        {
-            await _hasTimer.Task.InTime();
-            Advance(TimeSpan.FromSeconds(seconds));
-        }
     }
 }

@@ -89,17 +89,17 @@ public sealed class LongPollTests
         await stopping.InTime();
     }
 
-    private static async Task<string> OpenAsync(HttpClient http)
+    internal static async Task<string> OpenAsync(HttpClient http)
     {
         var opened = JsonNode.Parse(await http.GetStringAsync(Path + "&token=null").InTime())!;
         Assert.Equal(410, (int)opened["status"]!);
         return (string)opened["token"]!;
     }
 
-    private static async Task<JsonNode> PollAsync(HttpClient http, string token) =>
+    internal static async Task<JsonNode> PollAsync(HttpClient http, string token) =>
         JsonNode.Parse(await http.GetStringAsync($"{Path}&token={token}").InTime())!;
 
-    private static async Task<string> PostAsync(HttpClient http, string token, string frames)
+    internal static async Task<string> PostAsync(HttpClient http, string token, string frames)
     {
         using var body = new StringContent(frames, Encoding.UTF8, "application/x-ndjson");
         using var answer = await http.PostAsync($"{Path}&token={token}", body).InTime();
