@@ -6,7 +6,7 @@ using PresenceTracker.SignalR.Access;
 
 namespace PresenceTracker.Benchmarks.Deployments;
 
-/// <summary>An ASP.NET Core application with default options, whose authorizer takes as long as a slow database query.</summary>
+/// <summary>An application that follows the deployment guide, and whose authorizer takes as long as a slow database query.</summary>
 internal static class DeployedApplication
 {
     public const string Name = "deployed-application";
@@ -31,7 +31,8 @@ internal static class DeployedApplication
             foreach (var seed in builder.Configuration["seeds"]?.Split(',') ?? [])
                 options.Seeds.Add(seed);
         });
-        builder.Services.AddSingleton<IPresenceAuthorizer, SlowAuthorizer>().AddSignalR().AddPresence();
+        builder.Services.AddSingleton<IPresenceAuthorizer, SlowAuthorizer>();
+        builder.Services.AddSignalR().AddPresence(options => options.DrainTimeout = TimeSpan.FromSeconds(20));
         builder.Services.AddHealthChecks().AddPresenceTracker();
         var app = builder.Build();
         app.MapPresenceHub();

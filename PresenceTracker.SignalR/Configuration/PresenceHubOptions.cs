@@ -209,7 +209,7 @@ public sealed class PresenceHubOptions
 
     /// <summary>
     /// The longest time that a stopping node takes to move its clients to other nodes. Less than a day; zero closes all connections at
-    /// once. Default: null, for the first two thirds of <c>HostOptions.ShutdownTimeout</c>, which is 20 s unless you change that.
+    /// once. Default: null, for 5 s, which fits into the 10 s of <c>docker stop</c>. Set 20 s if your platform allows 30 s.
     /// </summary>
     /// <remarks>The drain always leaves 6 s of <c>HostOptions.ShutdownTimeout</c> for the rest of the shutdown.</remarks>
     public TimeSpan? DrainTimeout { get; set; }

@@ -20,6 +20,11 @@ internal sealed class DrainService(
     // The node needs this long to close its server, hand over its events and deliver its last messages.
     private static readonly TimeSpan LeaveTime = TimeSpan.FromSeconds(6);
 
+    // `docker stop` kills a process after 10 s, and the application's hosted services stop only after the drain. A long ShutdownTimeout
+    // does not show that there is more time: the platform ignores it, and those services may need all of it.
+    private static readonly TimeSpan ApplicationTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan StandaloneTimeout = TimeSpan.FromSeconds(20);
+
     // Not disposed, because it has no timer.
     private readonly CancellationTokenSource _aborted = new();
     private readonly Lock _lock = new();
@@ -99,11 +104,10 @@ internal sealed class DrainService(
 
     private TimeSpan AvailableTime()
     {
-        var shutdown = host.Value.ShutdownTimeout;
-        if (options.Value.DrainsBeforeHostStops || shutdown == Timeout.InfiniteTimeSpan)
-            return options.Value.DrainTimeout ?? TimeSpan.FromSeconds(20);
+        if (options.Value.DrainsBeforeHostStops)
+            return options.Value.DrainTimeout ?? StandaloneTimeout;
 
-        var wanted = options.Value.DrainTimeout ?? (shutdown / 3 * 2);
-        return wanted < shutdown - LeaveTime ? wanted : shutdown - LeaveTime;
+        var (wanted, shutdown) = (options.Value.DrainTimeout ?? ApplicationTimeout, host.Value.ShutdownTimeout);
+        return shutdown == Timeout.InfiniteTimeSpan || wanted < shutdown - LeaveTime ? wanted : shutdown - LeaveTime;
     }
 }

@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Net.WebSockets;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Hubs;
 
@@ -67,14 +68,18 @@ public sealed class DrainTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData(2, 10, "1 clients have not reconnected")]
-    [InlineData(18, 2, "the time ran out")]
+    [InlineData(20, 2, 10, "1 clients have not reconnected")]
+    [InlineData(20, 18, 2, "the time ran out")]
+    [InlineData(null, 1, 4, "the time ran out")]
     public async Task Client_that_can_move_keeps_its_connection_for_a_while_and_stays_listed_after_the_drain(
+        int? timeout,
         int firstSliceAt,
         int seconds,
         string reason
     )
     {
+        if (timeout is not null)
+            _stopping.Services.GetRequiredService<IOptions<PresenceHubOptions>>().Value.DrainTimeout = TimeSpan.FromSeconds(timeout.Value);
         using var client = await RawHubSocket.ConnectAsync(new Uri($"{_stopping.Hub}?presence_move=true"));
         await client.InvokeAsync("Join", Room, "ann", null);
         await ReadUntilAsync(client, "presence_state");
