@@ -28,7 +28,7 @@ internal sealed class Connector
     // The transport whose open connection has sent presence_login.
     private IHubTransport? _loginTransport;
 
-    // Explains failures after a sign-out until a connection lasts, because a rejected WebSocket carries no code.
+    // Explains failures after a sign-out until the server accepts a connection, because a rejected WebSocket carries no code.
     private HubException? _signedOut;
 
     // Cancelled when the client stops. Each start has its own, so that an earlier connection cannot cause a reconnect after a restart.
@@ -282,14 +282,19 @@ internal sealed class Connector
         (Session, Status) = (null, PresenceConnectionStatus.Reconnecting);
         session.End(cause);
         SessionEnded?.Invoke();
-        return _loop.Now - session.StartedAt > StableAfter;
+
+        // A busy server can take seconds to reject a connection.
+        var lasted = _loop.Now - session.StartedAt;
+        if (lasted > (session.HasAcceptedCall ? StableAfter : ConnectTimeout))
+            _signedOut = null;
+        return lasted > StableAfter;
     }
 
     private void OnClosed(Exception? error, bool wasStable, CancellationToken run)
     {
         _loginTransport = null;
         if (wasStable)
-            (_failures, _signedOut) = (0, null);
+            _failures = 0;
 
         var notice = _closingNotice.Task;
         _loop.When(error is HubException ? notice : Task.CompletedTask, ClosingNoticeWait, "The server", _ =>

@@ -27,6 +27,8 @@ internal sealed class HubSession(ClientLoop loop, IHubTransport transport, Actio
 
     public TimeSpan StartedAt { get; } = loop.Now;
 
+    public bool HasAcceptedCall { get; private set; }
+
     public bool IsIdle => _callsInFlight == 0;
 
     /// <summary>Checks that a hub responds to calls. The callback receives null if it does.</summary>
@@ -52,6 +54,7 @@ internal sealed class HubSession(ClientLoop loop, IHubTransport transport, Actio
                 return;
 
             _callsInFlight--;
+            HasAcceptedCall |= error is null;
             RestartReplyTimer();
             if (error is null)
                 accepted(reply.Result);

@@ -311,6 +311,26 @@ public sealed class ClientRecoveryTests
         Assert.Equal(PresenceConnectionStatus.Connected, client.Status);
     }
 
+    [Theory]
+    [InlineData(0, null)]
+    [InlineData(60, PresenceErrorCodes.Unauthenticated)]
+    public void A_sign_out_explains_failures_until_the_server_accepts_a_call(int replySeconds, string? code)
+    {
+        var (server, client, _) = Join(new());
+        server.DelayNextReply(TimeSpan.FromSeconds(replySeconds));
+        server.Connections[0].DeliverClosingNotice(PresenceErrorCodes.Unauthenticated);
+        server.DropConnection();
+        server.Time.Advance(seconds: 5);
+        Assert.Equal(PresenceConnectionStatus.Connected, client.Status);
+
+        server.RejectedAttempts = 100;
+        server.DropConnection();
+        server.Time.Advance(seconds: 5);
+
+        Assert.NotNull(client.Error);
+        Assert.Equal(code, (client.Error as HubException)?.GetErrorCode());
+    }
+
     [Fact]
     public void ConnectNow_replaces_a_connection_only_if_it_does_not_respond()
     {
