@@ -30,9 +30,9 @@ public sealed partial class PresenceRoom
     public event Action<HubException>? Refused;
 
     /// <summary>
-    /// Raised with the topic's name when messages may have been missed: the client or a handler was too slow, or the room was rejoined
-    /// after a reconnect. Delivery has already resumed, so you can fetch the missed messages from your own backend. Raised only if
-    /// <see cref="Said"/> has a handler.
+    /// Raised with the topic's name when messages may have been missed: the client or a handler was too slow, the room was rejoined
+    /// after a reconnect, or two servers could not reach each other. Delivery has already resumed, so you can fetch the missed messages
+    /// from your own backend. Raised only if <see cref="Said"/> has a handler.
     /// </summary>
     public event Action<string>? MessagesMissed;
 

@@ -142,6 +142,9 @@ public sealed partial class Tracker
     /// <inheritdoc cref="MessageBarrier.TryPassAsync"/>
     internal Task<bool> TryFlushMessagesAsync() => _runtime.Messages.Barrier.TryPassAsync();
 
+    /// <param name="handler">Called when another node's messages arrive again after a possible loss. Must not block or throw.</param>
+    internal void OnMessageGap(Action handler) => _runtime.Messages.GapEnded += handler;
+
     private async Task<MessageSubscription> ListenAsync(
         string topic,
         Action<TopicMessage, ulong>? handle,

@@ -50,6 +50,9 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
     /// <summary>The peers that are not down, but do not respond to this node. The list is replaced, never modified.</summary>
     public IReadOnlyList<NodeId> BrokenLinks { get; private set; } = [];
 
+    /// <summary>How often a peer has resumed sending after it may have dropped messages for this node.</summary>
+    public long Gaps { get; private set; }
+
     private bool HasRoom => _backlogBytes <= options.BacklogBytesMax;
 
     /// <param name="now">The current time. It must never go backwards.</param>
@@ -207,10 +210,19 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
             Forget(former);
         }
 
-        var inbox = _formerInboxes.FirstOrDefault(inbox => inbox.Peer == node) ?? new Inbox(node, options);
+        var inbox = _formerInboxes.FirstOrDefault(inbox => inbox.Peer == node) ?? NewInbox(node);
         _byAddress[node.Address] = new Peer(node, new PeerQueue(node, options, _streams), inbox);
         _peers = [.. _byAddress.Values];
         inbox.RequestIgnoredFrames(effects);
+    }
+
+    // A process can return from a long partition with a higher incarnation.
+    private Inbox NewInbox(NodeId node)
+    {
+        var earlier = _formerInboxes.LastOrDefault(inbox =>
+            inbox.Peer.Address == node.Address && inbox.Peer.Incarnation.ProcessId == node.Incarnation.ProcessId
+        );
+        return new Inbox(node, options) { StreamCount = earlier?.StreamCount ?? 0 };
     }
 
     // Keeps the inbox: the peer may still be alive and return, and then no message may be delivered twice.
@@ -294,7 +306,10 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
                 if (HasRoom)
                     _hadRoomAt = now;
 
+                var streams = peer.Inbox.StreamCount;
                 _backlogBytes += peer.Inbox.Receive(frame, effects);
+                if (streams > 0 && peer.Inbox.StreamCount > streams)
+                    Gaps++;
                 if (peer.Inbox.IsAckDue && HasRoom)
                     peer.Inbox.Acknowledge(effects);
                 break;

@@ -19,6 +19,9 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
 
     public PeerGroups Groups { get; } = new();
 
+    /// <summary>The number of streams that the peer's process has begun, also under earlier incarnations.</summary>
+    public long StreamCount { get; set; }
+
     /// <summary>Whether the inbox owes the peer an acknowledgement.</summary>
     public bool OwesAck { get; private set; }
 
@@ -110,6 +113,7 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
 
     private void BeginStream(ulong stream)
     {
+        StreamCount++;
         _stream = stream;
         _sequence = _acknowledged = 0;
         _hasRequestedResend = false;

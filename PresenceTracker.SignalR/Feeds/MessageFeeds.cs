@@ -41,6 +41,19 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget, PresenceH
         tracker.Background.Observe(nameof(MessageFeeds), feed.EndAsync());
     }
 
+    /// <summary>Notifies the listeners of all topics, because the node cannot know which messages it has missed.</summary>
+    public void ReportPossibleGap()
+    {
+        Feed[] feeds;
+        lock (_feeds)
+            feeds = [.. _feeds.Values];
+        foreach (var feed in feeds)
+        {
+            foreach (var listener in feed.Listeners.All)
+                listener.ReportPossibleGap();
+        }
+    }
+
     private void Deliver(Feed feed, TopicMessage message, ulong id)
     {
         var sender = RevealsSender(message.Name) ? message.Sender : null;

@@ -34,6 +34,12 @@ internal sealed class MessageListener(
             outbox.TrySend(this, message);
     }
 
+    public void ReportPossibleGap()
+    {
+        if (sink.WantsNotices)
+            outbox.ReportGap(this);
+    }
+
     /// <summary>Discards what is queued. The task completes when no write for this listener is in progress any more.</summary>
     public Task EndAsync()
     {
@@ -56,6 +62,9 @@ internal sealed class MessageListener(
 /// <summary>Writes a topic's messages in the wire format of an endpoint. A connection's outbox makes one call at a time.</summary>
 internal interface IMessageSink
 {
+    /// <summary>Whether the client has asked for notices, so that reporting a gap does not end its subscription.</summary>
+    bool WantsNotices => false;
+
     /// <summary>Completes when the connection has room for more.</summary>
     ValueTask SendAsync(SharedMessage message);
 

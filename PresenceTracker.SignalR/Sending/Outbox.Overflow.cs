@@ -147,13 +147,16 @@ internal sealed partial class Outbox
             return;
 
         foreach (var entry in dropped)
-        {
-            if (!entry.Source.HasGap)
-                Append(new OutboxEntry(entry.Source));
-            entry.Source.HasGap = true;
-        }
+            AppendGap(entry.Source);
 
         Discard(Overflow.ReportGap, entry => entry.Payload is not null);
         owner!.OnMessagesDropped(dropped.Count);
+    }
+
+    private void AppendGap(OutboxSource source)
+    {
+        if (!source.HasGap)
+            Append(new OutboxEntry(source));
+        source.HasGap = true;
     }
 }

@@ -71,6 +71,19 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner) : IThre
         return true;
     }
 
+    /// <summary>Queues a gap notice for a source of topic messages, unless one is already waiting.</summary>
+    public void ReportGap(OutboxSource source)
+    {
+        lock (_gate)
+        {
+            if (source.IsEnded || _isClosed)
+                return;
+
+            AppendGap(source);
+            Schedule();
+        }
+    }
+
     /// <summary>Sends a presence payload even if the queue is full. The caller awaits the task before it sends more.</summary>
     /// <returns>Completes when the payload has been written or discarded.</returns>
     public Task SendAsync(OutboxSource source, SharedPayload payload)

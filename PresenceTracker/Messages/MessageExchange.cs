@@ -14,6 +14,7 @@ internal sealed class MessageExchange
     private readonly INodeContext _node;
     private long _mailboxBytes;
     private long _queuedBytes;
+    private long _gaps;
     private volatile bool _hasPeers;
     private volatile bool _hasJoined;
     private volatile IReadOnlyList<NodeId> _brokenLinks = [];
@@ -25,6 +26,9 @@ internal sealed class MessageExchange
         Groups = new LocalGroups(this);
         Barrier = new MessageBarrier(this);
     }
+
+    /// <summary>Raised by the delivery actor when <see cref="DeliveryCore.Gaps"/> has increased.</summary>
+    public event Action? GapEnded;
 
     public static DeliveryOptions Options { get; } = new();
 
@@ -110,6 +114,11 @@ internal sealed class MessageExchange
         Interlocked.Exchange(ref _queuedBytes, core.QueuedBytes);
         _hasPeers = core.HasPeers;
         _brokenLinks = core.BrokenLinks;
+        if (_gaps == core.Gaps)
+            return;
+
+        _gaps = core.Gaps;
+        GapEnded?.Invoke();
     }
 
     /// <summary>Delivers a message to this node's subscribers, and counts the copies dropped because of full queues.</summary>

@@ -82,6 +82,8 @@ internal sealed class DeliveryWorld
 
     public IEnumerable<NodeId> BrokenLinksOf(int node) => _nodes[node].Delivery.Core.BrokenLinks;
 
+    public long GapsOf(int node) => _nodes[node].Delivery.Core.Gaps;
+
     public void CheckLink(int node, int peer) => _nodes[node].Deliver(new DeliveryInput.CheckLink(Nodes[peer]));
 
     /// <returns>A number that stays in <see cref="Waiting"/> until the drain has ended.</returns>

@@ -37,6 +37,39 @@ public sealed class DrainAndBrokenLinkTests
         Assert.Equal(1, world.Arrived[0, 1]);
     }
 
+    [Theory]
+    [InlineData(2, 0)]
+    [InlineData(10, 1)]
+    public void The_receiver_counts_a_gap_only_if_the_sender_has_given_up(int partitionSeconds, int gaps)
+    {
+        var world = new DeliveryWorld(count: 3, seed: 1);
+        world.ConnectAll();
+        world.Run();
+        world.Partition(0, 1);
+        world.Send(from: 0, bytes: 100);
+        world.Run(TimeSpan.FromSeconds(partitionSeconds));
+        world.Heal();
+        world.Run();
+
+        Assert.Equal(gaps, world.Dropped);
+        Assert.Equal([0, gaps, 0], Enumerable.Range(0, 3).Select(world.GapsOf));
+    }
+
+    [Theory]
+    [InlineData(7u, 1)]
+    [InlineData(8u, 0)]
+    public void A_new_incarnation_is_a_gap_only_if_its_process_has_sent_before(uint process, int gaps)
+    {
+        var core = new DeliveryCore(new DeliveryOptions());
+        foreach (var peer in new NodeId[] { new("peer:1", new Incarnation(1, 7)), new("peer:1", new Incarnation(2, process)) })
+        {
+            core.Handle(new DeliveryInput.PeerUp(peer), default, []);
+            core.Handle(new DeliveryInput.MessageReceived(peer, new DeliveryMessage.Frame(1, 1, [])), default, []);
+        }
+
+        Assert.Equal(gaps, core.Gaps);
+    }
+
     [Fact]
     public void A_suspected_or_down_peer_is_not_reported_as_a_broken_link()
     {
