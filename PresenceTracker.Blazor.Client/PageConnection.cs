@@ -19,6 +19,8 @@ internal sealed class PageConnection(Func<PresenceHubClient> createClient) : IAs
         {
             _client = createClient();
             _client.Start();
+            if (OperatingSystem.IsBrowser())
+                BrowserEvents.Resumed += _client.ConnectNow;
         }
 
         _useCount++;
@@ -61,6 +63,8 @@ internal sealed class PageConnection(Func<PresenceHubClient> createClient) : IAs
     {
         var client = _client;
         _client = null;
+        if (client is not null && OperatingSystem.IsBrowser())
+            BrowserEvents.Resumed -= client.ConnectNow;
         return client?.DisposeAsync() ?? default;
     }
 }

@@ -47,6 +47,8 @@ public sealed class AutoModeTests(PackageFolder packages, Chromium chromium) : I
             null,
             new() { Timeout = 120_000 }
         );
+        var sent = new ConcurrentQueue<string>();
+        ann.WebSocket += (_, socket) => socket.FrameSent += (_, frame) => sent.Enqueue(frame.Text ?? "");
         await ann.ReloadAsync();
         await Expect(ann.Locator("#mode")).ToHaveTextAsync("WebAssembly", new() { Timeout = 120_000 });
         await Expect(ann.Locator("li")).ToHaveTextAsync(["ann is here", "bob is here"]);
@@ -58,6 +60,12 @@ public sealed class AutoModeTests(PackageFolder packages, Chromium chromium) : I
             await Expect(page.Locator("aside p")).ToHaveTextAsync(["bob is available", "2 online: ann, bob", "lobby (2)", "support (0)"]);
             await Expect(page.Locator("#blazor-error-ui")).ToBeHiddenAsync();
         }
+
+        sent.Clear();
+        await ann.EvaluateAsync("document.dispatchEvent(new Event('visibilitychange', { bubbles: true }))");
+        await Eventually.HoldsAsync("the visible page to check its connection", TimeSpan.FromSeconds(20), () =>
+            Task.FromResult(sent.Any(frame => frame.Contains("presence.probe", StringComparison.Ordinal)) ? null : string.Concat(sent))
+        );
 
         await ann.CloseAsync(new() { RunBeforeUnload = true });
         await Expect(bob.Locator("li")).ToHaveTextAsync(["bob is busy"]);
