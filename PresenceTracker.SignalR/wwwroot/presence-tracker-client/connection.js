@@ -7,6 +7,8 @@ import { hasPendingCalls } from "./signalr.js";
 // The backoff resets after a connection has lasted this long, so a server that closes every connection causes no tight loop. With a longer
 // time, a quick rolling restart would keep clients away for longer than the leave grace.
 const STABLE_AFTER_MS = 1000;
+// A busy server can take seconds to reject a connection.
+const REJECTION_MS_MAX = 15_000;
 // SignalR needs 30 seconds to detect a dead connection. Our check gets more time if it may have to wait behind earlier calls.
 const CHECK_TIMEOUT_MS = 4000;
 const BUSY_CHECK_TIMEOUT_MS = 10_000;
@@ -274,8 +276,11 @@ export class Connection {
         this.closeOther();
         const { signal } = (this.#phase = new AbortController());
         if (session) {
-            if (performance.now() - session.startedAt > STABLE_AFTER_MS) {
+            const lasted = performance.now() - session.startedAt;
+            if (lasted > (session.hasAcceptedCall ? STABLE_AFTER_MS : REJECTION_MS_MAX)) {
                 this.#signedOut = undefined;
+            }
+            if (lasted > STABLE_AFTER_MS) {
                 this.#attempt = 0;
             }
             this.#observer.sessionEnded();

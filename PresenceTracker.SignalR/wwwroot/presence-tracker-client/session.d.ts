@@ -11,6 +11,7 @@ export declare class Session {
     readonly ended: AbortSignal;
     /** Whether the hub has accepted `EnablePresenceNotices`. Servers before 0.3 and hubs that only offer some of our methods do not. */
     isStandardHub: boolean;
+    hasAcceptedCall: boolean;
     readonly hub: HubConnection;
     /** Called when the last pending call has its reply. */
     onIdle: () => void;

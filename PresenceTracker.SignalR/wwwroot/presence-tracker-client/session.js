@@ -17,6 +17,7 @@ export class Session {
     ended;
     /** Whether the hub has accepted `EnablePresenceNotices`. Servers before 0.3 and hubs that only offer some of our methods do not. */
     isStandardHub = false;
+    hasAcceptedCall = false;
     hub;
     /** Called when the last pending call has its reply. */
     onIdle = () => { };
@@ -55,7 +56,9 @@ export class Session {
             throw new ConnectionLostError("The client is not connected.");
         }
         try {
-            return await this.#send(method, args);
+            const result = await this.#send(method, args);
+            this.hasAcceptedCall = true;
+            return result;
         }
         catch (error) {
             if (!this.ended.aborted) {

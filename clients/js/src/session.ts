@@ -27,6 +27,7 @@ export class Session {
 
   /** Whether the hub has accepted `EnablePresenceNotices`. Servers before 0.3 and hubs that only offer some of our methods do not. */
   isStandardHub = false;
+  hasAcceptedCall = false;
   readonly hub: HubConnection;
 
   /** Called when the last pending call has its reply. */
@@ -74,7 +75,9 @@ export class Session {
     }
 
     try {
-      return await this.#send<T>(method, args);
+      const result = await this.#send<T>(method, args);
+      this.hasAcceptedCall = true;
+      return result;
     } catch (error) {
       if (!this.ended.aborted) {
         const refusal = RefusedError.from(error);

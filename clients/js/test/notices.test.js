@@ -122,6 +122,26 @@ test("after a sign-out, rejected connection attempts still report Unauthenticate
   assert.equal(client.error, undefined);
 });
 
+for (const [isAccepted, code] of [[false, "Unauthenticated"], [true, undefined]]) {
+  test(`a sign-out is ${isAccepted ? "forgotten after an accepted" : "remembered after a slowly rejected"} reconnect`, async t => {
+    const { hub, client } = await joined(t);
+    hub.send("presence_closing", { code: "Unauthenticated", reason: "The user has signed out." });
+    hub.break();
+    const rejoin = await hub.call();
+    if (isAccepted) {
+      rejoin.answer("ref");
+      await new Promise(resolve => setImmediate(resolve));
+    }
+
+    const later = performance.now() + 5000;
+    t.mock.method(performance, "now", () => later);
+    const disconnected = next(client, "onDisconnected");
+    hub.break();
+
+    assert.equal((await disconnected).code, code);
+  });
+}
+
 test("the code with which the server closes reaches onDisconnected, for that connection only", async t => {
   const { hub, client } = await joined(t);
   const codes = [];
