@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using PresenceTracker.Benchmarks.Hubs;
 using PresenceTracker.SignalR.Access;
 
 namespace PresenceTracker.Benchmarks.Deployments;
@@ -10,7 +11,6 @@ namespace PresenceTracker.Benchmarks.Deployments;
 internal static class DeployedApplication
 {
     public const string Name = "deployed-application";
-    public const int AuthorizerMilliseconds = 50;
 
     /// <summary>Applies the settings of the deployment guide, except ReadyToRun.</summary>
     public static void ApplyRuntimeSettings(ProcessStartInfo start)
@@ -40,30 +40,5 @@ internal static class DeployedApplication
         app.MapHealthChecks("/health/ready");
         app.MapPost("/api/topics/{topic}/messages", (string topic, string name, Tracker tracker) => tracker.PublishAsync(topic, name, 0));
         await app.RunAsync();
-    }
-
-    internal sealed class SlowAuthorizer : IPresenceAuthorizer
-    {
-        public ValueTask<PresenceAccess> MayJoinAsync(
-            PresenceCaller caller,
-            string topic,
-            string key,
-            CancellationToken cancellationToken
-        ) => QueryAsync(cancellationToken);
-
-        public ValueTask<PresenceAccess> MayListAsync(PresenceCaller caller, string topic, CancellationToken cancellationToken) =>
-            QueryAsync(cancellationToken);
-
-        public ValueTask<PresenceAccess> MayWatchAsync(
-            PresenceCaller caller,
-            IReadOnlyCollection<string> keys,
-            CancellationToken cancellationToken
-        ) => QueryAsync(cancellationToken);
-
-        private static async ValueTask<PresenceAccess> QueryAsync(CancellationToken cancellationToken)
-        {
-            await Task.Delay(AuthorizerMilliseconds, cancellationToken);
-            return PresenceAccess.Allowed;
-        }
     }
 }

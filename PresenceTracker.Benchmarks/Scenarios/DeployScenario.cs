@@ -1,4 +1,5 @@
 using PresenceTracker.Benchmarks.Deployments;
+using PresenceTracker.Benchmarks.Hubs;
 
 namespace PresenceTracker.Benchmarks.Scenarios;
 
@@ -18,7 +19,7 @@ internal sealed class DeployScenario(bool isApplication, int clients, int server
     public override string Method =>
         isApplication
             ? "As above, but without webhooks, and the servers are an ASP.NET Core application whose authorizer takes "
-                + $"{DeployedApplication.AuthorizerMilliseconds} ms. It has the "
+                + $"{SlowAuthorizer.QueryMilliseconds} ms. It has the "
                 + "[recommended settings](../operations/deployment.md#publish-your-application), except ReadyToRun."
             : $"Three Hosts with default options and a webhook serve clients that are each in {Crowd.RoomsPerClient} rooms of "
                 + $"{Crowd.RoomSize}. One member of each room is our .NET client, which reports who goes offline. The others are minimal "

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.SignalR.Client;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using PresenceTracker.Protocol.Presences;
+using PresenceTracker.Benchmarks.Hubs;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Client;
 
@@ -13,7 +13,6 @@ namespace PresenceTracker.Benchmarks.Scenarios;
 internal sealed class ManyRoomsScenario : Scenario
 {
     private const int Rooms = 50;
-    private const int QueryMilliseconds = 50;
     private const int Runs = 5;
 
     public override string Name => "many-rooms";
@@ -22,7 +21,8 @@ internal sealed class ManyRoomsScenario : Scenario
 
     public override string Method =>
         $"The .NET client connects and joins {Rooms} rooms at once, until it has every list. `MayJoinAsync` and `MayShowAsync` each take "
-        + $"{QueryMilliseconds} ms. The result is the median of {Runs} runs. For comparison, a plain SignalR client sends the same joins "
+        + $"{SlowAuthorizer.QueryMilliseconds} ms. The result is the median of {Runs} runs. "
+        + "For comparison, a plain SignalR client sends the same joins "
         + "without enabling concurrent calls. The server and the clients share one process.";
 
     private static IEnumerable<string> Topics => Enumerable.Range(0, Rooms).Select(room => $"room:{room}");
@@ -63,38 +63,5 @@ internal sealed class ManyRoomsScenario : Scenario
         await connection.StartAsync();
         await Task.WhenAll(Topics.Select(topic => connection.InvokeCoreAsync("Join", [topic, "plain", null])));
         return watch.Elapsed.TotalSeconds;
-    }
-
-    private sealed class SlowAuthorizer : IPresenceAuthorizer
-    {
-        public ValueTask<PresenceAccess> MayJoinAsync(
-            PresenceCaller caller,
-            string topic,
-            string key,
-            CancellationToken cancellationToken
-        ) => QueryAsync(cancellationToken);
-
-        public ValueTask<PresenceAccess> MayShowAsync(
-            PresenceCaller caller,
-            string topic,
-            string key,
-            Meta meta,
-            CancellationToken cancellationToken
-        ) => QueryAsync(cancellationToken);
-
-        public ValueTask<PresenceAccess> MayListAsync(PresenceCaller caller, string topic, CancellationToken cancellationToken) =>
-            QueryAsync(cancellationToken);
-
-        public ValueTask<PresenceAccess> MayWatchAsync(
-            PresenceCaller caller,
-            IReadOnlyCollection<string> keys,
-            CancellationToken cancellationToken
-        ) => QueryAsync(cancellationToken);
-
-        private static async ValueTask<PresenceAccess> QueryAsync(CancellationToken cancellationToken)
-        {
-            await Task.Delay(QueryMilliseconds, cancellationToken);
-            return PresenceAccess.Allowed;
-        }
     }
 }
