@@ -4,6 +4,8 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_SKIP_FIRST_TIME_EXPERIENCE=1
+# The compiler and the tools spend much of their time in the JIT too. See PresenceTracker.Tests/Suites/Default.runsettings.
+export DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=2000 DOTNET_EnableWriteXorExecute=0
 # Build servers would outlive this script and keep its output open. The compiler server stays until the end, because tests build programs.
 export MSBUILDDISABLENODEREUSE=1
 trap 'dotnet build-server shutdown --vbcscompiler >/dev/null 2>&1 || true' EXIT

@@ -11,7 +11,9 @@ internal sealed class DeployedServer : IDisposable
         var addresses = string.Join(',', seeds.Select(seed => $"127.0.0.1:{seed.NodePort}"));
         string[] seedArguments = addresses.Length == 0 ? [] : ["--seeds", addresses];
         var start = DotnetCommand.Of([.. command, "--urls", Url, "--node-port", $"{NodePort}", .. seedArguments], core: null);
-        foreach (var variable in LoadProcess.RuntimeSettings.Keys)
+
+        // A server must warm up as in production, also when a test runs the benchmark.
+        foreach (var variable in LoadProcess.RuntimeSettings.Keys.Append("DOTNET_TC_CallCountThreshold"))
             start.Environment.Remove(variable);
         if (command.Contains(DeployedApplication.Name))
             DeployedApplication.ApplyRuntimeSettings(start);

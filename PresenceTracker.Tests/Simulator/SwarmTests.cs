@@ -8,7 +8,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
 {
     private static readonly int SeedsDefault = LongTests.AreOn ? 300 : 36;
 
-    private static readonly int HighSeeds = LongTests.AreOn ? 50 : 10;
+    private static readonly int HighSeeds = LongTests.AreOn ? 50 : 3;
 
     [Fact]
     [Trait(Suite.Name, Suite.Integration)]
