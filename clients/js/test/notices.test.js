@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Presence, PresenceClient } from "../dist/index.js";
 import { FakeHub } from "./support/fake-hub.js";
+import { settled } from "./support/settled.js";
 
 /** A client that has joined "room" and listens to its messages. */
 async function joined(t) {
@@ -130,7 +131,7 @@ for (const [isAccepted, code] of [[false, "Unauthenticated"], [true, undefined]]
     const rejoin = await hub.call();
     if (isAccepted) {
       rejoin.answer("ref");
-      await new Promise(resolve => setImmediate(resolve));
+      await settled();
     }
 
     const later = performance.now() + 5000;

@@ -4,6 +4,7 @@ import { HttpTransportType, HubConnectionBuilder, LogLevel } from "@microsoft/si
 import { Presence, PresenceClient, RefusedError } from "../dist/index.js";
 import { ClosingSocket } from "./support/closing-socket.js";
 import { FakeHub } from "./support/fake-hub.js";
+import { settled } from "./support/settled.js";
 
 const entry = (...refs) => ({ metas: refs.map(ref => ({ phx_ref: ref })) });
 
@@ -464,7 +465,7 @@ test("a stop before there was a connection ends the attempts", async t => {
   await failed;
   await client.stop();
   t.mock.timers.tick(60_000);
-  await new Promise(resolve => setImmediate(resolve));
+  await settled();
   assert.equal(hub.starts, 1);
 });
 
@@ -512,27 +513,27 @@ test("a connection that carries nothing any more is made anew when the machine i
   const { hub, client } = await started();
 
   page.dispatchEvent(new Event("online"));
-  await new Promise(resolve => setImmediate(resolve));
+  await settled();
   t.mock.timers.tick(10_000);
   assert.equal(hub.state, "Connected");
 
   hub.isDead = true;
   page.dispatchEvent(new Event("online"));
   t.mock.timers.tick(10_000);
-  await new Promise(resolve => setImmediate(resolve));
+  await settled();
   assert.equal(hub.state, "Disconnected");
   client.connectNow();
-  await new Promise(resolve => setImmediate(resolve));
+  await settled();
   assert.deepEqual([hub.state, hub.starts], ["Connected", 2]);
 
   // A page that stops the client when it is left, and starts it when it is back.
   page.dispatchEvent(new Event("pagehide"));
   await client.stop();
   client.start();
-  await new Promise(resolve => setImmediate(resolve));
+  await settled();
   hub.break();
   t.mock.timers.tick(500);
-  await new Promise(resolve => setImmediate(resolve));
+  await settled();
   assert.deepEqual([hub.state, hub.starts], ["Connected", 4]);
   await client.stop();
 });
@@ -584,7 +585,7 @@ test("who is let in and thrown out at once waits longer each time, and who could
     let waited = 0;
     for (; hub.starts === starts; waited += 250) {
       t.mock.timers.tick(250);
-      await new Promise(resolve => setImmediate(resolve));
+      await settled();
     }
 
     waits.push(waited);
@@ -605,7 +606,7 @@ test("a stop ends what is joined and what is asked, and no attempt follows", asy
   await assert.rejects(update, /stopped/);
   assert.deepEqual([presence.list(), taken()], [[], []]);
   t.mock.timers.tick(60_000);
-  await new Promise(resolve => setImmediate(resolve));
+  await settled();
   assert.equal(hub.starts, 1);
 
   t.mock.timers.reset();

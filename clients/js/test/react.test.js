@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setImmediate as settled } from "node:timers/promises";
 import { createElement } from "react";
 import { renderToString } from "react-dom/server";
 import { PresenceClient } from "../dist/index.js";
@@ -8,6 +7,7 @@ import { PresenceStore } from "../dist/presence-store.js";
 import { PresenceProvider, useIdle, usePresence, usePresenceCounts, usePresenceKeys, usePresencePage, useTyping } from "../dist/react.js";
 import { FakeHub } from "./support/fake-hub.js";
 import { App } from "./support/react-app.js";
+import { settled } from "./support/settled.js";
 
 const entry = ref => ({ metas: [{ phx_ref: ref }] });
 const request = (fields = {}) => ({ topic: "room", mode: "join", ...fields });
