@@ -44,6 +44,7 @@ public sealed class RandomFaultsTests(ITestOutputHelper output)
         output.WriteLine(replay);
         var network = new ProxyNetwork();
         await using var cluster = await HostCluster.StartAsync(Hosts, network);
+        await WarmUpAsync(cluster);
         var (history, clock) = (new History(), Stopwatch.StartNew());
         List<string> violations = [];
         TimeSpan? convergence = null;
@@ -88,6 +89,23 @@ public sealed class RandomFaultsTests(ITestOutputHelper output)
         }
 
         Assert.NotEmpty(history.Lists);
+    }
+
+    /// <summary>Five new Hosts on two cores take seconds to compile the code for a change, which is longer than the rules allow.</summary>
+    private static async Task WarmUpAsync(HostCluster cluster)
+    {
+        const string Topic = "warm-up";
+        foreach (var (index, host) in cluster.Hosts.Index())
+        {
+            await using var events = await EventStream.OpenAsync(host.Url, Topic);
+            await host.PutAsync(Topic, $"{index}", lease: "10m");
+            await HostCluster.WaitForKeysAsync(cluster.Hosts, Topic, $"{index}");
+
+            var next = cluster.Hosts[(index + 1) % Hosts];
+            await next.PutAsync(Topic, $"{index}", lease: "10m", meta: """{"n":1}""");
+            await next.DeleteAsync(Topic, $"{index}");
+            await HostCluster.WaitForKeysAsync(cluster.Hosts, Topic);
+        }
     }
 
     /// <summary>Reports a run in which too little was checked to prove anything.</summary>
