@@ -40,7 +40,7 @@ public sealed class DrainEndpointTests : WebServerTest
         await Expect.UntilAsync(() => gate.Count == 1, "only the client that can move to stay connected");
 
         // A write to the room follows any leave that the closed connections have caused.
-        await stopping.Tracker.UntrackAsync(Room, "nobody", Owner.Connection("nobody"));
+        await stopping.Tracker.UntrackAsync(Room, "absent", Owner.Connection("absent"));
         await _time.AdvanceAsync(seconds: 2);
         Assert.Equal(Users, stopping.Tracker.List(Room).Keys.Order());
         Assert.Equal("Draining: 0 of 6 connections are done, and 6 are moving", (await _log.NextAsync()).Text);
