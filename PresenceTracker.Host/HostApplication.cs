@@ -52,6 +52,7 @@ internal static partial class HostApplication
             // Without an API key, anyone can write. With user tokens that must not happen, so use a random key that no client knows.
             api.ApiKey = settings.ApiKey ?? (settings.Tokens is null ? null : RandomNumberGenerator.GetHexString(64));
             api.HasOpenAdminPage = api.ApiKey is null;
+            api.AllowSearch = true;
             api.PreviousApiKey = settings.PreviousApiKey;
             api.EventStreamsMax = settings.EventStreamsMax;
         });

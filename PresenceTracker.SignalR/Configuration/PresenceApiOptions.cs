@@ -21,6 +21,12 @@ public sealed class PresenceApiOptions
     /// </summary>
     public int EventStreamsMax { get; set; } = 16_384;
 
+    /// <summary>
+    /// Whether a topic's list accepts the parameter <c>prefix</c>. A search can select any user, so middleware that limits <c>offset</c>
+    /// must check <c>prefix</c> too. Default: false.
+    /// </summary>
+    public bool AllowSearch { get; set; }
+
     /// <summary>Set by a standalone server without credentials, on which every caller is an operator.</summary>
     internal bool HasOpenAdminPage { get; set; }
 }

@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http.HttpResults;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.Extensions.Options;
 using PresenceTracker.SignalR.Sessions.Inspection;
 
 namespace PresenceTracker.SignalR.Http;
@@ -19,18 +18,8 @@ internal static class ConnectionEndpoints
             .WithMetadata(OverridableRoutes.Metadata)
             .WithSummary("Lists the connections, bans and last rejections of a user ID or key, from all nodes.");
 
-    private static async Task<Ok<UserReport>> InspectAsync(
-        string? key,
-        Tracker tracker,
-        UserInspector inspector,
-        IOptions<PresenceApiOptions> options,
-        HttpContext context
-    )
+    private static async Task<Ok<UserReport>> InspectAsync(string? key, Tracker tracker, UserInspector inspector, HttpContext context)
     {
-        // An application without an API key may guard the older routes one by one, so this one is not open like them.
-        if (!HttpAccess.IsAdminPage(context) && options.Value is { ApiKey: null, HasOpenAdminPage: false })
-            throw new PresenceRefusedException("Inspecting a user requires an API key. Set the option ApiKey, or use the admin page.");
-
         tracker.Settings.CheckKey(key ?? "");
         var (found, unanswered) = await inspector.InspectAsync(key!, context.RequestAborted);
 

@@ -10,8 +10,10 @@ internal readonly record struct ListParameters(string[]? Keys, string? Offset, s
 {
     /// <returns>Null if the request is for the whole list.</returns>
     /// <exception cref="PresenceException">The parameters are invalid or exceed a limit.</exception>
-    public ViewQuery? ToQuery(string topic, PresenceHubOptions options, PresenceSettings settings)
+    public ViewQuery? ToQuery(string topic, PresenceHubOptions options, PresenceApiOptions api, PresenceSettings settings)
     {
+        if (!api.AllowSearch && !string.IsNullOrEmpty(Prefix))
+            throw Refusal.Invalid("The parameter prefix requires the option PresenceApiOptions.AllowSearch.").ToException();
         if (Limit is null && (Prefix ?? Group) is not null)
             throw Refusal.Invalid("The parameters prefix and group require the parameter limit.").ToException();
 

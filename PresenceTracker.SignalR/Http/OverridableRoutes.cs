@@ -24,14 +24,15 @@ internal sealed class OverridableRoutes : MatcherPolicy, IEndpointSelectorPolicy
             if (!candidates.IsValidCandidate(ours) || !IsOverridable(candidates[ours].Endpoint))
                 continue;
 
-            if (
-                Enumerable
-                    .Range(0, candidates.Count)
-                    .Any(other => candidates.IsValidCandidate(other) && IsAsSpecific(candidates[other].Endpoint, candidates[ours].Endpoint))
-            )
-            {
+            // A request that we would only reject also goes to a less specific route, as it did before ours existed.
+            var own = candidates[ours].Endpoint;
+            var yieldsToAny = BackendOnlyRoutes.Rejects(own, httpContext);
+            var others = Enumerable
+                .Range(0, candidates.Count)
+                .Where(candidates.IsValidCandidate)
+                .Select(other => candidates[other].Endpoint);
+            if (others.Any(other => !IsOverridable(other) && (yieldsToAny || IsAsSpecific(other, own))))
                 candidates.SetValidity(ours, false);
-            }
         }
 
         return Task.CompletedTask;
@@ -43,11 +44,7 @@ internal sealed class OverridableRoutes : MatcherPolicy, IEndpointSelectorPolicy
     /// </summary>
     private static bool IsAsSpecific(Endpoint other, Endpoint ours)
     {
-        if (
-            IsOverridable(other)
-            || other is not RouteEndpoint { RoutePattern: var theirs }
-            || ours is not RouteEndpoint { RoutePattern: var own }
-        )
+        if (other is not RouteEndpoint { RoutePattern: var theirs } || ours is not RouteEndpoint { RoutePattern: var own })
             return false;
 
         // InboundPrecedence has one digit per segment, the first before the decimal point: from 1 for a literal to 5 for a catch-all.

@@ -46,8 +46,10 @@ public static class PresenceApiEndpoints
         withKey.MapBulk();
         withKey.MapOperators();
         withKey.MapBans();
-        withKey.MapUserConnections();
-        withKey.MapForgetLastSeen();
+
+        var backendOnly = BackendOnlyRoutes.AddTo(withKey);
+        backendOnly.MapUserConnections();
+        backendOnly.MapForgetLastSeen();
         return group;
     }
 

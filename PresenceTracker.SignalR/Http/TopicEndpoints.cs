@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http.HttpResults;
 using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.Options;
 using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Phoenix;
@@ -46,12 +47,13 @@ internal static class TopicEndpoints
         [Description("Lists only keys whose sort field starts with this text, ignoring case and accents. Requires limit.")] string? prefix,
         [Description("Lists only keys whose group field has this value. Requires limit.")] string? group,
         TopicFeeds feeds,
+        IOptions<PresenceApiOptions> api,
         HttpAccess access,
         HttpContext context
     )
     {
         var (name, extras) = (NameOf(topic, tracker), ExtrasOf(nodes, since));
-        var query = new ListParameters(keys, offset, limit, prefix, group).ToQuery(name, feeds.Options, tracker.Settings);
+        var query = new ListParameters(keys, offset, limit, prefix, group).ToQuery(name, feeds.Options, api.Value, tracker.Settings);
         var hidden = await access.ReadTopicAsync(context, name, query);
         if (query is not null)
             return await ListViewAsync(feeds.Resolve(query), hidden, extras, feeds, context);

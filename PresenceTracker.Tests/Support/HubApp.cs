@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Enrichment;
 using PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.SignalR.Sessions;
 
@@ -79,6 +80,10 @@ internal sealed class HubApp : WebServer
                     Time = time,
                 };
             });
+
+    /// <summary>Pass this method as <c>add</c>.</summary>
+    public static void AllowHttpSearch(IServiceCollection services) =>
+        services.Configure<PresenceApiOptions>(api => api.AllowSearch = true);
 
     /// <summary>Authenticates each request as the user in its <c>user</c> query parameter. Pass this method as <c>map</c>.</summary>
     public static void SignInByQuery(WebApplication app) =>

@@ -68,11 +68,17 @@ public sealed class HiddenUserHistoryTests : WebServerTest
         var authorizer = new HidingAuthorizer();
         Conceal(authorizer, absence);
         var app = DisposeAfterTest(
-            await HubApp.StartAsync(Settings, authorizer: authorizer, map: HubApp.SignInByQuery, configure: options =>
-            {
-                (options.SortBy, options.GroupBy) = ("name", "role");
-                (options.CountInterval, options.UpdateInterval) = (TimeSpan.FromMilliseconds(10), TimeSpan.Zero);
-            })
+            await HubApp.StartAsync(
+                Settings,
+                authorizer: authorizer,
+                add: HubApp.AllowHttpSearch,
+                map: HubApp.SignInByQuery,
+                configure: options =>
+                {
+                    (options.SortBy, options.GroupBy) = ("name", "role");
+                    (options.CountInterval, options.UpdateInterval) = (TimeSpan.FromMilliseconds(10), TimeSpan.Zero);
+                }
+            )
         );
         var user = DisposeAfterTest(await HubViewClient.ConnectAsync(app, Hidden)).Connection;
         var viewer = DisposeAfterTest(await HubViewClient.ConnectAsync(app, Viewer.UserId));

@@ -29,6 +29,29 @@ public sealed class ApiAccessTests
         Assert.Contains("\"presences\"", await app.Http.GetStringAsync("/api/presences?key=ann"), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("GET", "/api/connections?key=ann", HttpStatusCode.OK)]
+    [InlineData("DELETE", "/api/last-seen?key=ann", HttpStatusCode.NoContent)]
+    public async Task A_new_route_serves_only_requests_with_the_API_key(string method, string path, HttpStatusCode success)
+    {
+        await using var keyless = await HubApp.StartAsync();
+        await using var proxy = await HubApp.StartAsync(
+            add: services => services.Configure<PresenceApiOptions>(api => api.ApiKey = Key),
+            map: app => app.Map("/api/{**rest}", () => Results.Accepted())
+        );
+
+        Assert.Equal(HttpStatusCode.Forbidden, await StatusAsync(keyless, Key));
+        Assert.Equal(HttpStatusCode.Accepted, await StatusAsync(proxy, "user-token"));
+        Assert.Equal(success, await StatusAsync(proxy, Key));
+
+        async Task<HttpStatusCode> StatusAsync(HubApp app, string token)
+        {
+            using var request = new HttpRequestMessage(new(method), path) { Headers = { Authorization = new("Bearer", token) } };
+            using var response = await app.Http.SendAsync(request);
+            return response.StatusCode;
+        }
+    }
+
     [Fact]
     public async Task The_authorizer_controls_reads_unless_the_request_has_the_API_key()
     {

@@ -35,10 +35,26 @@ public sealed class HttpViewTests : ViewTest
         Assert.Empty(await app.GetAsync(PathWith("keys=")));
     }
 
+    /// <summary>Middleware that was written for 0.4 can limit the offset, but does not know the prefix.</summary>
+    [Fact]
+    public async Task A_search_is_rejected_until_the_application_allows_it()
+    {
+        var unchanged = await StartAsync(options => options.SortBy = "name");
+        var searchable = await StartAsync(options => options.SortBy = "name", add: HubApp.AllowHttpSearch);
+        foreach (var name in (string[])["ann", "zoe"])
+            await searchable.Tracker.TrackAsync(Room, name, Device, new { name });
+        var search = PathWith("offset=0&limit=1&prefix=z");
+
+        var problem = await Problem.AssertAsync(await unchanged.Http.GetAsync(search), HttpStatusCode.BadRequest);
+
+        Assert.Contains("AllowSearch", $"{problem["detail"]}", StringComparison.Ordinal);
+        Assert.Equal("zoe", Assert.Single(await searchable.GetAsync(search)).Key);
+    }
+
     [Fact]
     public async Task Invalid_parameters_are_rejected_with_a_code()
     {
-        var app = await StartAsync(options => options.KeysMax = 2);
+        var app = await StartAsync(options => options.KeysMax = 2, add: HubApp.AllowHttpSearch);
 
         foreach (var query in (string[])["offset=1", "limit=ten", "limit=0", "offset=-1&limit=1", "keys=ann&limit=1"])
             Assert.Equal("InvalidRequest", await CodeOfAsync(query));

@@ -1,0 +1,34 @@
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+
+namespace PresenceTracker.SignalR.Http;
+
+/// <summary>
+/// The group for routes that were added after 0.4. An application without an API key may guard the older routes one by one, so these are
+/// not open like them.
+/// </summary>
+internal static class BackendOnlyRoutes
+{
+    private static readonly object Metadata = new();
+
+    public static RouteGroupBuilder AddTo(IEndpointRouteBuilder api) =>
+        api.MapGroup("")
+            .WithMetadata(Metadata)
+            .AddEndpointFilter(
+                (call, next) =>
+                    IsBackend(call.HttpContext)
+                        ? next(call)
+                        : throw new PresenceRefusedException("This route requires an API key. Set the option PresenceApiOptions.ApiKey.")
+            );
+
+    /// <summary>Whether the endpoint is in this group, and would reject the request.</summary>
+    public static bool Rejects(Endpoint endpoint, HttpContext context) => endpoint.Metadata.Contains(Metadata) && !IsBackend(context);
+
+    private static bool IsBackend(HttpContext context)
+    {
+        var options = context.RequestServices.GetRequiredService<IOptions<PresenceApiOptions>>().Value;
+        return options.HasOpenAdminPage || ApiKey.IsInHeader(context.Request, options);
+    }
+}
