@@ -10,7 +10,8 @@ WORKDIR /app
 COPY --from=build /app .
 COPY config config
 
-# Listen on all interfaces. This is a file, not ENV, so that the empty variables that Docker Compose passes do not override it.
+# Listen on all interfaces, and finish the drain before docker stop kills the process after 10 s.
+# This is a file, not ENV, so that the empty variables that Docker Compose passes do not override it.
 COPY packaging/container.json .
 
 # The node starts only with PRESENCE_API_KEY or PRESENCE_INSECURE=true, and needs PRESENCE_NODE_PUBLIC_HOST, its address for other nodes.

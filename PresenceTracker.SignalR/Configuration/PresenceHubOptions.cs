@@ -211,7 +211,10 @@ public sealed class PresenceHubOptions
     /// The longest time that a stopping node takes to move its clients to other nodes. Less than a day; zero closes all connections at
     /// once. Default: null, for 5 s, which fits into the 10 s of <c>docker stop</c>. Set 20 s if your platform allows 30 s.
     /// </summary>
-    /// <remarks>The drain always leaves 6 s of <c>HostOptions.ShutdownTimeout</c> for the rest of the shutdown.</remarks>
+    /// <remarks>
+    /// The drain always leaves 6 s of <c>HostOptions.ShutdownTimeout</c> for the rest of the shutdown. If you set this option, a draining
+    /// node stops listening on all ports if the load balancer keeps sending it clients.
+    /// </remarks>
     public TimeSpan? DrainTimeout { get; set; }
 
     /// <summary>Whether the program stops its host only after the drain, so that the shutdown timeout does not limit it.</summary>

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Connections;
 
@@ -17,11 +18,20 @@ internal sealed partial class ListenerFactory : IConnectionListenerFactory, ICon
     private readonly SocketTransportFactory _sockets;
     private readonly ConcurrentQueue<IConnectionListener> _listeners = new();
 
-    public ListenerFactory(IOptions<SocketTransportOptions> options, ILoggerFactory loggers, ConnectionGate gate)
+    public ListenerFactory(
+        IOptions<SocketTransportOptions> options,
+        IOptions<PresenceHubOptions> hub,
+        ILoggerFactory loggers,
+        ConnectionGate gate
+    )
     {
         _sockets = new(options, loggers);
         gate.Misrouted += () =>
         {
+            // An application that has not configured a drain may serve its own routes for a while after SIGTERM.
+            if (hub.Value is { DrainsBeforeHostStops: false, DrainTimeout: null })
+                return;
+
             LogMisrouted(loggers.CreateLogger<Drain>());
             StopListening();
         };

@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Configuration;
 using PresenceTracker.Host;
+using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.Tests.Docs;
 
 namespace PresenceTracker.Tests.Host;
@@ -58,25 +59,21 @@ public sealed partial class PackagingTests
     [InlineData("PRESENCE__NODE_HOST", "10.0.0.5", "10.0.0.5")]
     public void A_variable_overrides_the_image_settings_unless_it_is_empty(string name, string value, string host)
     {
-        Dictionary<string, string?> variables = new()
-        {
-            [name] = value,
-            ["PRESENCE_URLS"] = "",
-            ["PRESENCE_API_KEY"] = "secret",
-        };
-        List<string> errors = [];
-        var configuration = new ConfigurationBuilder()
-            .AddJsonFile(Path.Combine(Repository.Root, ContainerSettings))
-            .AddInMemoryCollection(
-                variables.Select(set => KeyValuePair.Create(set.Key.Replace("__", ":", StringComparison.Ordinal), set.Value))
-            )
-            .AddInMemoryCollection(HostArguments.FromEnvironment(variables, errors))
-            .Build();
+        var settings = ImageSettingsWith(name, value);
 
-        var settings = HostSettings.From(configuration, errors);
-
-        Assert.Equal([], errors);
         Assert.Equal(("http://0.0.0.0:5000", host), (settings.Urls, settings.NodeHost));
+    }
+
+    [Theory]
+    [InlineData("", 5)]
+    [InlineData("20s", 20)]
+    public void The_image_drains_within_the_default_timeout_of_docker_stop_unless_it_is_given_more_time(string value, int seconds)
+    {
+        var hub = new PresenceHubOptions();
+
+        ImageSettingsWith("PRESENCE_HUB_DRAIN_TIMEOUT", value).ApplyTo(hub);
+
+        Assert.Equal(TimeSpan.FromSeconds(seconds), hub.DrainTimeout);
     }
 
     [Fact]
@@ -107,6 +104,28 @@ public sealed partial class PackagingTests
         Assert.Empty(Directory.GetFiles(Path.GetDirectoryName(typeof(HostProgram).Assembly.Location)!, "System.Drawing*"));
 
     private static string ProgramFile => Path.GetFileName(typeof(HostProgram).Assembly.Location);
+
+    private static HostSettings ImageSettingsWith(string variable, string value)
+    {
+        Dictionary<string, string?> variables = new()
+        {
+            [variable] = value,
+            ["PRESENCE_URLS"] = "",
+            ["PRESENCE_API_KEY"] = "secret",
+        };
+        List<string> errors = [];
+        var configuration = new ConfigurationBuilder()
+            .AddJsonFile(Path.Combine(Repository.Root, ContainerSettings))
+            .AddInMemoryCollection(
+                variables.Select(set => KeyValuePair.Create(set.Key.Replace("__", ":", StringComparison.Ordinal), set.Value))
+            )
+            .AddInMemoryCollection(HostArguments.FromEnvironment(variables, errors))
+            .Build();
+
+        var settings = HostSettings.From(configuration, errors);
+        Assert.Equal([], errors);
+        return settings;
+    }
 
     [GeneratedRegex(@"^COPY (?!--from)(?<source>\S+) \S+$", RegexOptions.Multiline)]
     private static partial Regex CopyFromContext();

@@ -100,9 +100,13 @@ public sealed class DrainTests : IAsyncLifetime
         Assert.Equal(12, Assert.Single(_staying.Tracker.List(Room)).LeaveGrace.Seconds);
     }
 
-    [Fact]
-    public async Task Draining_node_stops_listening_if_the_load_balancer_keeps_sending_clients()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Only_a_node_with_a_drain_timeout_stops_listening_if_the_load_balancer_keeps_sending_clients(bool hasTimeout)
     {
+        if (hasTimeout)
+            _stopping.Services.GetRequiredService<IOptions<PresenceHubOptions>>().Value.DrainTimeout = TimeSpan.FromSeconds(5);
         await using var hub = await SignalRClient.ConnectAsync(_stopping);
         await hub.JoinAsync(Room, "ann");
         var stopped = await BeginAsync();
@@ -113,9 +117,10 @@ public sealed class DrainTests : IAsyncLifetime
             await Assert.ThrowsAsync<WebSocketException>(() => SocketClient.ConnectAsync(_stopping.Url));
 
         using var late = new TcpClient();
-        await Assert.ThrowsAsync<SocketException>(() => late.ConnectAsync(_stopping.Url.Host, _stopping.Url.Port));
+        var failure = await Record.ExceptionAsync(() => late.ConnectAsync(_stopping.Url.Host, _stopping.Url.Port));
         await _time.AdvanceAsync(seconds: 20);
         await stopped.InTime();
+        Assert.Equal(hasTimeout ? typeof(SocketException) : null, failure?.GetType());
     }
 
     [Fact]
