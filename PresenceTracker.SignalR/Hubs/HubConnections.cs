@@ -32,7 +32,7 @@ internal sealed class HubConnections(
 
         // The backplane writes through the same send queue.
         connection.Features.Set(presences.Session.Outbox);
-        connection.Features.Set(new ConnectionCalls(client.Identity));
+        connection.Features.Set(new ConnectionCalls(client));
 
         // Start the session even if it joins nothing, so that a moderator can disconnect the user. A Blazor circuit has its own session.
         if (connection.Protocol.Name != "blazorpack")

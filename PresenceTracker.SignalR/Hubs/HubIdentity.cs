@@ -46,7 +46,10 @@ internal sealed class HubIdentity
             }
         : _initialCredentials;
 
-    public bool WasRenewed => _renewal is not null || LaterRequestUser is not null;
+    /// <summary>
+    /// Whether <c>Context.User</c> is outdated. Unless tokens are renewed in place, it must stay, with the claims that hub code has added.
+    /// </summary>
+    public bool WasRenewed => _tokens is not null && (_renewal is not null || LaterRequestUser is not null);
 
     private ClientSession Session => _client.Session;
 

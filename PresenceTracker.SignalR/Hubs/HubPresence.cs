@@ -191,24 +191,8 @@ public sealed partial class HubPresence
     internal Task LeaveAsClientAsync(HubCallerContext connection, string topic) =>
         CallAsync(connection, (topic, null), () => OfAnyProtocol(connection).LeaveAsync(topic));
 
-    private Task WatchListAsync(HubCallerContext connection, string topic, CallOrigin origin) =>
-        CallAsync(connection, (topic, null), () =>
-            Of(connection).JoinAsync(new(topic, Key: null, Meta.Empty, FeedKind.Members) { Origin = origin })
-        );
-
-    private ConnectionPresences Of(HubCallerContext connection) => _connections.Of(connection).Presences;
-
-    private ConnectionPresences OfAnyProtocol(HubCallerContext connection) => _connections.OfAnyProtocol(connection).Presences;
-
-    private Task CallAsync(HubCallerContext connection, (string? Topic, string? Key) subject, Func<Task> call) =>
-        CallAsync(connection, subject, async () =>
-        {
-            await call();
-            return true;
-        });
-
     // SignalR hides the message of any other exception from the client.
-    private async Task<T> CallAsync<T>(HubCallerContext connection, (string? Topic, string? Key) subject, Func<Task<T>> call)
+    internal async Task<T> CallAsync<T>(HubCallerContext connection, (string? Topic, string? Key) subject, Func<Task<T>> call)
     {
         try
         {
@@ -246,4 +230,20 @@ public sealed partial class HubPresence
             throw refusal.ToHubException();
         }
     }
+
+    private Task WatchListAsync(HubCallerContext connection, string topic, CallOrigin origin) =>
+        CallAsync(connection, (topic, null), () =>
+            Of(connection).JoinAsync(new(topic, Key: null, Meta.Empty, FeedKind.Members) { Origin = origin })
+        );
+
+    private ConnectionPresences Of(HubCallerContext connection) => _connections.Of(connection).Presences;
+
+    private ConnectionPresences OfAnyProtocol(HubCallerContext connection) => _connections.OfAnyProtocol(connection).Presences;
+
+    private Task CallAsync(HubCallerContext connection, (string? Topic, string? Key) subject, Func<Task> call) =>
+        CallAsync(connection, subject, async () =>
+        {
+            await call();
+            return true;
+        });
 }

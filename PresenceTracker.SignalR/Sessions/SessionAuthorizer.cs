@@ -56,12 +56,27 @@ internal sealed class SessionAuthorizer(ClientSession session)
     public ValueTask<HiddenKeys> GetHiddenKeysAsync(CancellationToken token) =>
         FailClosedAsync(end => session.Policy.GetHiddenKeysAsync(session.Client.Caller, end), session.Registry.LogHiddenKeysFailed, token);
 
+    /// <summary>Runs a check of many topics or keys, with one timeout for all of them.</summary>
+    public async Task<T> SearchAsync<T>(Func<CancellationToken, Task<T>> check, CancellationToken token)
+    {
+        using var timeout = new CancellationTokenSource(SearchTimeout, session.Registry.Time);
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(token, timeout.Token);
+        try
+        {
+            return await check(end.Token);
+        }
+        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
+        {
+            throw Refusal.CheckFailed.ToException();
+        }
+    }
+
     private async ValueTask<AuthorizerAnswer> CheckRightsAsync(Attempt attempt, CancellationToken token)
     {
         var (spec, checks, answer) = (attempt.Change.Next!, attempt.Change.Checks, attempt.Answer);
         var (policy, requester, topic) = (session.Policy, session.Requester, spec.Topic!);
         if (spec.List is { Authorize: not null } source)
-            return await CheckFeedAsync(source, attempt, token);
+            return new() { Omitted = await SearchAsync(end => source.Authorize(attempt, end), token) };
 
         var join = checks.HasFlag(Checks.ServerJoin)
             ? await policy.CheckJoinAsync(requester.ForServerTracking(), topic, spec.Key!, token)
@@ -99,20 +114,6 @@ internal sealed class SessionAuthorizer(ClientSession session)
 
         return spec.Messages?.PublishOnlyKey is { } key
             && (join ?? await session.Policy.CheckJoinAsync(session.Requester, spec.Topic!, key, token))?.Scope == GrantScope.PublishOnly;
-    }
-
-    private async Task<AuthorizerAnswer> CheckFeedAsync(FeedSource source, Attempt attempt, CancellationToken token)
-    {
-        using var timeout = new CancellationTokenSource(SearchTimeout, session.Registry.Time);
-        using var end = CancellationTokenSource.CreateLinkedTokenSource(token, timeout.Token);
-        try
-        {
-            return new AuthorizerAnswer { Omitted = await source.Authorize!(attempt, end.Token) };
-        }
-        catch (OperationCanceledException) when (timeout.IsCancellationRequested)
-        {
-            throw Refusal.CheckFailed.ToException();
-        }
     }
 
     private async ValueTask<Meta> CheckMetaAsync(PresenceCaller caller, Attempt attempt, CancellationToken token)

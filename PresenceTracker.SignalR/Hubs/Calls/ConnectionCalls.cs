@@ -9,12 +9,13 @@ namespace PresenceTracker.SignalR.Hubs.Calls;
 /// SignalR gives a connection one slot for a running call. A presence call that has to wait frees the slot early, and SignalR sends its
 /// result as usual. Any other call keeps the slot.
 /// </remarks>
-internal sealed class ConnectionCalls(HubIdentity identity)
+internal sealed class ConnectionCalls(HubClient client)
 {
     // A further call keeps the slot, so SignalR stops reading from the client.
     public const int OverlappingMax = 32;
 
     private readonly List<(object?[] Subjects, Task Ended)> _overlapping = [];
+    private SessionLimits? _checkLimits;
 
     /// <summary>
     /// SignalR frees the slot of a call that requests a result from its client. <see cref="PresenceHubLifetimeManager{THub}"/> recognizes a
@@ -22,7 +23,7 @@ internal sealed class ConnectionCalls(HubIdentity identity)
     /// </summary>
     public static object?[] FreeSlotRequest { get; } = new object?[1];
 
-    public HubIdentity Identity => identity;
+    public HubIdentity Identity => client.Identity;
 
     public KeyParts KeyParts => field ??= new();
 
@@ -30,6 +31,16 @@ internal sealed class ConnectionCalls(HubIdentity identity)
     public bool MayOverlap { get; set; }
 
     public static ConnectionCalls Of(HubCallerContext connection) => connection.Features.GetRequiredFeature<ConnectionCalls>();
+
+    public OlderCallCheck NewCheck(HubCall[] olderCalls)
+    {
+        var registry = client.Session.Registry;
+        return new(
+            client.Session,
+            LazyInitializer.EnsureInitialized(ref _checkLimits, () => new(registry.Options, registry.Time)),
+            olderCalls
+        );
+    }
 
     /// <summary>Runs a call after the earlier calls that share a subject with it.</summary>
     /// <param name="subjects">Null to wait for all earlier calls.</param>

@@ -19,6 +19,9 @@ internal sealed record PresenceMethod(Func<IReadOnlyList<object?>, object?[]>? S
 
     /// <summary>Whether our clients call the older method after the error <c>InvalidRequest</c>.</summary>
     public bool HasFallback { get; init; }
+
+    /// <summary>Whether the call changes a presence.</summary>
+    public bool IsWrite { get; init; }
 }
 
 /// <summary>Has a row for every method of <see cref="PresenceHub"/>.</summary>
@@ -63,6 +66,7 @@ internal static class PresenceMethods
                 StandsFor = [nameof(PresenceHub.Join)],
                 ToOlderCalls = call => [new(nameof(PresenceHub.Join), call.HubMethodArguments.ToArray())],
                 HasFallback = true,
+                IsWrite = true,
             },
             [nameof(PresenceHub.WatchPresenceKeys)] = OfKeys with
             {
@@ -78,9 +82,18 @@ internal static class PresenceMethods
             },
         };
 
+    /// <returns>The topic that a watch or a page reads; null for other arguments.</returns>
+    public static string? TopicOf(IReadOnlyList<object?> arguments) =>
+        arguments switch
+        {
+            [string topic] => topic,
+            [_, JsonElement query] => TryParse(query)?.Topic,
+            _ => null,
+        };
+
     // A view follows the join of its topic, on which the authorizer's answer may depend.
     private static object?[] SubjectsOfView(IReadOnlyList<object?> arguments) =>
-        TryParse((JsonElement)arguments[1]!)?.Topic is { } topic ? [(Subject.View, arguments[0]), topic] : [(Subject.View, arguments[0])];
+        TopicOf(arguments) is { } topic ? [(Subject.View, arguments[0]), topic] : [(Subject.View, arguments[0])];
 
     private static HubCall[] WatchCallsOf(object? id, JsonElement json)
     {

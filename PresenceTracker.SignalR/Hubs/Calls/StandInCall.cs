@@ -11,8 +11,8 @@ namespace PresenceTracker.SignalR.Hubs.Calls;
 /// name. The method runs once, after every pass has let it through.
 /// </summary>
 /// <remarks>
-/// The passes are nested, so that each receives the method's outcome. That fails with a filter that holds a lock, so a method without a
-/// fallback finishes each pass first. Such a method, a view, has no result and can stand for many calls.
+/// The older pass of a write stays open, so that it receives the method's outcome. A read can succeed in part, so each of its older passes
+/// ends first, with the answer of an <see cref="OlderCallCheck"/>.
 /// </remarks>
 internal sealed partial class StandInCall(
     HubInvocationContext call,
@@ -52,30 +52,55 @@ internal sealed partial class StandInCall(
     private async Task<object?> RunPassesAsync()
     {
         List<HubCall> allowed = [];
-        foreach (var older in method.ToOlderCalls!(call))
+        var olderCalls = method.ToOlderCalls!(call);
+        var check = method.IsWrite ? null : ConnectionCalls.Of(call.Context).NewCheck(olderCalls);
+        foreach (var older in olderCalls)
         {
             var arrived = new TaskCompletionSource<HubInvocationContext>();
-            var pass = RunOlderPassAsync(older, arrived);
+            var pass = RunOlderPassAsync(older, check, arrived);
             var filtered = await WaitForFiltersAsync(pass, arrived) ?? throw Unsupported($"A hub filter did not pass on {older.Method}");
-            if (method.HasFallback)
+            if (method.IsWrite)
                 _olderPasses.Add(pass);
             else
                 await pass;
             allowed.Add(new(filtered.HubMethodName, filtered.HubMethodArguments.ToArray()));
         }
 
-        return await RunOwnPassAsync(rewritten: AreEqual(allowed, method.ToOlderCalls(call)) ? null : allowed);
+        var result = await RunOwnPassAsync(rewritten: AreEqual(allowed, method.ToOlderCalls(call)) ? null : allowed);
+        if (check?.FindAllowedPart() is { } part)
+            await RunOlderPassAsync(part, check, arrived: new());
+        return result;
     }
 
-    private async Task RunOlderPassAsync(HubCall older, TaskCompletionSource<HubInvocationContext> arrived)
+    private async Task RunOlderPassAsync(HubCall older, OlderCallCheck? check, TaskCompletionSource<HubInvocationContext> arrived)
     {
         // Filters expect a scope for each call, for example to begin a transaction in.
         await using var scope = call.ServiceProvider.CreateAsyncScope();
-        await filters.RunAsync(new(call.Context, scope.ServiceProvider, call.Hub, hubMethods[older.Method], older.Arguments), filtered =>
+        Refusal? refusal = null;
+        try
+        {
+            await filters.RunAsync(
+                new(call.Context, scope.ServiceProvider, call.Hub, hubMethods[older.Method], older.Arguments),
+                AnswerAsync
+            );
+        }
+        catch (Exception) when (refusal is not null)
+        {
+            // The method itself rejects the call, or omits what is not allowed.
+        }
+
+        async ValueTask<object?> AnswerAsync(HubInvocationContext filtered)
         {
             arrived.TrySetResult(filtered);
-            return method.HasFallback ? new(_outcome.Task) : default;
-        });
+            if (check is null)
+                return await _outcome.Task;
+
+            var presence = call.ServiceProvider.GetRequiredService<HubPresence>();
+            refusal = await presence.CallAsync(call.Context, (PresenceMethods.TopicOf(older.Arguments), null), () =>
+                check.RefusalOfAsync(filtered)
+            );
+            return refusal is null ? null : throw refusal.ToHubException();
+        }
     }
 
     /// <param name="rewritten">The older calls, if a filter has changed them.</param>

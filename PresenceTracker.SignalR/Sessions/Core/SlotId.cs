@@ -16,6 +16,6 @@ internal enum SlotKind
     /// <summary>An event stream, a Blazor list, or the callbacks of an application's hub.</summary>
     Reader,
 
-    /// <summary>Holds no subscription. It orders the requests that are not about one topic.</summary>
+    /// <summary>Holds no subscription. It orders the requests that do not depend on one.</summary>
     Requests,
 }

@@ -1,5 +1,7 @@
 using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http.Connections;
+using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.Tests.Clients;
@@ -88,6 +90,67 @@ public sealed class HubFilterTests : WebServerTest
         Assert.Equal(joinedRef.GetString(), Assert.Single(joined));
     }
 
+    /// <summary>Such a filter could add the connection to the topic's SignalR group.</summary>
+    [Fact]
+    public async Task A_filter_sees_a_read_succeed_only_if_the_authorizer_allows_it()
+    {
+        ConcurrentQueue<string> succeeded = [];
+        var filter = new DelegateHubFilter(
+            async (call, next) =>
+            {
+                var result = await next(call);
+                if (call.HubMethodArguments is [var subject])
+                    succeeded.Enqueue($"{call.HubMethodName} {(subject is IEnumerable<string> keys ? string.Join(',', keys) : subject)}");
+                return result;
+            }
+        );
+        var client = await ConnectAsync(filter, new NoSecretAuthorizer());
+        string[] mixed = ["secret", "open"];
+
+        await client.AssertRejectedAsync("ForbiddenHubException", "WatchPresenceView", "page", new { topic = "secret", limit = 5 });
+        await client.CallAsync("WatchPresenceView", "counts", new { topics = mixed, preview = 1 });
+        await client.CallAsync("WatchPresenceKeys", mixed, 0, 4);
+        await client.CallAsync("WatchPresenceKeys", mixed, 0, 2);
+        await client.CallAsync("WatchPresenceKeys", Friends, 0, 2);
+
+        Assert.Equal(["WatchCount open", "Watch open", "SubscribeKeys open", "SubscribeKeys bob,cat"], succeeded);
+    }
+
+    [Fact]
+    public async Task With_a_filter_a_view_counts_as_one_call_and_does_not_reach_the_authorizer_above_the_limit()
+    {
+        var authorizer = new NoSecretAuthorizer();
+        await using var app = await HubApp.StartAsync(
+            add: DelegateHubFilter.Denying(_ => false).AddTo,
+            authorizer: authorizer,
+            configure: options => (options.CallsBurst, options.CallsPerSecond) = (2, 0.001)
+        );
+        await using var client = await SignalRClient.ConnectAsync(app);
+        await client.CallAsync("WatchPresenceView", "first", new { topics = Topics });
+        await client.CallAsync("WatchPresenceView", "second", new { topics = Topics });
+
+        await client.AssertRejectedAsync("RateLimitedHubException", "WatchPresenceView", "third", new { topic = "late", limit = 1 });
+
+        Assert.DoesNotContain("late", authorizer.Checked);
+    }
+
+    [Theory]
+    [InlineData(HttpTransportType.WebSockets)]
+    [InlineData(HttpTransportType.LongPolling)]
+    public async Task A_derived_hub_keeps_its_method_names_and_the_claims_that_it_adds(HttpTransportType transport)
+    {
+        await using var app = await HubApp.StartAsync(map: routes =>
+        {
+            HubApp.SignInByQuery(routes);
+            routes.MapHub<MutingHub>("/muting");
+        });
+        await using var client = await SignalRClient.ConnectOverAsync(new Uri(app.Url, "/muting?user=ann"), transport);
+
+        // Each reply ends a poll, and the next poll has another principal.
+        for (var poll = 0; poll < 3; poll++)
+            Assert.True((await client.CallAsync("muted")).GetBoolean());
+    }
+
     [Fact]
     public async Task A_filter_that_rewrites_arguments_must_rewrite_those_of_the_newer_method_too()
     {
@@ -152,6 +215,7 @@ public sealed class HubFilterTests : WebServerTest
 
         await client.JoinAsync("lobby", "ann");
         await client.CallAsync("WatchPresenceView", "counts", new { topics = (string[])[Room, "lobby"] });
+        await client.CallAsync("WatchPresenceKeys", Friends, 0, 2);
         Assert.Empty(_app.Tracker.List(Room));
     }
 
@@ -206,10 +270,39 @@ public sealed class HubFilterTests : WebServerTest
     private static DelegateHubFilter AllowList() =>
         DelegateHubFilter.Denying(call => call.HubMethodName is not ("Join" or "SubscribeKeys" or "EnablePresenceNotices"));
 
-    private async Task<SignalRClient> ConnectAsync(DelegateHubFilter filter)
+    private async Task<SignalRClient> ConnectAsync(DelegateHubFilter filter, IPresenceAuthorizer? authorizer = null)
     {
-        _app = DisposeAfterTest(await HubApp.StartAsync(add: filter.AddTo, authorizer: new NoCellarAuthorizer()));
+        _app = DisposeAfterTest(await HubApp.StartAsync(add: filter.AddTo, authorizer: authorizer ?? new NoCellarAuthorizer()));
         return DisposeAfterTest(await SignalRClient.ConnectAsync(_app));
+    }
+
+    private sealed class NoSecretAuthorizer : OpenAuthorizer
+    {
+        public ConcurrentQueue<string> Checked { get; } = [];
+
+        public override ValueTask<PresenceAccess> MayListAsync(PresenceCaller caller, string topic, CancellationToken cancellationToken)
+        {
+            Checked.Enqueue(topic);
+            return MayWatchAsync(caller, [topic], cancellationToken);
+        }
+
+        public override ValueTask<PresenceAccess> MayWatchAsync(
+            PresenceCaller caller,
+            IReadOnlyCollection<string> keys,
+            CancellationToken cancellationToken
+        ) => new(keys.Contains("secret") ? PresenceAccess.Refused("It is secret.") : PresenceAccess.Allowed);
+    }
+
+    private sealed class MutingHub(HubPresence presence) : PresenceHub(presence)
+    {
+        public override Task OnConnectedAsync()
+        {
+            Context.User!.Identities.First().AddClaim(new("muted", "true"));
+            return base.OnConnectedAsync();
+        }
+
+        [HubMethodName("muted")]
+        public bool IsMuted() => Context.User!.HasClaim("muted", "true");
     }
 
     private sealed class NamesakeHub(HubPresence presence) : PresenceHub(presence)

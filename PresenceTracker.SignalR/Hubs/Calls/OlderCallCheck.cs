@@ -1,0 +1,71 @@
+using System.Collections.Immutable;
+using Microsoft.AspNetCore.SignalR;
+
+namespace PresenceTracker.SignalR.Hubs.Calls;
+
+/// <summary>
+/// Asks the authorizer about the older calls that a view or a friends list stands for. A filter can act on their success, for example by
+/// adding the connection to a group, so it must not see one succeed that the authorizer rejects.
+/// </summary>
+/// <param name="limits">Separate from the session's limits, which count the call itself.</param>
+/// <param name="calls">The older calls, before any filter has changed them.</param>
+internal sealed class OlderCallCheck(ClientSession session, SessionLimits limits, HubCall[] calls)
+{
+    private readonly HashSet<string> _topics = [.. calls.Select(call => PresenceMethods.TopicOf(call.Arguments)).OfType<string>()];
+    private Task<ImmutableDictionary<string, Refusal>>? _unlistable;
+    private bool _isCounted;
+
+    /// <returns>Null if the authorizer allows the call.</returns>
+    /// <exception cref="PresenceException">The call is invalid or exceeds a limit, or the authorizer has timed out.</exception>
+    public async Task<Refusal?> RefusalOfAsync(HubInvocationContext older)
+    {
+        if (!_isCounted)
+        {
+            limits.TakeCall();
+            limits.TakeCountedTopics(_topics.Count);
+            _isCounted = true;
+        }
+
+        if (older.HubMethodArguments is [IReadOnlyList<string> keys])
+            return await CheckKeysAsync(keys);
+
+        // The passes run one at a time, so the topics are checked together to overlap slow queries.
+        var topic = PresenceMethods.TopicOf(older.HubMethodArguments) ?? "";
+        var unlistable = _topics.Contains(topic) ? _unlistable ??= CheckTopicsAsync([.. _topics]) : CheckTopicsAsync([topic]);
+        return (await unlistable).GetValueOrDefault(topic);
+    }
+
+    /// <summary>Call it after the method has run.</summary>
+    /// <returns>For a friends list that was allowed in part, the call with which an older client would have retried.</returns>
+    public HubCall? FindAllowedPart()
+    {
+        if (calls is not [{ Arguments: [List<string> keys] } whole] || session.Driver.GrantOf(new(SlotKind.Friends)) is not { } grant)
+            return null;
+
+        var allowed = keys.FindAll(key => !grant.Answer.Omitted.ContainsKey(key));
+        return allowed.Count > 0 && allowed.Count < keys.Count ? new(whole.Method, allowed) : null;
+    }
+
+    private Task<ImmutableDictionary<string, Refusal>> CheckTopicsAsync(string[] topics)
+    {
+        Array.ForEach(topics, session.Tracker.Settings.CheckTopic);
+        return AskAsync(topics[0], token => session.Policy.FindUnlistableAsync(session.Requester, topics, token));
+    }
+
+    private async Task<Refusal?> CheckKeysAsync(IReadOnlyList<string> keys)
+    {
+        SessionLimits.CheckCount("keys of a connection", keys.Count, session.Registry.Options.KeysMax, nameof(PresenceHubOptions.KeysMax));
+        foreach (var key in keys)
+            session.Tracker.Settings.CheckKey(key ?? "");
+        return keys.Count == 0
+            ? null
+            : await AskAsync("", token => Refusal.CatchAsync(session.Policy.CheckKeysAsync(session.Requester, keys, token)).AsTask());
+    }
+
+    // The session repeats the check if a ban or a new token outdates its answer.
+    private async Task<T> AskAsync<T>(string subject, Func<CancellationToken, Task<T>> check)
+    {
+        var request = new RequestCall(Topic: null, async (_, token) => await session.Authorizer.SearchAsync(check, token));
+        return (T)(await session.CallAsync(new(SlotKind.Requests, subject), request))!;
+    }
+}
