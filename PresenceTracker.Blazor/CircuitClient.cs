@@ -23,6 +23,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
     private ClientSession? _session;
     private int _startedReads;
     private int _appliedRead;
+    private int _disconnects;
 
     public CircuitClient(SessionRegistry sessions, CircuitPolicy policy, AuthenticationStateProvider? users = null)
     {
@@ -68,14 +69,31 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
     public void Revoke(Func<SubscriptionSpec, bool> matches, Refusal reason) =>
         _session?.Driver.Apply(core => core.Revoke(matches, reason));
 
-    public void SetConnected(bool isConnected, TimeSpan silence = default)
+    public async Task OnConnectedAsync()
+    {
+        // A provider need not report that the user has lost a role, or has been signed out.
+        var disconnects = Volatile.Read(ref _disconnects);
+        if (disconnects > 0 && _session is not null)
+            await ReadUserAsync().ConfigureAwait(false);
+
+        lock (_gate)
+        {
+            if (disconnects != _disconnects)
+                return;
+
+            (IsConnected, Silence) = (true, TimeSpan.Zero);
+            _session?.Driver.CaptureContext();
+            _session?.Reauthorize();
+            _session?.SetConnected(true);
+        }
+    }
+
+    public void OnDisconnected(TimeSpan silence)
     {
         lock (_gate)
         {
-            (IsConnected, Silence) = (isConnected, silence);
-            if (isConnected)
-                _session?.Reauthorize();
-            _session?.SetConnected(isConnected);
+            (IsConnected, Silence, _disconnects) = (false, silence, _disconnects + 1);
+            _session?.SetConnected(false);
         }
     }
 

@@ -89,12 +89,13 @@ public sealed partial class CircuitPresence
             Tracker.Settings.CheckMeta(requestedMeta);
         return Queues.RunAsync(topic, async () =>
         {
+            // Reading the user can query a database or cause a render, so a render that changes nothing must not do it.
+            var joined = _topics.GetValueOrDefault(topic);
             if (string.IsNullOrEmpty(key))
                 key = await GetKeyAsync().ConfigureAwait(false);
-            else
+            else if (joined?.Key != key || joined.IsChangedBy(holder, requestedMeta))
                 await Client.ReadUserAsync().ConfigureAwait(false);
             Tracker.Settings.CheckKey(key);
-            var joined = _topics.GetValueOrDefault(topic);
             if (joined is not null && joined.Key != key)
             {
                 if (joined.Holders.Any(other => other != holder))
@@ -141,10 +142,10 @@ public sealed partial class CircuitPresence
             ? ban.Reason ?? ""
             : revoked.Message;
 
-    internal Task ConnectedAsync()
+    internal async Task ConnectedAsync()
     {
-        Client.SetConnected(true);
-        return Task.WhenAll(_topics.Keys.Select(topic => RunAsync(topic, joined => joined.TrackIfPendingAsync())));
+        await Client.OnConnectedAsync().ConfigureAwait(false);
+        await Task.WhenAll(_topics.Keys.Select(topic => RunAsync(topic, joined => joined.TrackIfPendingAsync()))).ConfigureAwait(false);
     }
 
     /// <summary>Leaves all topics because the page was closed or did not reconnect in time.</summary>

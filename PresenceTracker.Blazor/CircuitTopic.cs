@@ -51,10 +51,16 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
         Removal?.Code is PresenceErrorCode.Forbidden or PresenceErrorCode.LimitExceeded
         && Holders.Any(holder => holder is ComponentPresence { RetriesRejections: true });
 
+    private bool IsListed => _session?.Driver.GrantOf(SlotId.OfTopic(topic)) is { } grant && _session.Registry.IsListed(grant.Spec);
+
+    /// <summary>Whether a join adds a holder, has another meta, or lets the page in again.</summary>
+    public bool IsChangedBy(object holder, Meta? meta) =>
+        !Holders.Contains(holder) || meta?.StructurallyEquals(Meta) == false || (holder == page && !IsListed);
+
     /// <summary>Lets the page in again if it is not listed. A late kick of the previous owner does not affect the new one.</summary>
     public void Rejoin()
     {
-        if (_session?.Driver.GrantOf(SlotId.OfTopic(topic)) is { } grant && _session.Registry.IsListed(grant.Spec))
+        if (IsListed)
             return;
 
         (_session, _owner, _userId) = (_isRemoved ? null : _session, null, page.Client.Caller.UserId);

@@ -19,7 +19,7 @@ internal sealed class PresenceCircuitHandler(CircuitPresence presence) : Circuit
     public override Task OnConnectionDownAsync(Circuit circuit, CancellationToken cancellationToken)
     {
         var silence = ClientActivity.Current?.Silence ?? TimeSpan.Zero;
-        presence.Client.SetConnected(false, silence);
+        presence.Client.OnDisconnected(silence);
         return Task.CompletedTask;
     }
 

@@ -11,7 +11,7 @@ internal sealed class SessionDriver(ClientSession session, TimeProvider time)
     private readonly Lock _gate = new();
 
     // A recheck sees the ambient state that the connection began with, and never that of the moderator.
-    private readonly ExecutionContext? _context = ExecutionContext.Capture();
+    private ExecutionContext? _context = ExecutionContext.Capture();
 
     // Only the thread that executes effects uses it.
     private CancellationTokenSource? _epoch;
@@ -21,6 +21,9 @@ internal sealed class SessionDriver(ClientSession session, TimeProvider time)
     public SessionCore Core { get; } = new(session.Registry, session.Client is IPresenceClient ? new(session.Id) : null);
 
     public Grant? GrantOf(SlotId id) => Read(core => core.Slots.GetValueOrDefault(id)?.Grant);
+
+    /// <summary>Call it when the session continues on another connection.</summary>
+    public void CaptureContext() => _context = ExecutionContext.Capture();
 
     public T Read<T>(Func<SessionCore, T> read)
     {
@@ -135,7 +138,8 @@ internal sealed class SessionDriver(ClientSession session, TimeProvider time)
 
     private void RunOnThreadPool(SessionEffect.Work work, CancellationToken token)
     {
-        ThreadPool.UnsafeQueueUserWorkItem(Run, (work.Call?.ReplyTo as PendingReply)?.Context ?? _context, preferLocal: false);
+        var origin = work.Call is DeferredUpdateCall deferred ? deferred.Origin : work.Call?.ReplyTo;
+        ThreadPool.UnsafeQueueUserWorkItem(Run, (origin as PendingReply)?.Context ?? _context, preferLocal: false);
 
         void Run(ExecutionContext? context)
         {

@@ -56,7 +56,8 @@ internal sealed record RequestCall(
 }
 
 /// <summary>Publishes the last update of an interval.</summary>
-internal sealed record DeferredUpdateCall : SessionCall
+/// <param name="Origin">See <see cref="UpdateThrottle.Origin"/>.</param>
+internal sealed record DeferredUpdateCall(object? Origin) : SessionCall
 {
     public override Change Plan(Slot slot) =>
         slot.DeferredUpdate is var (meta, _, epoch)

@@ -145,7 +145,7 @@ internal sealed class Slot(SlotId id, SessionCore core)
     {
         _hasTimer = false;
         if (DeferredUpdate is not null)
-            Enqueue(new DeferredUpdateCall());
+            Enqueue(new DeferredUpdateCall(_updates!.Origin));
         if (!IsOutdated && BannedTopics().Any(topic => core.BanOf(topic, key: null) is null))
             Invalidate();
     }
@@ -298,6 +298,7 @@ internal sealed class Slot(SlotId id, SessionCore core)
     {
         Attempt = null;
         _updates!.Defer(update);
+        _updates.Origin = _calls.Peek().ReplyTo;
         StartTimerIfNeeded();
         core.Reply(_calls.Dequeue(), Grant);
         return true;

@@ -17,6 +17,9 @@ internal sealed class UpdateThrottle(TimeSpan interval)
     /// <summary>Whether the authorizer rejected the last meta. The next one is then checked before its call returns.</summary>
     public bool WasRejected { get; set; }
 
+    /// <summary>The driver's handle for the call that was last deferred, whose ambient state the authorizer must see.</summary>
+    public object? Origin { get; set; }
+
     public bool TryTakeCheck(TimeSpan now) => interval == TimeSpan.Zero || _checks.TryTake(now);
 
     public bool MustDefer(TimeSpan now) => Deferred is not null || now - _publishedAt < interval;
@@ -28,7 +31,7 @@ internal sealed class UpdateThrottle(TimeSpan interval)
     /// <summary>Drops <see cref="Deferred"/>. An earlier update that was authorized takes its place.</summary>
     public void DropDeferred() => (_authorized, _unchecked) = (_unchecked is null ? null : _authorized, null);
 
-    public void OnPublished(TimeSpan now) => (_publishedAt, _authorized, _unchecked) = (now, null, null);
+    public void OnPublished(TimeSpan now) => (_publishedAt, _authorized, _unchecked, Origin) = (now, null, null, null);
 }
 
 /// <param name="Answer">Null if the authorizer has not seen the meta.</param>
