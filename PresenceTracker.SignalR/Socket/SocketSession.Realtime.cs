@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using PresenceTracker.SignalR.Sessions.Inspection;
 
 namespace PresenceTracker.SignalR.Socket;
 
@@ -38,7 +39,7 @@ internal sealed partial class SocketSession
                 await _presences.TrackAsync(channel.Room, KeyOf(channel), meta, addsList: !channel.Join.WantsPresence);
                 await ReplyAsync(frame);
                 break;
-            case "presence" when EqualsIgnoreCase(SocketJoin.TextIn(frame.Payload, "event"), "untrack"):
+            case "presence" when IsUntrack(frame):
                 await _presences.CallAsync(channel.Room, new UntrackCall());
                 await ReplyAsync(frame);
                 break;
@@ -115,6 +116,9 @@ internal sealed partial class SocketSession
 
     // Resolved on each use, because the user's token can arrive after the join.
     private string KeyOf(SocketChannel channel) => channel.Join.Key ?? Caller.UserId ?? channel.GeneratedKey!;
+
+    private static bool IsUntrack(SocketFrame frame) =>
+        frame.Event == "presence" && EqualsIgnoreCase(RejectionLog.TextIn(frame.Payload, "event"), "untrack");
 
     private static bool EqualsIgnoreCase(string? name, string expected) =>
         string.Equals(name, expected, StringComparison.OrdinalIgnoreCase);

@@ -35,6 +35,7 @@ internal sealed partial class SocketSession : IPresenceClient
     // The most recently joined channel. Most clients have only one, so this saves a dictionary lookup per message.
     private SocketChannel? _latest;
     private readonly Lock _gate = new();
+    private Task _leaving = Task.CompletedTask;
     private Task _closing = Task.CompletedTask;
     private readonly TopicQueues _frames = new();
     private int _readAheadBytes;
@@ -178,25 +179,37 @@ internal sealed partial class SocketSession : IPresenceClient
         var signIn = _closeReason is null && MayHaveToken(frame) ? (await Task.WhenAny(SignInAsync(frame))).Unwrap() : null;
         var bytes = FrameOverheadBytes + _connection.LastFrameBytes;
         var mayReadAhead = Interlocked.Add(ref _readAheadBytes, bytes) <= ReadAheadBytesMax;
+        var earlierLeaves = _leaving.IsCompleted ? null : _leaving;
         var handling = _frames.RunAsync(frame.Topic, async () =>
         {
             if (_closeReason is null)
-                await HandleAsync(frame, signIn);
+                await AnswerAsync(frame, signIn, earlierLeaves);
             if (_closeReason is { } reason && !_mayRejoin && frame.Event == Join)
                 await RejectPermanentlyAsync(frame.JoinRef ?? frame.Ref, frame.Topic, reason);
             Interlocked.Add(ref _readAheadBytes, -bytes);
         });
+        if (!handling.IsCompleted && (frame.Event is Leave or "presence_leave" || IsUntrack(frame)))
+            _leaving = Task.WhenAll(earlierLeaves ?? Task.CompletedTask, handling);
         await (handling.IsCompleted || !mayReadAhead ? handling : Task.WhenAny(handling, Session.Waits.WhenAny()));
         _tracker.Background.Observe(nameof(SocketSession), handling);
     }
 
-    private async Task HandleAsync(SocketFrame frame, Task? signIn)
+    private async Task AnswerAsync(SocketFrame frame, Task? signIn, Task? earlierLeaves)
     {
         var channel = _channels.GetValueOrDefault(frame.Topic);
         try
         {
             await ConfirmJoinAsync(channel);
-            await HandleAsync(frame, channel, signIn);
+            try
+            {
+                await HandleAsync(frame, channel, signIn);
+            }
+            catch (PresenceException full) when (full.Code == PresenceErrorCode.LimitExceeded && earlierLeaves is not null)
+            {
+                // The frame has overtaken a leave that may make room for it.
+                await earlierLeaves;
+                await HandleAsync(frame, _channels.GetValueOrDefault(frame.Topic), signIn);
+            }
         }
         catch (TrackerStoppedException)
         {

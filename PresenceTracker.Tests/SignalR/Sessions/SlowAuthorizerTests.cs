@@ -31,6 +31,25 @@ public sealed class SlowAuthorizerTests : SessionTest
         Assert.Equal([B], Tracker.TopicsOf("bob"));
     }
 
+    [Theory]
+    [InlineData(ClientProtocol.Phoenix)]
+    [InlineData(ClientProtocol.Supabase)]
+    public async Task A_join_at_the_limit_waits_for_the_leave_that_it_has_overtaken(ClientProtocol protocol)
+    {
+        await StartAsync(options => options.TopicsMax = 1);
+        var (bob, slow) = (await ConnectAsync(protocol, "bob"), Database.Gates.Hold(A));
+        await bob.JoinAsync(A);
+        await slow.AskedAsync();
+        await bob.CallAsync(A, "phx_leave");
+        var join = await bob.JoinAsync(B);
+        await bob.SucceedsAsync(bob.CallAsync("phoenix", "heartbeat"));
+
+        slow.Release();
+
+        await bob.SucceedsAsync(Task.FromResult(join));
+        Assert.Equal([B], Tracker.TopicsOf("bob"));
+    }
+
     [Fact]
     public async Task A_Blazor_page_joins_leaves_and_loses_other_rooms_while_one_join_waits()
     {
