@@ -1,5 +1,6 @@
 using System.Net;
 using System.Reflection;
+using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http.Connections.Client;
 using Microsoft.AspNetCore.SignalR.Client;
@@ -10,9 +11,10 @@ namespace PresenceTracker.SignalR.Client.Connections;
 internal sealed class IdentifyingConnectionFactory(IConnectionFactory inner, ClientIdentity identity, bool canMove) : IConnectionFactory
 {
     private const string Parameter = "presence_client=";
+    private const string Signature = @"[?&][\w-]*(sig|signature|hmac)=";
 
-    /// <summary>False for as long as the connection is one that the application opened before it created the client.</summary>
-    public bool WasUsed { get; private set; }
+    /// <summary>False if the URL is signed, or the application opened the connection before it created the client.</summary>
+    public bool HasIdentified { get; private set; }
 
     /// <returns>Null if the connection does not use HTTP, or SignalR has renamed its field.</returns>
     public static IdentifyingConnectionFactory? TryInstall(
@@ -35,8 +37,15 @@ internal sealed class IdentifyingConnectionFactory(IConnectionFactory inner, Cli
 
     public ValueTask<ConnectionContext> ConnectAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
-        WasUsed = true;
-        if (endpoint is UriEndPoint { Uri: var url } && !url.Query.Contains(Parameter, StringComparison.Ordinal))
+        // Another parameter would invalidate the signature.
+        if (
+            endpoint is not UriEndPoint { Uri: var url }
+            || Regex.IsMatch(url.Query, Signature, RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)
+        )
+            return inner.ConnectAsync(endpoint, cancellationToken);
+
+        HasIdentified = true;
+        if (!url.Query.Contains(Parameter, StringComparison.Ordinal))
         {
             var query = $"{url.Query}&{Parameter}{identity.NextAttempt()}{(canMove ? "&presence_move=true" : "")}";
             endpoint = new UriEndPoint(new UriBuilder(url) { Query = query.TrimStart('?', '&') }.Uri);

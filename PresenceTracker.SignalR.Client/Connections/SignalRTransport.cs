@@ -135,7 +135,7 @@ internal sealed class SignalRTransport : IHubTransport
                 await _connection.StartAsync(cancellationToken).ConfigureAwait(false);
             _events?.OnNewConnection();
             _connectionId = _connection.ConnectionId;
-            if (_factory is not { WasUsed: true } && _identity is not null)
+            if (_factory is not { HasIdentified: true } && _identity is not null)
                 await _connection.SendAsync("IdentifyPresenceClient", _identity.NextAttempt(), cancellationToken).ConfigureAwait(false);
             return closed.Task;
         }

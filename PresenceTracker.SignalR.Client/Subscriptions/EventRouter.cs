@@ -25,6 +25,11 @@ internal sealed class EventRouter(Reconciler reconciler, IHubTransport transport
             else if (Find(arguments[0]) is { } topic)
                 topic.OnEnded(LogEnded(topic, arguments[1]));
         });
+        On("presence_removed", 2, arguments =>
+        {
+            if (Find(arguments[0]) is { } topic)
+                topic.OnEnded(LogEnded(topic, arguments[1]));
+        });
         On("presence_view_closed", 2, arguments =>
         {
             if (FindView(arguments[0]) is { } view)

@@ -90,7 +90,7 @@ internal sealed class Mover
     /// <summary>Handles an event of a connection that is not the current one.</summary>
     public void OnOtherEvent(IHubTransport source, string name, JsonElement[] arguments)
     {
-        if (source != _other || name is not ("presence_message" or "presence_missed" or "presence_ended"))
+        if (source != _other || name is not ("presence_message" or "presence_missed" or "presence_ended" or "presence_removed"))
             return;
         if (arguments[0].GetString() is not { } topic)
             return;
@@ -99,8 +99,10 @@ internal sealed class Mover
             _reconciler.Inbox.ReceiveFromPrevious(topic, arguments[1]);
         else
             _reconciler.Inbox.OnGapInPrevious(topic);
-        if (name == "presence_ended")
-            Loop.Post(() => _reconciler.Topics.GetValueOrDefault(topic)?.OnPreviousEnded(HubExceptionExtensions.FromNotice(arguments[1])));
+        if (name == "presence_removed")
+            Loop.Post(() =>
+                _reconciler.Topics.GetValueOrDefault(topic)?.OnPreviousRemoved(HubExceptionExtensions.FromNotice(arguments[1]))
+            );
     }
 
     private void Enter(MoveStage stage, IDisposable? timer = null)

@@ -206,10 +206,10 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
             request.Suspend(error, isRevoked: true);
     }
 
-    /// <summary>The old connection of a move has lost its subscription.</summary>
-    public void OnPreviousEnded(HubException error)
+    /// <summary>The old connection of a move has lost its presence to a moderator.</summary>
+    public void OnPreviousRemoved(HubException error)
     {
-        if (error.GetErrorCode() == PresenceErrorCodes.Disconnected && _previousPresence is not null)
+        if (_previousPresence is not null)
             EndByRemoval(error);
     }
 

@@ -20,6 +20,8 @@ internal sealed class PresencePayload
 
     public static PresencePayload Empty { get; } = new(_ => { });
 
+    public static PresencePayload NoPresences { get; } = new(json => json.WriteRawValue("{}"));
+
     public ReadOnlySpan<byte> Utf8 => _deferred is null ? _utf8 : _deferred.Value.Utf8;
 
     /// <param name="fields">The enricher's fields, by key.</param>

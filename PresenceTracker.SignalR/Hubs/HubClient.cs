@@ -164,8 +164,17 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
 
     public async Task<bool> ReportEndedAsync(SubscriptionSpec spec, Refusal reason)
     {
-        // A moderator who removes a presence without a disconnect wants the connection to stay open.
-        if (!WantsNotices && reason.Code != PresenceErrorCode.Disconnected)
+        // Clients of 0.3 and 0.4 rejoin after presence_ended, which would undo a moderator's removal.
+        if (reason.Code == PresenceErrorCode.Disconnected)
+        {
+            // They have no client ID, ignore the new event, and would keep showing an outdated list.
+            if (spec.JoinedWith == FeedKind.Members && !Session.HasClientId)
+                await NotifyAsync("presence_state", spec.Topic, PresencePayload.NoPresences);
+            await NotifyAsync("presence_removed", spec.Topic, PresencePayload.Notice(reason));
+            return true;
+        }
+
+        if (!WantsNotices)
             return false;
 
         var kind =

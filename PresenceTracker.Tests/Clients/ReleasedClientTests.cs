@@ -76,6 +76,14 @@ public sealed class ReleasedClientTests : IAsyncLifetime
         await ((Task)room.UpdateAsync((object)new { n = 2 })).InTime();
         Assert.Contains(_app.Tracker.List("lobby"), presence => $"{presence.Meta}" == """{"n":2}""");
 
+        // After presence_ended, these clients would keep their list, report an error and rejoin.
+        var notice = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        foreach (var name in (string[])["presence_ended", "presence_removed"])
+            connection.On<object, object>(name, (_, _) => notice.SetResult(name));
+        await _app.Tracker.UntrackKeyAsync("lobby", "ann", "off topic");
+        Assert.Equal("presence_removed", await notice.Task.InTime());
+        await Expect.UntilAsync(() => (int)room.Count == 0, "the client's list to be empty");
+
         object New(string type, params object[] arguments) =>
             Activator.CreateInstance(assembly.GetType($"PresenceTracker.SignalR.Client.{type}", throwOnError: true)!, arguments)!;
 

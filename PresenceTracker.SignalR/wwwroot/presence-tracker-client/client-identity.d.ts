@@ -7,10 +7,12 @@ export declare class ClientIdentity {
     constructor(chosenId: string | undefined);
     beginLogin(): void;
     nextAttempt(): string;
-    /** Adds the next attempt to the URL of a connection that is not open, unless the application has put its own ID there. */
+    /** Adds the next attempt to the URL of a connection that is not open, unless it is signed or has the application's own ID. */
     addTo(hub: HubConnection, { canMove }: {
         canMove: boolean;
     }): void;
     /** Restores the URL, so that the application cannot connect with an outdated attempt. */
     removeFrom(hub: HubConnection): void;
 }
+/** Another parameter would invalidate the signature. */
+export declare const hasSignedUrl: (hub: HubConnection) => boolean;

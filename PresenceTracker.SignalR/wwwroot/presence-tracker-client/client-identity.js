@@ -22,10 +22,10 @@ export class ClientIdentity {
     nextAttempt() {
         return [this.#id, ++lastAttempt, this.place].filter(Boolean).join(".");
     }
-    /** Adds the next attempt to the URL of a connection that is not open, unless the application has put its own ID there. */
+    /** Adds the next attempt to the URL of a connection that is not open, unless it is signed or has the application's own ID. */
     addTo(hub, { canMove }) {
         this.removeFrom(hub);
-        if (canChangeUrl(hub) && !hub.baseUrl.includes(PARAMETER)) {
+        if (canChangeUrl(hub) && !hasSignedUrl(hub) && !hub.baseUrl.includes(PARAMETER)) {
             const query = `${hub.baseUrl.includes("?") ? "&" : "?"}${PARAMETER}${this.nextAttempt()}${canMove ? "&presence_move=true" : ""}`;
             addedQueries.set(hub, query);
             hub.baseUrl += query;
@@ -38,6 +38,8 @@ export class ClientIdentity {
         }
     }
 }
+/** Another parameter would invalidate the signature. */
+export const hasSignedUrl = (hub) => /[?&][\w-]*(sig|signature|hmac)=/i.test(hub.baseUrl);
 const canChangeUrl = (hub) => Boolean(hub.baseUrl) && ["Disconnected", "Reconnecting"].includes(hub.state);
 function randomId() {
     // React Native has no crypto. The ID only needs to differ from those of the same user.

@@ -1,5 +1,5 @@
 import type { HubConnection } from "@microsoft/signalr";
-import type { ClientIdentity } from "./client-identity.js";
+import { type ClientIdentity } from "./client-identity.js";
 import type { Log } from "./log.js";
 import { RefusedError } from "./refused-error.js";
 import { Session } from "./session.js";

@@ -1,3 +1,4 @@
+import { hasSignedUrl } from "./client-identity.js";
 import { ConnectionLostError } from "./connection-lost-error.js";
 import { onDeadline } from "./deadline.js";
 import { RefusedError } from "./refused-error.js";
@@ -222,9 +223,12 @@ export class Connection {
     get #mayRunApplicationCall() {
         return !this.#buildHub && this.session !== undefined && hasPendingCalls(this.session.hub);
     }
-    #connected(hub) {
+    #connected(hub, { wasOpen = false } = {}) {
         // The connection may have failed again before this continuation ran.
         if (isOpen(hub)) {
+            if (wasOpen || hasSignedUrl(hub)) {
+                hub.invoke("IdentifyPresenceClient", this.#identity.nextAttempt()).catch(() => { });
+            }
             this.#beginSession(hub);
         }
     }
@@ -308,16 +312,11 @@ export class Connection {
             if (!this.#hub) {
                 this.use(hub);
             }
-            if (isOpen(hub)) {
-                // The application has started the hub. Await in this case too, so that `onConnected` can be set after `start`.
-                hub.invoke("IdentifyPresenceClient", this.#identity.nextAttempt()).catch(() => { });
-                await undefined;
-            }
-            else {
-                await this.#open(hub);
-            }
+            // Await even if the application has started the hub, so that `onConnected` can be set after `start`.
+            const wasOpen = isOpen(hub);
+            await (wasOpen ? undefined : this.#open(hub));
             if (!phase.aborted) {
-                this.#connected(hub);
+                this.#connected(hub, { wasOpen });
             }
         }
         catch (error) {

@@ -10,13 +10,16 @@ export interface ViewSnapshot {
     /** Why the status is `retrying` or `failed`. */
     error: RefusedError | undefined;
 }
-/** The result of `usePresencePage`. Immutable. */
+/** A page of a topic. Immutable. */
 export interface PageSnapshot<TMeta extends object = AnyMeta> extends ViewSnapshot {
     users: readonly PresenceUser<TMeta>[];
     /** The position of `users[0]` in the topic. It differs from the requested offset until the new users arrive. */
     offset: number;
     /** The number of users who match the prefix and the group. */
     total: number;
+}
+/** The result of `usePresencePage`. Immutable. */
+export interface GroupedPageSnapshot<TMeta extends object = AnyMeta> extends PageSnapshot<TMeta> {
     /** The number of users in each group who match the prefix. Empty unless the server has the `GroupBy` option. */
     groups: ReadonlyMap<string, number>;
 }
@@ -58,6 +61,6 @@ export declare class HookViews {
  * Returns the part of a view that one hook asked for.
  * @param view Undefined on the server, and until the component has mounted.
  */
-export declare function snapshotOfView(request: ViewRequest, view: View | undefined): PageSnapshot | KeysSnapshot | CountsSnapshot;
+export declare function snapshotOfView(request: ViewRequest, view: View | undefined): GroupedPageSnapshot | KeysSnapshot | CountsSnapshot;
 /** Returns `previous` if `next` has the same content, so that changes to other components' keys or topics cause no render. */
 export declare function reuseIfEqual<T extends object>(previous: T, next: T): T;

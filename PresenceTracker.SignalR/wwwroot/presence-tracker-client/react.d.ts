@@ -1,19 +1,19 @@
 import type { ReactElement, ReactNode } from "react";
-import { type CountsSnapshot, type KeysSnapshot, type PageSnapshot } from "./hook-views.js";
+import { type CountsSnapshot, type GroupedPageSnapshot, type KeysSnapshot } from "./hook-views.js";
 import { PresenceClient } from "./presence-client.js";
 import type { RefusedError } from "./refused-error.js";
 import { type ListContent, type ListOptions } from "./scroll-follower.js";
 import { type TopicSnapshot } from "./shared-topic.js";
 import type { AbortableTokenCallback, AnyMeta, ClientOptions, ConnectionStatus, CountsOptions, MessageCallback, PageRange, SubscriptionStatus, TokenCallback } from "./types.js";
-export type { CountsSnapshot, KeysSnapshot, PageSnapshot, ViewSnapshot } from "./hook-views.js";
+export type { CountsSnapshot, GroupedPageSnapshot, KeysSnapshot, PageSnapshot, ViewSnapshot } from "./hook-views.js";
 export type { ListOptions, ListRow } from "./scroll-follower.js";
 export type { PresenceSnapshot, TopicSnapshot } from "./shared-topic.js";
 export type { PresenceUser } from "./types.js";
-export interface PresenceProviderProps {
+export interface PresenceProviderProps<TTokenCallback = TokenCallback> {
     /** The URL of the hub. Changing it opens a new connection. */
     url?: string | undefined;
     /** Returns the user's token. The provider always calls the latest value of this prop, so it does not need to be memoized. */
-    getToken?: TokenCallback | AbortableTokenCallback | undefined;
+    getToken?: TTokenCallback | undefined;
     /** The options of the client for `url`. They are read when it is created. */
     options?: ClientOptions | undefined;
     /**
@@ -53,7 +53,7 @@ export interface TypingState extends SubscriptionState {
     stopTyping: () => void;
 }
 /** Provides one connection to all the hooks below it. It starts the client when it mounts, and stops it when it unmounts. */
-export declare function PresenceProvider(props: PresenceProviderProps): ReactElement;
+export declare function PresenceProvider(props: PresenceProviderProps<TokenCallback | AbortableTokenCallback>): ReactElement;
 /**
  * Joins a topic while the component is mounted, and returns its users. Components that use the same topic share one presence, which has
  * the `key` and the `meta` that were set last. On the server and during hydration, the result is empty and `isLoading` is true.
@@ -65,9 +65,9 @@ export declare function useTrackPresence<TMeta extends object = AnyMeta>(topic: 
  * Returns a range of a topic's users in the server's order, without joining it. The range can change with every scroll event. The previous
  * users and their `offset` stay until the new ones arrive, unless the topic has changed.
  */
-export declare function usePresencePage<TMeta extends object = AnyMeta>(topic: string, range: PageRange): PageSnapshot<TMeta>;
+export declare function usePresencePage<TMeta extends object = AnyMeta>(topic: string, range: PageRange): GroupedPageSnapshot<TMeta>;
 /** The result of `usePresenceList`. */
-export interface ListSnapshot<TMeta extends object = AnyMeta> extends PageSnapshot<TMeta>, ListContent<TMeta> {
+export interface ListSnapshot<TMeta extends object = AnyMeta> extends GroupedPageSnapshot<TMeta>, ListContent<TMeta> {
     /** Pass it as the `ref` of the element that scrolls. */
     scrollRef: (element: HTMLElement | null) => void;
 }

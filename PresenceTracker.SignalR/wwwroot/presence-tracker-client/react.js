@@ -1,6 +1,6 @@
 "use client";
 import { createContext, createElement, useCallback, useContext, useEffect, useId, useInsertionEffect, useLayoutEffect, useMemo, useRef, useState, useSyncExternalStore, } from "react";
-import { reuseIfEqual, snapshotOfView } from "./hook-views.js";
+import { reuseIfEqual, snapshotOfView, } from "./hook-views.js";
 import { watchIdle } from "./idle.js";
 import { MetaFilter } from "./meta-filter.js";
 import { logUnknown } from "./options.js";

@@ -24,8 +24,8 @@ export declare class Topic implements Subscription {
     takeEnded(error: RefusedError, { onlyMessages }: {
         onlyMessages: boolean;
     }): void;
-    /** The old connection of a move has lost its subscription. */
-    takeEndedOfPrevious(error: RefusedError): void;
+    /** The old connection of a move has lost its presence to a moderator. */
+    takeRemovedOfPrevious(error: RefusedError): void;
     /** The server has rejected an update after its reply. The meta is sent again, and that call gets the verdict. */
     resendMeta(): void;
     /** A user who switches rooms must never be in no room, or friends would see them go offline. */

@@ -90,9 +90,9 @@ export class Topic {
             this.#reportInterruption(affected, error);
         });
     }
-    /** The old connection of a move has lost its subscription. */
-    takeEndedOfPrevious(error) {
-        if (error.code === "Disconnected" && this.#previousMembership) {
+    /** The old connection of a move has lost its presence to a moderator. */
+    takeRemovedOfPrevious(error) {
+        if (this.#previousMembership) {
             this.#reconciler.run(() => this.#endByRemoval(error));
         }
     }

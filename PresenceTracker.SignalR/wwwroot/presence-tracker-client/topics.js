@@ -51,15 +51,15 @@ export class Topics {
         on("presence_diff", (topic, diff) => topic.data.takeDiff(diff));
         on("presence_update_rejected", topic => topic.resendMeta());
         on("presence_ended", (topic, notice) => topic.takeEnded(RefusedError.fromNotice(notice), { onlyMessages: notice.subscription === "messages" }));
+        on("presence_removed", (topic, notice) => topic.takeEnded(RefusedError.fromNotice(notice), { onlyMessages: false }));
         hub.on("presence_message", (name, message) => this.#connection.session && this.inbox.receive(name, message));
         hub.on("presence_missed", (name) => this.#forListeners(name, request => request.observer.messagesMissed()));
         hub.onPrevious("presence_message", (name, message) => this.inbox.receiveFromPrevious(name, message));
         hub.onPrevious("presence_missed", (name) => this.inbox.previousHasGap(name));
-        hub.onPrevious("presence_ended", (name, notice) => {
-            if (name !== null) {
-                this.inbox.previousHasGap(name);
-                this.#byName.get(name)?.takeEndedOfPrevious(RefusedError.fromNotice(notice));
-            }
+        hub.onPrevious("presence_ended", (name) => name !== null && this.inbox.previousHasGap(name));
+        hub.onPrevious("presence_removed", (name, notice) => {
+            this.inbox.previousHasGap(name);
+            this.#byName.get(name)?.takeRemovedOfPrevious(RefusedError.fromNotice(notice));
         });
     }
     #forListeners(name, action) {

@@ -81,7 +81,7 @@ internal sealed class SimulatedConnection
     public void Remove(string topic)
     {
         Leave(topic);
-        Send("presence_ended", topic, new Rejection(PresenceErrorCodes.Disconnected, "Spam."));
+        Send("presence_removed", topic, new Rejection(PresenceErrorCodes.Disconnected, "Spam."));
     }
 
     public void RejectDeferredUpdate(string topic) => Send("presence_update_rejected", topic, Forbidden(topic));

@@ -16,7 +16,7 @@ public sealed class SessionNoticeTests : SessionTest
 
         await Tracker.UntrackKeyAsync(A, "bob", "off topic");
 
-        Assert.Matches("(presence_ended|phx_close).*Disconnected", await bob.UntilAsync("off topic"));
+        Assert.Matches("(presence_removed|phx_close).*Disconnected", await bob.UntilAsync("off topic"));
         await AssertReceivesOnlyAsync(bob, open: B, closed: A);
     }
 

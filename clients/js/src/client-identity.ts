@@ -32,10 +32,10 @@ export class ClientIdentity {
     return [this.#id, ++lastAttempt, this.place].filter(Boolean).join(".");
   }
 
-  /** Adds the next attempt to the URL of a connection that is not open, unless the application has put its own ID there. */
+  /** Adds the next attempt to the URL of a connection that is not open, unless it is signed or has the application's own ID. */
   addTo(hub: HubConnection, { canMove }: { canMove: boolean }): void {
     this.removeFrom(hub);
-    if (canChangeUrl(hub) && !hub.baseUrl.includes(PARAMETER)) {
+    if (canChangeUrl(hub) && !hasSignedUrl(hub) && !hub.baseUrl.includes(PARAMETER)) {
       const query = `${hub.baseUrl.includes("?") ? "&" : "?"}${PARAMETER}${this.nextAttempt()}${canMove ? "&presence_move=true" : ""}`;
       addedQueries.set(hub, query);
       hub.baseUrl += query;
@@ -49,6 +49,9 @@ export class ClientIdentity {
     }
   }
 }
+
+/** Another parameter would invalidate the signature. */
+export const hasSignedUrl = (hub: HubConnection): boolean => /[?&][\w-]*(sig|signature|hmac)=/i.test(hub.baseUrl);
 
 const canChangeUrl = (hub: HubConnection): boolean => Boolean(hub.baseUrl) && ["Disconnected", "Reconnecting"].includes(hub.state);
 

@@ -1,5 +1,5 @@
 import type { HubConnection } from "@microsoft/signalr";
-import type { ClientIdentity } from "./client-identity.js";
+import { type ClientIdentity, hasSignedUrl } from "./client-identity.js";
 import { ConnectionLostError } from "./connection-lost-error.js";
 import { onDeadline } from "./deadline.js";
 import type { Log } from "./log.js";
@@ -284,9 +284,13 @@ export class Connection {
     return !this.#buildHub && this.session !== undefined && hasPendingCalls(this.session.hub);
   }
 
-  #connected(hub: HubConnection): void {
+  #connected(hub: HubConnection, { wasOpen = false } = {}): void {
     // The connection may have failed again before this continuation ran.
     if (isOpen(hub)) {
+      if (wasOpen || hasSignedUrl(hub)) {
+        hub.invoke("IdentifyPresenceClient", this.#identity.nextAttempt()).catch(() => {});
+      }
+
       this.#beginSession(hub);
     }
   }
@@ -390,16 +394,11 @@ export class Connection {
         this.use(hub);
       }
 
-      if (isOpen(hub)) {
-        // The application has started the hub. Await in this case too, so that `onConnected` can be set after `start`.
-        hub.invoke("IdentifyPresenceClient", this.#identity.nextAttempt()).catch(() => {});
-        await undefined;
-      } else {
-        await this.#open(hub);
-      }
-
+      // Await even if the application has started the hub, so that `onConnected` can be set after `start`.
+      const wasOpen = isOpen(hub);
+      await (wasOpen ? undefined : this.#open(hub));
       if (!phase.aborted) {
-        this.#connected(hub);
+        this.#connected(hub, { wasOpen });
       }
     } catch (error) {
       if (!this.#hub) {

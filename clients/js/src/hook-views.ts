@@ -15,7 +15,7 @@ export interface ViewSnapshot {
   error: RefusedError | undefined;
 }
 
-/** The result of `usePresencePage`. Immutable. */
+/** A page of a topic. Immutable. */
 export interface PageSnapshot<TMeta extends object = AnyMeta> extends ViewSnapshot {
   users: readonly PresenceUser<TMeta>[];
 
@@ -24,7 +24,10 @@ export interface PageSnapshot<TMeta extends object = AnyMeta> extends ViewSnapsh
 
   /** The number of users who match the prefix and the group. */
   total: number;
+}
 
+/** The result of `usePresencePage`. Immutable. */
+export interface GroupedPageSnapshot<TMeta extends object = AnyMeta> extends PageSnapshot<TMeta> {
   /** The number of users in each group who match the prefix. Empty unless the server has the `GroupBy` option. */
   groups: ReadonlyMap<string, number>;
 }
@@ -111,7 +114,7 @@ const groupOf = (request: ViewRequest): string =>
   : request.kind === "keys" ? `keys ${request.topic}`
   : `counts ${request.preview}`;
 
-const LOADING_PAGE: PageSnapshot = {
+const LOADING_PAGE: GroupedPageSnapshot = {
   users: [], offset: 0, total: 0, groups: NO_GROUPS, isLoading: true, status: "pending", error: undefined,
 };
 
@@ -119,7 +122,7 @@ const LOADING_PAGE: PageSnapshot = {
  * Returns the part of a view that one hook asked for.
  * @param view Undefined on the server, and until the component has mounted.
  */
-export function snapshotOfView(request: ViewRequest, view: View | undefined): PageSnapshot | KeysSnapshot | CountsSnapshot {
+export function snapshotOfView(request: ViewRequest, view: View | undefined): GroupedPageSnapshot | KeysSnapshot | CountsSnapshot {
   if (request.kind === "page") {
     const { users, offset, total, groups, isLoading, status, error } = (view as PageView | undefined) ?? LOADING_PAGE;
     return { users, offset, total, groups, isLoading, status, error };

@@ -1,11 +1,13 @@
 "use client";
 
-import type { ReactElement, ReactNode } from "react";
+import type { ComponentProps, ReactElement, ReactNode } from "react";
 import {
   createContext, createElement, useCallback, useContext, useEffect, useId, useInsertionEffect, useLayoutEffect, useMemo, useRef, useState,
   useSyncExternalStore,
 } from "react";
-import { type CountsSnapshot, type KeysSnapshot, type PageSnapshot, reuseIfEqual, snapshotOfView, type ViewRequest } from "./hook-views.js";
+import {
+  type CountsSnapshot, type GroupedPageSnapshot, type KeysSnapshot, reuseIfEqual, snapshotOfView, type ViewRequest,
+} from "./hook-views.js";
 import { watchIdle } from "./idle.js";
 import { MetaFilter } from "./meta-filter.js";
 import { logUnknown } from "./options.js";
@@ -23,7 +25,7 @@ import type {
 import { TypingIndicator, type TypingPayload } from "./typing-indicator.js";
 import { previewOf, requireArray } from "./views.js";
 
-export type { CountsSnapshot, KeysSnapshot, PageSnapshot, ViewSnapshot } from "./hook-views.js";
+export type { CountsSnapshot, GroupedPageSnapshot, KeysSnapshot, PageSnapshot, ViewSnapshot } from "./hook-views.js";
 export type { ListOptions, ListRow } from "./scroll-follower.js";
 export type { PresenceSnapshot, TopicSnapshot } from "./shared-topic.js";
 export type { PresenceUser } from "./types.js";
@@ -31,12 +33,12 @@ export type { PresenceUser } from "./types.js";
 // A render this soon after a presence event may be its result, through a parent component or an effect.
 const RENDER_ECHO_MS = 100;
 
-export interface PresenceProviderProps {
+export interface PresenceProviderProps<TTokenCallback = TokenCallback> {
   /** The URL of the hub. Changing it opens a new connection. */
   url?: string | undefined;
 
   /** Returns the user's token. The provider always calls the latest value of this prop, so it does not need to be memoized. */
-  getToken?: TokenCallback | AbortableTokenCallback | undefined;
+  getToken?: TTokenCallback | undefined;
 
   /** The options of the client for `url`. They are read when it is created. */
   options?: ClientOptions | undefined;
@@ -94,7 +96,7 @@ const useBeforePaint = typeof document === "undefined" ? useEffect : useLayoutEf
 const StoreContext = createContext<PresenceStore | undefined>(undefined);
 
 /** Provides one connection to all the hooks below it. It starts the client when it mounts, and stops it when it unmounts. */
-export function PresenceProvider(props: PresenceProviderProps): ReactElement {
+export function PresenceProvider(props: PresenceProviderProps<TokenCallback | AbortableTokenCallback>): ReactElement {
   const { url, getToken, createClient, children } = props;
   if (!url === !createClient) {
     throw new TypeError("PresenceProvider needs either the url prop or the createClient prop, but not both.");
@@ -144,18 +146,18 @@ export function useTrackPresence<TMeta extends object = AnyMeta>(
  * Returns a range of a topic's users in the server's order, without joining it. The range can change with every scroll event. The previous
  * users and their `offset` stay until the new ones arrive, unless the topic has changed.
  */
-export function usePresencePage<TMeta extends object = AnyMeta>(topic: string, range: PageRange): PageSnapshot<TMeta> {
+export function usePresencePage<TMeta extends object = AnyMeta>(topic: string, range: PageRange): GroupedPageSnapshot<TMeta> {
   const hookId = useId();
   const { offset, limit, prefix, group, anchor, anchorRow } = range;
   const request = useMemo(
     () => ({ kind: "page", topic, range, hookId }) as const,
     [topic, offset, limit, prefix, group, anchor, anchorRow, Object.keys(range).join(), hookId],
   );
-  return useView("usePresencePage", request) as PageSnapshot<TMeta>;
+  return useView("usePresencePage", request) as GroupedPageSnapshot<TMeta>;
 }
 
 /** The result of `usePresenceList`. */
-export interface ListSnapshot<TMeta extends object = AnyMeta> extends PageSnapshot<TMeta>, ListContent<TMeta> {
+export interface ListSnapshot<TMeta extends object = AnyMeta> extends GroupedPageSnapshot<TMeta>, ListContent<TMeta> {
   /** Pass it as the `ref` of the element that scrolls. */
   scrollRef: (element: HTMLElement | null) => void;
 }
@@ -309,7 +311,7 @@ export function usePresenceClient(): PresenceClient | undefined {
   return useSelector(store, () => store.client, undefined);
 }
 
-function createClientFor(url: string | undefined, props: { current: PresenceProviderProps }): PresenceClient {
+function createClientFor(url: string | undefined, props: { current: ComponentProps<typeof PresenceProvider> }): PresenceClient {
   const getToken = (signal?: AbortSignal) => callTokenCallback(props.current.getToken, signal);
   if (url) {
     return new PresenceClient(url, getToken, props.current.options);
@@ -352,7 +354,7 @@ function useUnknownOptions(store: PresenceStore, others: object, expected: strin
 }
 
 /** @param request Must be memoized. */
-function useView(hook: string, request: ViewRequest): PageSnapshot | KeysSnapshot | CountsSnapshot {
+function useView(hook: string, request: ViewRequest): GroupedPageSnapshot | KeysSnapshot | CountsSnapshot {
   const store = useStore(hook);
   useEffect(() => store.addView(request), [store, request]);
   const { select, initial } = useMemo(() => {

@@ -114,9 +114,9 @@ export class Topic implements Subscription {
     });
   }
 
-  /** The old connection of a move has lost its subscription. */
-  takeEndedOfPrevious(error: RefusedError): void {
-    if (error.code === "Disconnected" && this.#previousMembership) {
+  /** The old connection of a move has lost its presence to a moderator. */
+  takeRemovedOfPrevious(error: RefusedError): void {
+    if (this.#previousMembership) {
       this.#reconciler.run(() => this.#endByRemoval(error));
     }
   }

@@ -68,15 +68,15 @@ export class Topics {
     on<Notice>("presence_ended", (topic, notice) =>
       topic.takeEnded(RefusedError.fromNotice(notice), { onlyMessages: notice.subscription === "messages" }),
     );
+    on<Notice>("presence_removed", (topic, notice) => topic.takeEnded(RefusedError.fromNotice(notice), { onlyMessages: false }));
     hub.on("presence_message", (name: string, message: TopicMessage) => this.#connection.session && this.inbox.receive(name, message));
     hub.on("presence_missed", (name: string) => this.#forListeners(name, request => request.observer.messagesMissed()));
     hub.onPrevious("presence_message", (name: string, message: TopicMessage) => this.inbox.receiveFromPrevious(name, message));
     hub.onPrevious("presence_missed", (name: string) => this.inbox.previousHasGap(name));
-    hub.onPrevious("presence_ended", (name: string | null, notice: Notice) => {
-      if (name !== null) {
-        this.inbox.previousHasGap(name);
-        this.#byName.get(name)?.takeEndedOfPrevious(RefusedError.fromNotice(notice));
-      }
+    hub.onPrevious("presence_ended", (name: string | null) => name !== null && this.inbox.previousHasGap(name));
+    hub.onPrevious("presence_removed", (name: string, notice: Notice) => {
+      this.inbox.previousHasGap(name);
+      this.#byName.get(name)?.takeRemovedOfPrevious(RefusedError.fromNotice(notice));
     });
   }
 

@@ -84,7 +84,7 @@ testAtEachMoment(
 
 testAtEachMoment(
   "a move does not undo an operator's removal",
-  ({ network }) => openSockets(network)[0].emit("presence_ended", "room", { code: "Disconnected", reason: "Spam." }),
+  ({ network }) => openSockets(network)[0].emit("presence_removed", "room", { code: "Disconnected", reason: "Spam." }),
   ({ room, server }) => assert.deepEqual([room.error?.code, server.presences("room")], ["Disconnected", []]),
 );
 
@@ -152,4 +152,18 @@ test("a connection that is already open is identified by its first call", async 
   client.start();
   await done(new Presence(client, "room").join());
   assert.match(network.calls[0].join(), /^IdentifyPresenceClient,0123456789abcdef\.\d+$/);
+});
+
+test("a signed URL stays unchanged, and each connection sends the client ID in a call", async t => {
+  const { server, wait } = setUp(t);
+  const network = new Network(server);
+  const hub = network.buildHub(() => server.issueToken("ann"));
+  hub.baseUrl += "?sig=abc";
+  new PresenceClient(hub).start();
+  await wait(2000);
+  network.drop();
+  await wait(2000);
+
+  assert.deepEqual(network.sockets.map(({ query }) => [query.get("sig"), query.has("presence_client")]), [["abc", false], ["abc", false]]);
+  assert.equal(network.calls.filter(([method]) => method === "IdentifyPresenceClient").length, 2);
 });

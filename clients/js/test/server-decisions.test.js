@@ -35,7 +35,7 @@ test("a removed presence shows the reason, and returns only when the application
   const [connection] = server.connections;
   for (const topic of ["room", "game"]) {
     connection.Leave(topic);
-    connection.emit("presence_ended", topic, { subscription: "presence", code: "Disconnected", reason: "Spam." });
+    connection.emit("presence_removed", topic, { code: "Disconnected", reason: "Spam." });
   }
 
   await wait(60_000);

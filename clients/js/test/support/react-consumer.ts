@@ -1,0 +1,7 @@
+// Code that was written for the React types of 0.4.
+
+import type { PageSnapshot, PresenceProviderProps } from "../../dist/react.js";
+
+export const placeholder: PageSnapshot = { users: [], offset: 0, total: 0, isLoading: true, status: "active", error: undefined };
+
+export const tokenOf = (props: PresenceProviderProps) => props.getToken?.();
