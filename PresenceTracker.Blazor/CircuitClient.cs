@@ -14,6 +14,7 @@ namespace PresenceTracker.Blazor;
 internal sealed class CircuitClient : ISessionClient, IDisposable
 {
     private static readonly Refusal SignedOut = new(PresenceErrorCode.Unauthenticated, "The user has signed out.");
+    private static readonly TimeSpan ReadRetryInterval = TimeSpan.FromSeconds(1);
 
     private readonly SessionRegistry _sessions;
     private readonly CircuitPolicy _policy;
@@ -73,8 +74,12 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
     {
         // A provider need not report that the user has lost a role, or has been signed out.
         var disconnects = Volatile.Read(ref _disconnects);
-        if (disconnects > 0 && _session is not null)
-            await ReadUserAsync().ConfigureAwait(false);
+        while (disconnects > 0 && _session is not null && !await TryReadUserAsync().ConfigureAwait(false))
+        {
+            await Task.Delay(ReadRetryInterval).ConfigureAwait(false);
+            if (IsDisposed || disconnects != Volatile.Read(ref _disconnects))
+                return;
+        }
 
         lock (_gate)
         {
@@ -95,6 +100,15 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
             (IsConnected, Silence, _disconnects) = (false, silence, _disconnects + 1);
             _session?.SetConnected(false);
         }
+    }
+
+    /// <returns>False if the provider has failed, which is logged.</returns>
+    public async Task<bool> TryReadUserAsync()
+    {
+        Task read = ReadUserAsync();
+        _sessions.Background.Observe(nameof(CircuitClient), read);
+        await read.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return read.IsCompletedSuccessfully;
     }
 
     /// <summary>Reads the authentication state. Reads can finish out of order, and the one that began last wins.</summary>

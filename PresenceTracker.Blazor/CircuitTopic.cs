@@ -55,7 +55,7 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
 
     /// <summary>Whether a join adds a holder, has another meta, or lets the page in again.</summary>
     public bool IsChangedBy(object holder, Meta? meta) =>
-        !Holders.Contains(holder) || meta?.StructurallyEquals(Meta) == false || (holder == page && !IsListed);
+        !Holders.Contains(holder) || (meta is null ? MetaSetBy == holder : !meta.StructurallyEquals(Meta)) || (holder == page && !IsListed);
 
     /// <summary>Lets the page in again if it is not listed. A late kick of the previous owner does not affect the new one.</summary>
     public void Rejoin()
@@ -159,6 +159,10 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
         async Task RetryAsync()
         {
             await Task.Delay(_isRemoved ? RetryDelay.Of(_rejections++, Random.Shared.NextDouble()) : RetryAfter).ConfigureAwait(false);
+
+            // A user who was rejected may have gained a role.
+            if (_isRemoved && page.Find(topic) == this)
+                await page.Client.TryReadUserAsync().ConfigureAwait(false);
             await page.Queues.RunAsync(topic, () =>
             {
                 (_isRetryScheduled, _isRemoved) = (false, _isRemoved && !ShouldRetry);

@@ -1,4 +1,5 @@
 using System.Security.Claims;
+using Microsoft.AspNetCore.Components;
 using Microsoft.AspNetCore.Components.Authorization;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.Tests.Blazor;
@@ -33,14 +34,16 @@ public sealed class CallerContextTests : SessionTest
         Assert.Equal(["acme"], _authorizer.Tenants.Distinct());
     }
 
-    [Fact]
-    public async Task A_Blazor_page_that_reconnects_is_checked_with_its_current_user_and_connection()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_Blazor_page_that_reconnects_is_checked_with_its_current_user_and_connection(bool providerFailsOnce)
     {
         var (page, removed) = (await JoinAsync(), new TaskCompletionSource<string>());
         page.Presence.Removed += (_, reason) => removed.SetResult(reason);
         await page.LoseConnectionAsync();
 
-        (_users.Role, Tenant.Value) = ("suspended", "acme");
+        (_users.Role, _users.FailingRead, Tenant.Value) = ("suspended", providerFailsOnce ? _users.Reads + 1 : 0, "acme");
         await page.ConnectAsync();
 
         Assert.Equal("Suspended by acme.", await removed.Task.InTime());
@@ -60,6 +63,22 @@ public sealed class CallerContextTests : SessionTest
         Assert.Equal(reads + 1, _users.Reads);
     }
 
+    [Fact]
+    public async Task A_rejected_TrackPresence_component_retries_with_the_current_user()
+    {
+        var (page, rejected) = (await JoinAsync(), new TaskCompletionSource());
+        page.Presence.Removed += (_, _) => rejected.TrySetResult();
+        await using var renderer = new InteractivePage(page.Services);
+        _users.Role = "suspended";
+        var parameters = ParameterView.FromDictionary(new Dictionary<string, object?> { ["Topic"] = B });
+        await renderer.Dispatcher.InvokeAsync(() => renderer.BeginRenderingComponent(typeof(TrackPresence), parameters).QuiescenceTask);
+        await rejected.Task.InTime();
+
+        _users.Role = "member";
+
+        await Expect.UntilAsync(() => Tracker.List(B).Contains("bob"), "the retry to succeed");
+    }
+
     private async Task<BlazorPage> JoinAsync()
     {
         await StartAsync(add: services =>
@@ -75,11 +94,15 @@ public sealed class CallerContextTests : SessionTest
     {
         public string Role { get; set; } = "member";
 
+        public int FailingRead { get; set; }
+
         public int Reads { get; private set; }
 
         public override Task<AuthenticationState> GetAuthenticationStateAsync()
         {
-            Reads++;
+            if (++Reads == FailingRead)
+                throw new IOException("The database is down.");
+
             var user = new ClaimsIdentity([new(ClaimTypes.NameIdentifier, "bob"), new(ClaimTypes.Role, Role)], "test");
             return Task.FromResult(new AuthenticationState(new(user)));
         }
