@@ -46,10 +46,7 @@ internal sealed class HubIdentity
             }
         : _initialCredentials;
 
-    /// <summary>
-    /// Whether <c>Context.User</c> is outdated. Unless tokens are renewed in place, it must stay, with the claims that hub code has added.
-    /// </summary>
-    public bool WasRenewed => _tokens is not null && (_renewal is not null || LaterRequestUser is not null);
+    public bool RenewsInPlace => _tokens is not null;
 
     private ClientSession Session => _client.Session;
 

@@ -15,6 +15,7 @@ internal sealed class ConnectionCalls(HubClient client)
     public const int OverlappingMax = 32;
 
     private readonly List<(object?[] Subjects, Task Ended)> _overlapping = [];
+    private readonly ContextUser _user = new(client.Connection, client.Identity.RenewsInPlace);
     private SessionLimits? _checkLimits;
 
     /// <summary>
@@ -23,14 +24,14 @@ internal sealed class ConnectionCalls(HubClient client)
     /// </summary>
     public static object?[] FreeSlotRequest { get; } = new object?[1];
 
-    public HubIdentity Identity => client.Identity;
-
     public KeyParts KeyParts => field ??= new();
 
     /// <summary>Whether the client has declared that it relies only on the order within a subject.</summary>
     public bool MayOverlap { get; set; }
 
     public static ConnectionCalls Of(HubCallerContext connection) => connection.Features.GetRequiredFeature<ConnectionCalls>();
+
+    public void UpdateUser() => _user.Update(client.Caller.User);
 
     public OlderCallCheck NewCheck(HubCall[] olderCalls)
     {

@@ -1,7 +1,5 @@
 global using HubPipeline = System.Func<Microsoft.AspNetCore.SignalR.HubInvocationContext, System.Threading.Tasks.ValueTask<object?>>;
 using System.Collections.Concurrent;
-using System.Security.Claims;
-using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -32,12 +30,7 @@ internal sealed class PresenceCallFilter(IServiceProvider services) : IHubFilter
             return next(call);
 
         var calls = ConnectionCalls.Of(call.Context);
-        if (calls.Identity.WasRenewed)
-        {
-            call.Hub.Context = new RenewedContext(call.Context, calls.Identity);
-            call = new(call.Hub.Context, call.ServiceProvider, call.Hub, call.HubMethod, call.HubMethodArguments);
-        }
-
+        calls.UpdateUser();
         var hub = _hubs.GetOrAdd(call.HubMethod.ReflectedType!, CreateRoutes, services);
         var route = hub.Find(call.HubMethod);
         var run = route?.Run ?? next;
@@ -52,22 +45,4 @@ internal sealed class PresenceCallFilter(IServiceProvider services) : IHubFilter
 
     private static HubRoutes CreateRoutes(Type hubType, IServiceProvider services) =>
         new(hubType, new ApplicationFilters(hubType, services), services.GetRequiredService<IOptions<PresenceHubOptions>>().Value);
-
-    /// <summary>SignalR's own context keeps the user of the first token.</summary>
-    private sealed class RenewedContext(HubCallerContext inner, HubIdentity identity) : HubCallerContext
-    {
-        public override ClaimsPrincipal? User => identity.Caller.User;
-
-        public override string ConnectionId => inner.ConnectionId;
-
-        public override string? UserIdentifier => inner.UserIdentifier;
-
-        public override IDictionary<object, object?> Items => inner.Items;
-
-        public override IFeatureCollection Features => inner.Features;
-
-        public override CancellationToken ConnectionAborted => inner.ConnectionAborted;
-
-        public override void Abort() => inner.Abort();
-    }
 }

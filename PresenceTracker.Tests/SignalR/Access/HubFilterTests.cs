@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Connections;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Client;
@@ -142,13 +143,20 @@ public sealed class HubFilterTests : WebServerTest
         await using var app = await HubApp.StartAsync(map: routes =>
         {
             HubApp.SignInByQuery(routes);
+            routes.Use(AddTokenIdAsync);
             routes.MapHub<MutingHub>("/muting");
         });
         await using var client = await SignalRClient.ConnectOverAsync(new Uri(app.Url, "/muting?user=ann"), transport);
 
-        // Each reply ends a poll, and the next poll has another principal.
+        // Each reply ends a poll, and the next poll has another token.
         for (var poll = 0; poll < 3; poll++)
             Assert.True((await client.CallAsync("muted")).GetBoolean());
+
+        static Task AddTokenIdAsync(HttpContext context, RequestDelegate next)
+        {
+            context.User.Identities.First().AddClaim(new("jti", $"{Guid.NewGuid()}"));
+            return next(context);
+        }
     }
 
     [Fact]
