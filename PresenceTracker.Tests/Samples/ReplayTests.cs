@@ -41,6 +41,18 @@ public sealed class ReplayTests
     }
 
     [Fact]
+    public async Task Completing_a_lane_that_has_failed_does_not_hide_its_error()
+    {
+        await using var app = await HubApp.StartAsync();
+        using var node = new Replay.Node(app.Url, apiKey: null);
+        var lane = new Lane(initialNode: 0, [node]);
+        await lane.AddAsync(new(default, new(Room: new('x', 1000), User: "ann"), IsJoin: true));
+        await Assert.ThrowsAsync<ReplayException>(() => lane.RunAsync().InTime());
+
+        Assert.Null(Record.Exception(lane.Complete));
+    }
+
+    [Fact]
     public async Task Replay_reports_a_listed_user_who_is_not_in_the_trace()
     {
         await using var a = await HubApp.StartAsync();

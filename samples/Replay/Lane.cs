@@ -27,7 +27,8 @@ internal sealed class Lane(int initialNode, IReadOnlyList<Node> nodes)
         }
     }
 
-    public void Complete() => _changes.Writer.Complete();
+    // A lane that has failed is complete already, and RunAsync reports why.
+    public void Complete() => _changes.Writer.TryComplete();
 
     /// <summary>Writes until <see cref="Complete"/> has been called and the queue is empty.</summary>
     public async Task RunAsync()
