@@ -53,6 +53,9 @@ public abstract class VirtualTimeTest : VirtualClockTest
     internal async Task AdvanceAsync(TimeSpan time)
     {
         await SettleAsync();
+
+        // A heartbeat actor that is several steps behind would report a pause.
+        await Tracker.WaitForIdleAsync().InTime();
         Clock.Advance(time);
         await SettleAsync();
     }
