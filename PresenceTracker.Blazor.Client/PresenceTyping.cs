@@ -50,7 +50,7 @@ public sealed class PresenceTyping : ComponentBase, IDisposable
     [Inject]
     private IServiceProvider Services { get; set; } = null!;
 
-    private TimeProvider Time => field ??= Services.GetService<TimeProvider>() ?? TimeProvider.System;
+    private TimeProvider Time => field ??= Services.GetService<TimeProvider>() ?? PresenceHubClient.SystemClock;
 
     private TimeSpan SinceSent => _sentAt is { } sentAt ? Time.GetElapsedTime(sentAt) : TimeSpan.MaxValue;
 

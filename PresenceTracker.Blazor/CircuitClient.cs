@@ -78,7 +78,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
         var disconnects = Volatile.Read(ref _disconnects);
         while (disconnects > 0 && _session is not null && !await TryReadUserAsync().ConfigureAwait(false))
         {
-            await Task.Delay(ReadRetryInterval).ConfigureAwait(false);
+            await Task.Delay(ReadRetryInterval, _sessions.Tracker.SystemClock).ConfigureAwait(false);
             if (IsDisposed || disconnects != Volatile.Read(ref _disconnects))
                 return;
         }

@@ -166,7 +166,8 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
 
         async Task RetryAsync()
         {
-            await Task.Delay(_isRemoved ? RetryDelay.Of(_rejections++, Random.Shared.NextDouble()) : RetryAfter).ConfigureAwait(false);
+            var delay = _isRemoved ? RetryDelay.Of(_rejections++, Random.Shared.NextDouble()) : RetryAfter;
+            await Task.Delay(delay, page.Tracker.SystemClock).ConfigureAwait(false);
 
             // A user who was rejected may have gained a role.
             if (_isRemoved && page.Find(topic) == this)

@@ -169,7 +169,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
             return;
 
         // Jittered, because an authorizer that fails does so for many pages at once.
-        await Task.Delay(RetryDelayMin * (1 + (2 * Random.Shared.NextDouble())), CancellationToken.None);
+        await Task.Delay(RetryDelayMin * (1 + (2 * Random.Shared.NextDouble())), Feeds.Tracker.SystemClock, CancellationToken.None);
         if (!end.IsCancellationRequested)
             await RenderAsync(watchAgain: true);
     }
@@ -237,7 +237,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
             await foreach (var _ in changes)
             {
                 if (TryShowChanges(topic, end))
-                    await Task.Delay(RenderIntervalOf(_room!), end);
+                    await Task.Delay(RenderIntervalOf(_room!), Feeds.Tracker.SystemClock, end);
             }
         }
         catch (OperationCanceledException) when (end.IsCancellationRequested)

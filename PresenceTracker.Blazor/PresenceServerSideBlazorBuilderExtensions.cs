@@ -85,7 +85,7 @@ public static class PresenceServerSideBlazorBuilderExtensions
         var tracker = services.GetRequiredService<Tracker>();
         var options = new PresenceHubClientOptions { JsonSerializerOptions = tracker.JsonSerializerOptions };
         var transport = ActivatorUtilities.CreateInstance<CircuitTransport>(services);
-        var client = new PresenceHubClient(transport, options, TimeProvider.System, Random.Shared);
+        var client = new PresenceHubClient(transport, options, tracker.SystemClock, Random.Shared);
         client.HandlerFailed += error => tracker.Background.ReportFailure(nameof(PresenceHubClient), error);
         services.GetRequiredService<CircuitPresence>().Joined = client.RetryNow;
         return client;

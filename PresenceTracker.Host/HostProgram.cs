@@ -18,6 +18,10 @@ internal static class HostProgram
     // actor system to terminate.
     private static PosixSignalRegistration[] _signals = [];
 
+#pragma warning disable RS0030 // The server is the application, so it chooses the clock for tokens and certificates.
+    public static TimeProvider Clock => TimeProvider.System;
+#pragma warning restore RS0030
+
     public static string Version { get; } =
         typeof(HostProgram).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion.Split('+')[0];
 
@@ -109,7 +113,8 @@ internal static class HostProgram
             hasStarted = true;
 
             // The shutdown timeout starts after the drain, so that a stuck request does not delay a node without clients for longer.
-            await Task.Delay(Timeout.Infinite, app.Lifetime.ApplicationStopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(Timeout.InfiniteTimeSpan, Clock, app.Lifetime.ApplicationStopping)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await app.Services.GetRequiredService<DrainService>().DrainAndCloseAsync();
             await app.StopAsync();
             return app.Services.GetRequiredService<Tracker>().HasFailed ? Failed : 0;

@@ -16,7 +16,7 @@ internal sealed partial class RenewedCertificate(string file, string? keyFile, s
     private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-    private readonly LogThrottle _logThrottle = new();
+    private readonly LogThrottle _logThrottle = new(clock);
     private byte[] _contents = Read(file, keyFile);
     private long _checkedAt = clock.GetTimestamp();
     private volatile SslStreamCertificateContext? _renewed;
@@ -48,7 +48,7 @@ internal sealed partial class RenewedCertificate(string file, string? keyFile, s
                 key,
                 given["Password"],
                 kestrel.ApplicationServices.GetRequiredService<ILogger<RenewedCertificate>>(),
-                TimeProvider.System
+                HostProgram.Clock
             );
             https.OnAuthenticate = (_, connection) =>
             {

@@ -38,7 +38,7 @@ internal sealed partial class SecretFiles(
         if (_files.Count == 0)
             return;
 
-        using var timer = new PeriodicTimer(Interval);
+        using var timer = new PeriodicTimer(Interval, tracker.SystemClock);
         while (await timer.WaitForNextTickAsync(stoppingToken))
             Reload();
     }

@@ -13,7 +13,7 @@ internal sealed class WebhookService : IHostedLifecycleService, IDisposable
     public WebhookService(Uri url, Func<IReadOnlyList<byte[]>> secrets, Tracker tracker, ILogger<WebhookSender> logger)
     {
         _tracker = tracker;
-        _sender = new WebhookSender(url, secrets, tracker.Self.Address, TimeProvider.System, logger);
+        _sender = new WebhookSender(url, secrets, tracker.Self.Address, tracker.SystemClock, logger);
         _reporter = new EventReporter(tracker, "webhooks", _sender, logger);
     }
 

@@ -51,7 +51,11 @@ internal sealed partial class RedisLink : INodeLink
     private volatile RedisSession? _session;
     private volatile AnnouncedNodes? _nodes;
     private volatile bool _isConnected;
-    private volatile LogThrottle _failures = new();
+
+    // Both are set when the link starts.
+    private volatile LogThrottle _failures = null!;
+    private TimeProvider _time = null!;
+
     private ILogger _log = NullLogger.Instance;
     private ICancelable? _timer;
     private Task _running = Task.CompletedTask;
@@ -108,7 +112,9 @@ internal sealed partial class RedisLink : INodeLink
                 return;
 
             _log = Logging.GetLogger(system, typeof(RedisLink)).AsLogger();
-            _nodes = new AnnouncedNodes(WireLimits.NodesMax, AnnouncementLifetime, new SchedulerClock(system.Scheduler));
+            _time = ClockSetup.SystemClockOf(system);
+            _failures = new LogThrottle(_time);
+            _nodes = new AnnouncedNodes(WireLimits.NodesMax, AnnouncementLifetime, new SchedulerClock(system));
             Associations.Listener = listener;
             _timer = system.Scheduler.Advanced.ScheduleRepeatedlyCancelable(TickInterval, TickInterval, OnTick);
             _running = Task.Run(RunAsync);
@@ -126,7 +132,8 @@ internal sealed partial class RedisLink : INodeLink
 
         Associations.CloseAll();
         _ticks.Writer.TryComplete();
-        await _running.WaitAsync(StopTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!_running.IsCompleted)
+            await _running.WaitAsync(StopTimeout, _time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     // The machine's name lets an operator find the replica. The random part makes each start a new node.
@@ -166,7 +173,7 @@ internal sealed partial class RedisLink : INodeLink
     /// </summary>
     private async Task RunSessionAsync(bool isRetry)
     {
-        var (connection, owned) = await _source.ConnectAsync(isRetry).ConfigureAwait(false);
+        var (connection, owned) = await _source.ConnectAsync(isRetry, _time).ConfigureAwait(false);
         using var session = new RedisSession(connection, owned, _clusterName, _host, message => OnMessage(message, isShared: true));
         await session.SubscribeAsync(message => OnMessage(message, isShared: false)).ConfigureAwait(false);
         try
@@ -271,7 +278,7 @@ internal sealed partial class RedisLink : INodeLink
         _isConnected = isConnected;
         if (isConnected)
         {
-            _failures = new LogThrottle();
+            _failures = new LogThrottle(_time);
             LogConnected(_log, _source.Servers);
         }
         else

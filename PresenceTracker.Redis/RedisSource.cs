@@ -30,14 +30,14 @@ internal sealed class RedisSource
     public string Servers { get; }
 
     /// <returns>The connection to use, and those that the caller must close.</returns>
-    public async Task<(IConnectionMultiplexer Connection, IConnectionMultiplexer[] Owned)> ConnectAsync(bool isRetry)
+    public async Task<(IConnectionMultiplexer Connection, IConnectionMultiplexer[] Owned)> ConnectAsync(bool isRetry, TimeProvider time)
     {
         if (_options is null)
             return (_connection!, []);
 
         // StackExchange.Redis waits for its whole timeout even if the port is closed, and does not report the socket's error.
         if (isRetry && _options.Tunnel is null)
-            await DialAnyAsync(_options.EndPoints, TimeSpan.FromMilliseconds(_options.ConnectTimeout)).ConfigureAwait(false);
+            await DialAnyAsync(_options.EndPoints, TimeSpan.FromMilliseconds(_options.ConnectTimeout), time).ConfigureAwait(false);
         if (_options.ServiceName is null)
         {
             var connection = await ConnectionMultiplexer.ConnectAsync(_options.Clone()).ConfigureAwait(false);
@@ -77,9 +77,9 @@ internal sealed class RedisSource
     }
 
     /// <summary>Completes when one of the servers accepts a connection. Otherwise throws the error of the first.</summary>
-    private static async Task DialAnyAsync(EndPointCollection servers, TimeSpan timeout)
+    private static async Task DialAnyAsync(EndPointCollection servers, TimeSpan timeout, TimeProvider time)
     {
-        using var deadline = new CancellationTokenSource(timeout);
+        using var deadline = new CancellationTokenSource(timeout, time);
         var attempts = servers.Select(DialAsync).ToList();
         await foreach (var attempt in Task.WhenEach(attempts).ConfigureAwait(false))
         {

@@ -97,7 +97,7 @@ public sealed class FriendsList
             var batch = WireValues.KeyBatch(all, offset);
             offset += batch.Length;
             var reply = await Loop.Run(() => RequestSecondsSinceSeen(batch)).ConfigureAwait(false);
-            var now = DateTimeOffset.Now;
+            var now = Loop.LocalNow;
             foreach (var seconds in reply.EnumerateObject())
                 lastSeen[seconds.Name] = seconds.Value.ValueKind == JsonValueKind.Null ? null : now.AddSeconds(-seconds.Value.GetInt64());
         }

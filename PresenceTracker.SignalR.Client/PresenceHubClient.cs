@@ -30,7 +30,7 @@ public sealed class PresenceHubClient : IAsyncDisposable
     /// </param>
     /// <exception cref="ArgumentException"><paramref name="url"/> is not an absolute HTTP or WebSocket URL.</exception>
     public PresenceHubClient(string url, Func<Task<string?>>? accessTokenProvider = null, PresenceHubClientOptions? options = null)
-        : this(new SignalRTransport(() => BuildConnection(url, accessTokenProvider)), options, TimeProvider.System, new Random()) { }
+        : this(new SignalRTransport(() => BuildConnection(url, accessTokenProvider), SystemClock), options, SystemClock, new Random()) { }
 
     /// <inheritdoc cref="PresenceHubClient(HubConnection, PresenceHubClientOptions)"/>
     public PresenceHubClient(HubConnection connection)
@@ -42,7 +42,7 @@ public sealed class PresenceHubClient : IAsyncDisposable
     /// <c>WithAutomaticReconnect</c>. The client renews tokens with its <c>AccessTokenProvider</c>, and disposes it.
     /// </param>
     public PresenceHubClient(HubConnection connection, PresenceHubClientOptions? options)
-        : this(new SignalRTransport(connection), options, TimeProvider.System, new Random()) { }
+        : this(new SignalRTransport(connection, SystemClock), options, SystemClock, new Random()) { }
 
     internal PresenceHubClient(
         IHubTransport transport,
@@ -53,6 +53,7 @@ public sealed class PresenceHubClient : IAsyncDisposable
     )
     {
         var events = new EventQueue(options?.SynchronizationContext, options?.Logger ?? defaultLogger);
+        Time = time;
         _loop = new ClientLoop(time, random, events);
         _status = new(events);
         Reconciler = new Reconciler(
@@ -203,9 +204,15 @@ public sealed class PresenceHubClient : IAsyncDisposable
     /// </summary>
     public ValueTask DisposeAsync() => new(_loop.Run(Reconciler.Stop));
 
+#pragma warning disable RS0030 // Every clock of a client starts here.
+    internal static TimeProvider SystemClock => TimeProvider.System;
+#pragma warning restore RS0030
+
+    internal TimeProvider Time { get; }
+
     /// <summary>Creates a client that owns its connections, and so can move.</summary>
     internal static PresenceHubClient Create(Func<HubConnection> build, PresenceHubClientOptions? options, ILogger? defaultLogger) =>
-        new(new SignalRTransport(build), options, TimeProvider.System, new Random(), defaultLogger);
+        new(new SignalRTransport(build, SystemClock), options, SystemClock, new Random(), defaultLogger);
 
     /// <summary>Leaves the rooms in one change, so that a presence that they share is not updated between the leaves.</summary>
     internal Task LeaveTogether(PresenceRoom[] rooms) => _loop.Run(() => Task.WhenAll(rooms.Select(room => room.LeaveAsync())));

@@ -69,6 +69,7 @@ public sealed partial class Tracker
                 SortIndexes = new(Clock),
                 WordIndexes = new(Clock),
                 Background = Background,
+                Time = SystemClock,
             }
         );
 

@@ -202,6 +202,9 @@ public sealed partial class Tracker
 
     internal TimeProvider Clock => _runtime.Clock;
 
+    /// <inheritdoc cref="INodeContext.SystemClock"/>
+    internal TimeProvider SystemClock => _runtime.SystemClock;
+
     /// <summary>Completes just before <see cref="Ready"/>, so that a listener can subscribe without missing any later change.</summary>
     internal Task Synced => _runtime.Synced;
 

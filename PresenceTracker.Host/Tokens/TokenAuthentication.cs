@@ -20,18 +20,14 @@ internal sealed partial class TokenAuthentication(
 {
     public const string SchemeName = "Bearer";
 
-    private readonly LogThrottle _logThrottle = new();
+    private readonly LogThrottle _logThrottle = new(tracker.SystemClock);
     private readonly Counter<long> _rejected = meters
         .Create(PresenceMetrics.MeterName)
         .CreateCounter<long>("presence.tokens.rejected", "{token}", "User tokens that were rejected, by reason.");
 
     public static void AddTo(IServiceCollection services, TokenSettings settings)
     {
-        services
-            .AddSingleton(settings)
-            .AddSingleton<TokenAuthentication>()
-            .AddSingleton<TokenValidator>()
-            .AddSingleton(TimeProvider.System);
+        services.AddSingleton(settings).AddSingleton<TokenAuthentication>().AddSingleton<TokenValidator>().AddSingleton(HostProgram.Clock);
         services.AddSingleton<PublicKeys>().AddHostedService(provider => provider.GetRequiredService<PublicKeys>());
         services.AddSingleton<IPresenceAuthorizer, HostAuthorizer>();
 

@@ -27,7 +27,7 @@ internal static partial class TokenCheck
         var settings = HostApplication.ReadSettings(arguments).Tokens
             ?? throw new HostStartException("user tokens are not enabled: pass the same --jwt options or variables as to the server");
         var text = await ReadTokenAsync(input);
-        using var keys = new PublicKeys(settings, TimeProvider.System, NullLogger<IssuerKeys>.Instance);
+        using var keys = new PublicKeys(settings, HostProgram.Clock, NullLogger<IssuerKeys>.Instance);
         await keys.RefreshAsync();
         try
         {
@@ -36,7 +36,7 @@ internal static partial class TokenCheck
 
             // Validation tolerates clock skew, but the endpoints reject a token from the moment it expires.
             var (user, expiresAt) = await new TokenValidator(settings, keys).ValidateAsync(text);
-            if (expiresAt <= DateTimeOffset.UtcNow)
+            if (expiresAt <= HostProgram.Clock.GetUtcNow())
                 throw TokenRejectedException.Expired(expiresAt.UtcDateTime);
 
             PrintGrants(output, user, expiresAt, settings);

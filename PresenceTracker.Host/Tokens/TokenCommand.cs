@@ -38,7 +38,7 @@ internal static class TokenCommand
         var payload = new JsonObject
         {
             [settings.UserClaim] = own["user"].LastOrDefault() ?? throw new HostStartException($"--user is required. Usage: {Usage}"),
-            ["exp"] = (DateTimeOffset.UtcNow + lifetime.Value).ToUnixTimeSeconds(),
+            ["exp"] = (HostProgram.Clock.GetUtcNow() + lifetime.Value).ToUnixTimeSeconds(),
         };
         if (settings.Issuers is not null)
             payload["iss"] = settings.Issuers.Items[0];

@@ -15,6 +15,7 @@ internal sealed class SignalRTransport : IHubTransport
     private static readonly TimeSpan StatePollInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly HubConnection _connection;
+    private readonly TimeProvider _time;
     private readonly HttpConnectionOptions? _http;
     private readonly EventReceiver? _events;
     private readonly bool _usesMessagePack;
@@ -27,11 +28,12 @@ internal sealed class SignalRTransport : IHubTransport
     private volatile Task _stopped = Task.CompletedTask;
 
     /// <summary>Creates a transport that owns its connections.</summary>
-    public SignalRTransport(Func<HubConnection> build)
-        : this(build(), isShared: false) => CreateNext = () => new SignalRTransport(build);
+    public SignalRTransport(Func<HubConnection> build, TimeProvider time)
+        : this(build(), time, isShared: false) => CreateNext = () => new SignalRTransport(build, time);
 
-    public SignalRTransport(HubConnection connection, bool isShared = true)
+    public SignalRTransport(HubConnection connection, TimeProvider time, bool isShared = true)
     {
+        _time = time;
         _connection = connection ?? throw new ArgumentNullException(nameof(connection));
         (IsShared, _events) = (isShared, isShared ? EventReceiver.TryInstall(connection) : null);
         var services = ServicesOf(connection);
@@ -127,7 +129,11 @@ internal sealed class SignalRTransport : IHubTransport
             if (state is HubConnectionState.Connecting or HubConnectionState.Reconnecting)
             {
                 // The application or SignalR is already connecting, and no event reports the end of a first attempt.
-                await Task.Delay(StatePollInterval, cancellationToken).ConfigureAwait(false);
+#if NET
+                await Task.Delay(StatePollInterval, _time, cancellationToken).ConfigureAwait(false);
+#else
+                await _time.Delay(StatePollInterval, cancellationToken).ConfigureAwait(false);
+#endif
                 continue;
             }
 

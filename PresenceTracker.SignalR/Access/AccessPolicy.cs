@@ -177,8 +177,8 @@ internal sealed class AccessPolicy(
         ?? (requester.IsAnonymous && !requester.HasApiKey && !options.Value.AllowAnonymous ? Anonymous : null);
 
     // An authorizer may ignore its token.
-    private static ValueTask<T> WaitAsync<T>(ValueTask<T> answer, CancellationToken cancellationToken) =>
-        answer.IsCompleted ? answer : new(answer.AsTask().WaitAsync(AuthorizerTimeout, cancellationToken));
+    private ValueTask<T> WaitAsync<T>(ValueTask<T> answer, CancellationToken cancellationToken) =>
+        answer.IsCompleted ? answer : new(answer.AsTask().WaitAsync(AuthorizerTimeout, tracker.SystemClock, cancellationToken));
 
     // An anonymous caller gets Unauthenticated instead of Forbidden, so that its client knows that a token helps.
     private async ValueTask<Refusal?> AskAsync(Requester requester, ValueTask<PresenceAccess> answer, CancellationToken cancellationToken)

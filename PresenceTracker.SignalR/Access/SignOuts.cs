@@ -32,7 +32,7 @@ internal sealed class SignOuts
 
     public SignOuts(Tracker tracker, TimeProvider? time = null)
     {
-        _time = time ?? TimeProvider.System;
+        _time = time ?? tracker.SystemClock;
         tracker.Events.SignedOut += Add;
     }
 

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -30,7 +29,7 @@ internal sealed partial class BackplaneBudget : IDisposable
     public BackplaneBudget(Tracker tracker, IOptions<PresenceHubOptions> options, ILogger<BackplaneBudget> logger)
     {
         (_node, _logger) = (new("node", tracker.Self.Address), logger);
-        Background = tracker.Background;
+        (Background, Time) = (tracker.Background, tracker.SystemClock);
         ClientBytesMax = options.Value.ConnectionQueueBytesMax;
         Messages = new BytePool(options.Value.NodeQueueBytesMax / 2);
         Copies = new CopyLimiter(options.Value.NodeQueueBytesMax / 2);
@@ -61,6 +60,8 @@ internal sealed partial class BackplaneBudget : IDisposable
 
     public BackgroundTasks Background { get; }
 
+    public TimeProvider Time { get; }
+
     public long ClientBytesMax { get; }
 
     /// <summary>Queued messages. A message counts once, however many clients wait for it.</summary>
@@ -71,7 +72,7 @@ internal sealed partial class BackplaneBudget : IDisposable
     /// </summary>
     public CopyLimiter Copies { get; }
 
-    /// <summary>The <see cref="Stopwatch"/> timestamp at which the last large message was copied for a client.</summary>
+    /// <summary>The timestamp at which the last large message was copied for a client.</summary>
     public long CopyStartedAt { get; set; }
 
     public void Add(BackplaneClient client) => _clients[client] = true;
@@ -114,7 +115,7 @@ internal sealed partial class BackplaneBudget : IDisposable
     public async Task PaceAsync(List<BackplaneClient> backlogged, bool areAllRecipients)
     {
         while (backlogged.Exists(IsWorthWaitingFor))
-            await Task.Delay(PaceInterval).ConfigureAwait(false);
+            await Task.Delay(PaceInterval, Time).ConfigureAwait(false);
 
         bool IsWorthWaitingFor(BackplaneClient client) =>
             client.IsBacklogged
@@ -124,7 +125,7 @@ internal sealed partial class BackplaneBudget : IDisposable
                     : client.IsFull || IsRecent(Math.Max(client.ProgressAt, CopyStartedAt))
             );
 
-        static bool IsRecent(long timestamp) => Stopwatch.GetElapsedTime(timestamp) < StalledAfter;
+        bool IsRecent(long timestamp) => Time.GetElapsedTime(timestamp) < StalledAfter;
     }
 
     public void Disconnected(string connectionId, string option)

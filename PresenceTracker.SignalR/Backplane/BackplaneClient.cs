@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.AspNetCore.SignalR.Protocol;
 using PresenceTracker.SignalR.Hubs;
@@ -31,7 +30,7 @@ internal sealed class BackplaneClient : OutboxSource
         (Connection, _budget) = (connection, budget);
 
         // With AddPresence, the connection's session has already created the outbox.
-        _outbox = connection.Features.Get<Outbox>() ?? new Outbox(budget.ClientBytesMax, owner: null);
+        _outbox = connection.Features.Get<Outbox>() ?? new Outbox(budget.ClientBytesMax, owner: null, budget.Time);
         budget.Add(this);
     }
 
@@ -47,7 +46,7 @@ internal sealed class BackplaneClient : OutboxSource
     /// <inheritdoc cref="Outbox.IsWriting"/>
     public bool IsWriting => _outbox.IsWriting;
 
-    /// <summary>The <see cref="Stopwatch"/> timestamp at which the client completed its last MiB, or began to lag.</summary>
+    /// <summary>The timestamp at which the client completed its last MiB, or began to lag.</summary>
     public long ProgressAt => Volatile.Read(ref _progressAt);
 
     public void Send(OutgoingMessage message)
@@ -107,7 +106,7 @@ internal sealed class BackplaneClient : OutboxSource
     {
         if (payload.IsLarge)
         {
-            _budget.CopyStartedAt = Stopwatch.GetTimestamp();
+            _budget.CopyStartedAt = _budget.Time.GetTimestamp();
 
             // The wait was caused by other clients, so it must not make this one look stalled.
             if (_hasWaitedForCopy)
@@ -137,14 +136,14 @@ internal sealed class BackplaneClient : OutboxSource
     private void RecordProgress()
     {
         _bytesSinceProgress = 0;
-        Volatile.Write(ref _progressAt, Stopwatch.GetTimestamp());
+        Volatile.Write(ref _progressAt, _budget.Time.GetTimestamp());
     }
 
     private async Task CloseConnectionAsync(string option)
     {
         var reason = $"The client did not read fast enough and has missed messages (option: {option}).";
         var write = Connection.WriteAsync(new CloseMessage(reason, allowReconnect: true)).AsTask();
-        await write.WaitAsync(CloseTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await write.WaitAsync(CloseTimeout, _budget.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!Connection.ConnectionAborted.IsCancellationRequested)
             HubClient.End(Connection.Features, Connection.Abort);
     }

@@ -18,7 +18,7 @@ internal sealed partial class HubNodes : IDisposable
     private static readonly string[] AllServersGroup = [""];
 
     private readonly Lock _opening = new();
-    private readonly NodeRequests<Answer> _requests = new();
+    private readonly Lazy<NodeRequests<Answer>> _requests;
     private readonly string _hub;
     private readonly Lazy<Tracker> _tracker;
     private readonly Lazy<BackplaneBudget> _budget;
@@ -37,10 +37,13 @@ internal sealed partial class HubNodes : IDisposable
     )
     {
         (_hub, _tracker, _budget, _receive, _logger) = (hub, tracker, budget, receive, logger);
+        _requests = new(() => new(Time), LazyThreadSafetyMode.PublicationOnly);
         GroupChanges = new RemoteGroupChanges(this, tracker, budget);
     }
 
     public BackgroundTasks Background => _tracker.Value.Background;
+
+    public TimeProvider Time => _tracker.Value.SystemClock;
 
     public RemoteGroupChanges GroupChanges { get; }
 
@@ -90,7 +93,7 @@ internal sealed partial class HubNodes : IDisposable
     {
         var channel = await OpenAsync().ConfigureAwait(false);
         return await _requests
-            .AskAsync(
+            .Value.AskAsync(
                 () => channel.FindAsync(AllServersGroup[0], cancellationToken),
                 requestId => SendAsync(payload(requestId), cancellationToken),
                 reminder is null ? null : (requestId, node) => SendInBackground(reminder(requestId), node),
@@ -164,7 +167,7 @@ internal sealed partial class HubNodes : IDisposable
         }
         catch (TrackerStoppedException)
         {
-            _requests.End();
+            _requests.Value.End();
         }
     }
 
@@ -176,7 +179,7 @@ internal sealed partial class HubNodes : IDisposable
             {
                 case NodeMessageKind.Unreachable:
                     GroupChanges.NodeLost();
-                    _requests.Lost(message.From);
+                    _requests.Value.Lost(message.From);
                     break;
                 case NodeMessageKind.Reachable:
                     GroupChanges.NodeReturned();
@@ -197,7 +200,7 @@ internal sealed partial class HubNodes : IDisposable
         switch (payload.BodyCase)
         {
             case BackplaneMessage.BodyOneofCase.Answer:
-                _requests.Replied(from, payload.Answer.Question, payload.Answer.IsHere ? payload.Answer : null);
+                _requests.Value.Replied(from, payload.Answer.Question, payload.Answer.IsHere ? payload.Answer : null);
                 break;
             default:
                 _receive(from, payload);

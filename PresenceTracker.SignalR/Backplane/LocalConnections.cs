@@ -63,7 +63,7 @@ internal sealed class LocalConnections(HubNodes nodes)
 
             var wasMember = member.Groups.Contains(group);
             if (stamp <= 0)
-                member.Groups.Apply(group, isRemoval, DateTime.UtcNow.Ticks);
+                member.Groups.Apply(group, isRemoval, nodes.Time.GetUtcNow().UtcTicks);
             else if (!member.Groups.TryApply(group, isRemoval, Math.Min(stamp, UtcTicks.Max)))
                 laterStamp = member.Groups.StampOf(group);
 

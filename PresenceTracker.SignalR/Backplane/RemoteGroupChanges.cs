@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using PresenceTracker.Protocol.Messages;
 using PresenceTracker.Protocol.Time;
 using PresenceTracker.SignalR.Backplane.Schema;
@@ -24,7 +23,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
 
     public long PendingBytes => _pending.Bytes;
 
-    private static MonotonicTime Now => new(Stopwatch.GetElapsedTime(0).Ticks);
+    private MonotonicTime Now => new(nodes.Time.GetElapsedTime(0).Ticks);
 
     private bool IsNodeMissing => tracker.Value.Nodes.Any(node => node.State != NodeState.Up || node.IsLinkBroken);
 
@@ -33,7 +32,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
     /// <exception cref="TimeoutException">A node has not replied.</exception>
     public async Task ChangeAsync(string connection, string group, bool isRemoval)
     {
-        using var timeout = new CancellationTokenSource(ReplyTimeout);
+        using var timeout = new CancellationTokenSource(ReplyTimeout, nodes.Time);
         try
         {
             // A call in progress must win over earlier changes despite clock skew, so retry with a higher timestamp if it loses.
@@ -73,7 +72,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
     {
         while (!tracker.Value.Stopped.IsCompleted)
         {
-            await Task.Delay(TickInterval).ConfigureAwait(false);
+            await Task.Delay(TickInterval, nodes.Time).ConfigureAwait(false);
             IReadOnlyList<StampedGroupChange> due;
             lock (_gate)
             {
@@ -87,7 +86,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
                 .ForEachAsync(due, new ParallelOptions { MaxDegreeOfParallelism = ConcurrentRetries }, async (change, _) =>
                 {
                     // A change that fails stays pending.
-                    using var timeout = new CancellationTokenSource(ReplyTimeout);
+                    using var timeout = new CancellationTokenSource(ReplyTimeout, nodes.Time);
                     await ((Task)SendAsync(change, timeout.Token)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 })
                 .ConfigureAwait(false);
@@ -105,7 +104,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
     {
         StampedGroupChange change;
         lock (_gate)
-            change = _pending.Stamp(connection, group, isRemoval, DateTime.UtcNow.Ticks, conflictingStamp);
+            change = _pending.Stamp(connection, group, isRemoval, nodes.Time.GetUtcNow().UtcTicks, conflictingStamp);
         if (await SendAsync(change, timeout).ConfigureAwait(false) is { } answer)
             return answer.LaterStamp;
 

@@ -224,7 +224,7 @@ public sealed class PresenceHubOptions
     internal int UndrainedConnectionsMax { get; set; } = 250;
 
     /// <summary>Not the application's clock, which must not hang the shutdown if it is a fake. Only tests change it.</summary>
-    internal TimeProvider DrainClock { get; set; } = TimeProvider.System;
+    internal TimeProvider? DrainClock { get; set; }
 
     internal bool HasDefaultDiffWindow => _diffWindowPerConnection is null;
 

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace PresenceTracker.SignalR.Connections;
@@ -13,10 +12,8 @@ internal sealed class ConnectionGate(IServiceProvider services)
     private static readonly TimeSpan RoundMax = TimeSpan.FromMilliseconds(400);
     private static readonly Refusal Busy = new(PresenceErrorCode.Overloaded, "Too many clients are connecting at once. Connect again.");
 
-    // The joins of a round are replicated together, so smaller rounds cost more CPU time per client.
-    // On the system's clock, because an application's fake clock must not keep clients waiting.
-    private readonly AdmissionQueue _admission = new(perRound: 16 * Environment.ProcessorCount, NextRoundAsync, TimeProvider.System);
     private readonly HashSet<LiveConnection> _open = [];
+    private AdmissionQueue? _admission;
     private volatile bool _isAdmitting = true;
     private volatile bool _isClosed;
     private int _misrouted;
@@ -43,6 +40,12 @@ internal sealed class ConnectionGate(IServiceProvider services)
     // Resolved on first use, because the gate is created when a hub is mapped, and the node must not start before the host.
     private Tracker Tracker => field ??= services.GetRequiredService<Tracker>();
 
+    // The joins of a round are replicated together, so smaller rounds cost more CPU time per client.
+    private AdmissionQueue Admission =>
+        LazyInitializer.EnsureInitialized(ref _admission, () =>
+            new(perRound: 16 * Environment.ProcessorCount, NextRoundAsync, Tracker.SystemClock)
+        );
+
     /// <summary>Waits until the node can serve another connection.</summary>
     /// <param name="needsBans">False for a hub that does not serve presence, and so stays available while the store is down.</param>
     /// <returns>Null if the connection is admitted.</returns>
@@ -51,7 +54,7 @@ internal sealed class ConnectionGate(IServiceProvider services)
         // Every client retries a rejected connection, but not always a rejected join.
         if (needsBans && await WaitForBansAsync(aborted).ConfigureAwait(false) is { } notLoaded)
             return notLoaded;
-        if (_isAdmitting && !await _admission.EnterAsync(aborted).ConfigureAwait(false))
+        if (_isAdmitting && !await Admission.EnterAsync(aborted).ConfigureAwait(false))
             return Busy;
         if (_isAdmitting)
             return null;
@@ -118,14 +121,15 @@ internal sealed class ConnectionGate(IServiceProvider services)
 
     // A round ends when the thread pool has caught up. The delay of a work item would not show that, because socket events wait in a
     // queue of their own, which is a single work item however long it is.
-    private static async Task NextRoundAsync()
+    private async Task NextRoundAsync()
     {
-        var began = Stopwatch.GetTimestamp();
-        await Task.Delay(RoundMin).ConfigureAwait(false);
+        var time = Tracker.SystemClock;
+        var began = time.GetTimestamp();
+        await Task.Delay(RoundMin, time).ConfigureAwait(false);
         await Task.Yield();
-        while (ThreadPool.PendingWorkItemCount > 0 && Stopwatch.GetElapsedTime(began) < RoundMax)
+        while (ThreadPool.PendingWorkItemCount > 0 && time.GetElapsedTime(began) < RoundMax)
         {
-            await Task.Delay(RoundMin / 4).ConfigureAwait(false);
+            await Task.Delay(RoundMin / 4, time).ConfigureAwait(false);
             await Task.Yield();
         }
     }

@@ -58,8 +58,8 @@ internal sealed partial class Drain(ConnectionGate gate, Tracker tracker, TimeSp
     }
 
     // The clients must move even if a shard is down or stuck.
-    private static async Task TryWriteAsync(Task write) =>
-        await write.WaitAsync(TimeSpan.FromSeconds(1)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    private async Task TryWriteAsync(Task write) =>
+        await write.WaitAsync(TimeSpan.FromSeconds(1), tracker.SystemClock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     /// <returns>Why it ended early; null if it did not.</returns>
     private async Task<string?> MoveAsync(Queue<LiveConnection> remaining, DrainPace pace, NodeChannel channel, CancellationToken aborted)

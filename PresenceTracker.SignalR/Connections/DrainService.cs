@@ -96,7 +96,9 @@ internal sealed class DrainService(
             return;
 
         tracker.DrainState = DrainState.Draining;
-        var drain = Task.Run(() => new Drain(gate, tracker, timeout, options.Value.DrainClock, logger).RunAsync(_aborted.Token));
+        var drain = Task.Run(() =>
+            new Drain(gate, tracker, timeout, options.Value.DrainClock ?? tracker.SystemClock, logger).RunAsync(_aborted.Token)
+        );
         tracker.Background.Observe(nameof(Drain), drain);
         await drain.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         tracker.DrainState = DrainState.Drained;

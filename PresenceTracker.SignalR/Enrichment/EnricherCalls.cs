@@ -47,7 +47,7 @@ internal sealed partial class EnricherCalls : IDisposable
         _enricher = enricher;
         _options = options.Value;
         _fieldsBytesMax = tracker.Settings.MetaBytesMax;
-        _time = time ?? TimeProvider.System;
+        _time = time ?? tracker.SystemClock;
         _logger = logger;
         _cache = new EnrichmentCache(_time);
 

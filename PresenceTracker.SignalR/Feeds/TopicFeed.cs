@@ -145,12 +145,12 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
                 await Task.WhenAny(next, DelayAsync(sentAt, window)).ConfigureAwait(false);
             }
 
-            var now = feeds.Time.GetTimestamp();
+            var now = feeds.Tracker.SystemClock.GetTimestamp();
             await _deliveryLock.WaitAsync(_end.Token).ConfigureAwait(false);
             try
             {
                 TakeAvailable();
-                _window.Record(diffs.Count, feeds.Time.GetElapsedTime(sentAt ?? now, now));
+                _window.Record(diffs.Count, feeds.Tracker.SystemClock.GetElapsedTime(sentAt ?? now, now));
                 sentAt = now;
                 await DeliverBatchAsync(diffs).ConfigureAwait(false);
             }
@@ -186,7 +186,7 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
         for (
             long? sentAt = null;
             await _joining.Reader.WaitToReadAsync(_end.Token).ConfigureAwait(false);
-            sentAt = feeds.Time.GetTimestamp()
+            sentAt = feeds.Tracker.SystemClock.GetTimestamp()
         )
         {
             // Wait for more subscribers to share the encoded state with.
@@ -247,7 +247,7 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
 
     /// <summary>Waits until the duration has elapsed since a timestamp, if there is one.</summary>
     private Task DelayAsync(long? since, TimeSpan duration) =>
-        since is { } start && duration - feeds.Time.GetElapsedTime(start) is var left && left > TimeSpan.Zero
-            ? Task.Delay(left, feeds.Time, _end.Token)
+        since is { } start && duration - feeds.Tracker.SystemClock.GetElapsedTime(start) is var left && left > TimeSpan.Zero
+            ? Task.Delay(left, feeds.Tracker.SystemClock, _end.Token)
             : Task.CompletedTask;
 }

@@ -43,9 +43,6 @@ internal sealed partial class TopicFeeds : IDisposable
 
     public FeedMetrics Metrics { get; }
 
-    /// <summary>The clock for batching. It is not the application's, because a fake clock there must not stop delivery.</summary>
-    public TimeProvider Time { get; init; } = TimeProvider.System;
-
     /// <summary>Computes the views of clients from these feeds. It shares the tracker's sort indexes.</summary>
     public ViewEngine Views => LazyInitializer.EnsureInitialized(ref _views, CreateViewEngine);
 
@@ -111,7 +108,6 @@ internal sealed partial class TopicFeeds : IDisposable
             Tracker.Views.Source with
             {
                 FollowAsync = FollowAsync,
-                Time = Time,
                 CountInterval = Options.CountInterval,
                 PauseAfter = new BatchWindow(Options).ForSize,
                 EnrichAsync = Enricher.FetchAsync,

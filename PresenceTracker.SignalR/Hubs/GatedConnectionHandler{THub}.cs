@@ -30,11 +30,11 @@ internal class GatedConnectionHandler<THub>(
     where THub : Hub
 {
     private readonly ConnectionGate _gate = OnHubMapped(services);
-    private readonly TimeProvider _time = services.GetService<TimeProvider>() ?? TimeProvider.System;
     private readonly bool _servesPresence =
         typeof(THub).IsAssignableTo(typeof(PresenceHub))
         || services.GetService<IServiceProviderIsService>()?.IsService(typeof(UserTrackingFilter<THub>)) == true;
     private bool? _usesAzure;
+    private TimeProvider? _time;
 
     /// <summary>A connection that is not admitted is closed before the handshake, which makes its client back off.</summary>
     public override async Task OnConnectedAsync(ConnectionContext connection)
@@ -47,7 +47,7 @@ internal class GatedConnectionHandler<THub>(
             (_usesAzure ??= AzureSignalRGuards.IsServiceInUse(services))
                 ? null
                 : _gate.Open(() => HubClient.End(connection.Features, connection.Abort), isHub: true);
-        ClientActivity.Watch(connection, live, _time);
+        ClientActivity.Watch(connection, live, _time ??= ApplicationClock.Of(services));
         await base.OnConnectedAsync(connection).ConfigureAwait(false);
     }
 

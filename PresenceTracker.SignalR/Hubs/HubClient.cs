@@ -214,7 +214,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
         var mayReconnect = !isBanned && !_hasInvalidUrl && reason.Code != PresenceErrorCode.Replaced;
 
         // Does not wait for a client that has stopped reading.
-        await SendReasonAsync().WaitAsync(CloseTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await SendReasonAsync().WaitAsync(CloseTimeout, _tracker.SystemClock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (mayReconnect)
             Abort();
         else

@@ -205,12 +205,17 @@ public sealed partial class HubPresence
             var lifetime = connection.GetHttpContext()?.RequestServices.GetService<IHostApplicationLifetime>();
             if (lifetime is not { ApplicationStopping.IsCancellationRequested: true })
             {
-                await Task.Delay(TimeSpan.FromSeconds(1 + (2 * Random.Shared.NextDouble())), connection.ConnectionAborted)
+                await Task.Delay(
+                        TimeSpan.FromSeconds(1 + (2 * Random.Shared.NextDouble())),
+                        _tracker.SystemClock,
+                        connection.ConnectionAborted
+                    )
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
             HubClient.End(connection.Features, connection.Abort);
-            await Task.Delay(Timeout.Infinite, connection.ConnectionAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(Timeout.InfiniteTimeSpan, _tracker.SystemClock, connection.ConnectionAborted)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw Refusal.Of(stopped).ToHubException();
         }
         catch (OperationCanceledException) when (connection.ConnectionAborted.IsCancellationRequested)

@@ -22,7 +22,7 @@ internal sealed class UserTrackingFilter<THub>(
     private static readonly TimeSpan RetryDelayMax = TimeSpan.FromSeconds(30);
 
     private readonly UserTrackingOptions _options = options.Get(OptionsName);
-    private readonly UserTrackingLog _log = new(logger, typeof(THub).Name);
+    private readonly UserTrackingLog _log = new(logger, typeof(THub).Name, tracker.SystemClock);
 
     private enum Outcome
     {
@@ -93,7 +93,7 @@ internal sealed class UserTrackingFilter<THub>(
         {
             // A reconnect waits too, because SignalR's automatic reconnect retries at once, and may come back to this node.
             var jittered = delay * (1 + Random.Shared.NextDouble());
-            await Task.Delay(jittered, client.Aborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(jittered, tracker.SystemClock, client.Aborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (client.IsClosed)
                 return;
 

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 
 namespace PresenceTracker.SignalR.Hubs;
@@ -8,7 +7,7 @@ namespace PresenceTracker.SignalR.Hubs;
 /// The log of one tracked hub. One cause affects every connection, so each kind of problem is logged once a minute, and otherwise at the
 /// Debug level. Thread-safe.
 /// </summary>
-internal sealed partial class UserTrackingLog(ILogger logger, string hub)
+internal sealed partial class UserTrackingLog(ILogger logger, string hub, TimeProvider time)
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
 
@@ -27,9 +26,9 @@ internal sealed partial class UserTrackingLog(ILogger logger, string hub)
 
     private LogLevel LevelOf(string kind, LogLevel level)
     {
-        var now = Stopwatch.GetTimestamp();
+        var now = time.GetTimestamp();
         var isDue = _loggedAt.TryGetValue(kind, out var last)
-            ? Stopwatch.GetElapsedTime(last, now) >= Interval && _loggedAt.TryUpdate(kind, now, last)
+            ? time.GetElapsedTime(last, now) >= Interval && _loggedAt.TryUpdate(kind, now, last)
             : _loggedAt.TryAdd(kind, now);
         return isDue ? level : LogLevel.Debug;
     }

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace PresenceTracker.SignalR.Sending;
 
 /// <summary>
@@ -11,7 +9,7 @@ namespace PresenceTracker.SignalR.Sending;
 /// so that a backlog of messages does not delay presence.
 /// </remarks>
 /// <param name="owner">Null in an application that uses only the backplane, whose connections have no session.</param>
-internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner) : IThreadPoolWorkItem
+internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner, TimeProvider time) : IThreadPoolWorkItem
 {
     private const int LaneCount = (int)Overflow.Disconnect + 1;
 
@@ -232,7 +230,7 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner) : IThre
         if (entry.Copy is { Task.IsCompleted: false })
             return false;
 
-        (_current, _lastLane, lane.ProgressAt) = (lane.Dequeue(), (int)entry.Source.Overflow, Stopwatch.GetTimestamp());
+        (_current, _lastLane, lane.ProgressAt) = (lane.Dequeue(), (int)entry.Source.Overflow, time.GetTimestamp());
         if (lane is { Count: 0, Capacity: > KeptEntriesMax })
             lane.TrimExcess();
         if (entry.Payload is null)
@@ -262,7 +260,7 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner) : IThre
     {
         var lane = LaneOf(entry.Source.Overflow);
         if (lane.Pending++ == 0)
-            lane.ProgressAt = Stopwatch.GetTimestamp();
+            lane.ProgressAt = time.GetTimestamp();
         entry.Source.Pending++;
         lane.Enqueue(entry);
         return lane;
@@ -321,7 +319,7 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner) : IThre
         /// <summary>The size of the payloads that count against the connection's limit.</summary>
         public long Bytes { get; set; }
 
-        /// <summary>The <see cref="Stopwatch"/> timestamp at which its last write began, or at which it stopped being idle.</summary>
+        /// <summary>The timestamp at which its last write began, or at which it stopped being idle.</summary>
         public long ProgressAt { get; set; }
     }
 }

@@ -16,6 +16,7 @@ internal sealed class BearerAuthenticator(HttpContext connect)
     // The client's other calls, including a socket's heartbeats, wait meanwhile.
     private static readonly TimeSpan AuthenticateTimeout = TimeSpan.FromSeconds(5);
 
+    private readonly TimeProvider _time = connect.RequestServices.GetRequiredService<Tracker>().SystemClock;
     private readonly IServiceScopeFactory _scopes = connect.RequestServices.GetRequiredService<IServiceScopeFactory>();
     private readonly (string Scheme, HostString Host, PathString Base, PathString Path) _address = (
         connect.Request.Scheme,
@@ -64,6 +65,6 @@ internal sealed class BearerAuthenticator(HttpContext connect)
         var context = new DefaultHttpContext { RequestServices = scope.ServiceProvider, RequestAborted = aborted };
         (context.Request.Scheme, context.Request.Host, context.Request.PathBase, context.Request.Path) = _address;
         context.Request.Headers.Authorization = $"Bearer {token}";
-        return await authenticate(context).WaitAsync(AuthenticateTimeout, aborted).ConfigureAwait(false);
+        return await authenticate(context).WaitAsync(AuthenticateTimeout, _time, aborted).ConfigureAwait(false);
     }
 }

@@ -11,13 +11,12 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
     private SessionLogins? _logins;
     private long _viewBytes;
 
-    /// <param name="time">The clock for the update interval. It is not the application's, whose fake clock must not stop updates.</param>
-    public ClientSession(SessionRegistry registry, string id, ISessionClient client, AccessPolicy policy, TimeProvider? time = null)
+    public ClientSession(SessionRegistry registry, string id, ISessionClient client, AccessPolicy policy)
     {
         (Registry, Id, Client, Policy) = (registry, id, client, policy);
-        Outbox = new Outbox(registry.Options.ConnectionQueueBytesMax, this);
+        Outbox = new Outbox(registry.Options.ConnectionQueueBytesMax, this, Tracker.SystemClock);
         Limits = new SessionLimits(registry.Options, registry.Time);
-        Driver = new SessionDriver(this, time ?? TimeProvider.System);
+        Driver = new SessionDriver(this, Tracker.SystemClock);
         _expiry = new SessionExpiry(this);
     }
 

@@ -10,18 +10,12 @@ namespace PresenceTracker.SignalR.Sessions;
 /// Turns the calls of a hub or socket connection about topics into calls of its session, which holds all their state. Thread-safe. Joins
 /// take effect at once. Reads wait until the node is ready, because they would be incomplete.
 /// </summary>
-internal sealed class ConnectionPresences(
-    SessionRegistry sessions,
-    TopicFeeds feeds,
-    AccessPolicy policy,
-    IPresenceClient client,
-    TimeProvider? time = null
-)
+internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds feeds, AccessPolicy policy, IPresenceClient client)
 {
     private ConnectionKeys? _keys;
 
     /// <summary>The endpoint starts it, and <see cref="CloseAsync"/> ends it.</summary>
-    public ClientSession Session { get; } = new(sessions, client.Caller.ConnectionId, client, policy, time);
+    public ClientSession Session { get; } = new(sessions, client.Caller.ConnectionId, client, policy);
 
     public ConnectionKeys Keys => LazyInitializer.EnsureInitialized(ref _keys, () => new(Session, Client));
 

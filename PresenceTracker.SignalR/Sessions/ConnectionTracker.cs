@@ -69,7 +69,7 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
                 throw exceeded.ToException();
             }
 
-            await Task.Delay(RetryInterval, cancellationToken).ConfigureAwait(false);
+            await Task.Delay(RetryInterval, tracker.SystemClock, cancellationToken).ConfigureAwait(false);
         }
     }
 

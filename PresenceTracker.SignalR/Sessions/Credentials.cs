@@ -30,7 +30,7 @@ internal readonly record struct Credentials(bool HasApiKey, bool IsBackend, Date
 
         var ticket = context.Features.Get<IAuthenticateResultFeature>()?.AuthenticateResult?.Properties;
         credentials = credentials with { ExpiresAt = ticket?.ExpiresUtc ?? ExpiryClaimOf(context.User) };
-        return !(credentials.ExpiresAt <= (services.GetService<TimeProvider>() ?? TimeProvider.System).GetUtcNow());
+        return !(credentials.ExpiresAt <= ApplicationClock.Of(services).GetUtcNow());
     }
 
     public static Credentials OfApiKey(HttpRequest request, PresenceApiOptions options) =>

@@ -15,7 +15,7 @@ internal sealed class NodeQueries<TMessage>(Tracker tracker, string channelName,
         RespectRequiredConstructorParameters = true,
     };
 
-    private readonly NodeRequests<TMessage> _requests = new();
+    private readonly NodeRequests<TMessage> _requests = new(tracker.SystemClock);
     private Task<NodeChannel>? _channel;
 
     /// <summary>Starts answering other nodes.</summary>

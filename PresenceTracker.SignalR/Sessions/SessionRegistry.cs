@@ -32,7 +32,7 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
         SignOuts? signOuts = null
     )
     {
-        (Options, _logger, Time) = (options.Value, logger, time ?? TimeProvider.System);
+        (Options, _logger, Time) = (options.Value, logger, time ?? tracker.SystemClock);
         Tracker = tracker;
         Budget = new SendBudget(Options.NodeQueueBytesMax, () => All.Select(session => session.Outbox), Time);
         Uploads = new EvictingPool(Options.NodeQueueBytesMax / 2);

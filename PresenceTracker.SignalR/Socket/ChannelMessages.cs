@@ -32,7 +32,7 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
         Listener = session.Registry.Messages.Add(channel.Room, session.Outbox, session.HiddenKeys, this);
         try
         {
-            await Listener.Ready.WaitAsync(ReadyTimeout).ConfigureAwait(false);
+            await Listener.Ready.WaitAsync(ReadyTimeout, session.Tracker.SystemClock).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {

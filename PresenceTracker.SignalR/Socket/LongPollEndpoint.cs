@@ -216,7 +216,7 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
         {
             try
             {
-                using var connection = new SocketConnection(socket, version, services.GetService<TimeProvider>() ?? TimeProvider.System)
+                using var connection = new SocketConnection(socket, version, ApplicationClock.Of(services))
                 {
                     IdleTimeout = Timeout.InfiniteTimeSpan,
                 };

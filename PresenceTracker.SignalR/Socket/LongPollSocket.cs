@@ -32,7 +32,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
     private readonly Channel<PostedFrame> _posted = Channel.CreateBounded<PostedFrame>(PostedFramesMax);
     private readonly Channel<PolledFrame> _outbox = Channel.CreateBounded<PolledFrame>(OutgoingFramesMax);
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly CancellationTokenSource _idle = new(Window, time);
+    private readonly TimeoutSource _idle = new(Window, time);
     private (ReadOnlyMemory<byte> Frame, WebSocketMessageType Type) _reading;
     private int _outgoingBytes;
     private long _pooledBytes;
@@ -60,7 +60,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
     /// <returns>An empty list if there were no frames; null if the connection has ended.</returns>
     public async Task<IReadOnlyList<PolledFrame>?> PollAsync(CancellationToken aborted)
     {
-        _idle.CancelAfter(Timeout.InfiniteTimeSpan);
+        _idle.Restart(Timeout.InfiniteTimeSpan);
         using var window = new CancellationTokenSource(Window, time);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(window.Token, aborted);
         try
@@ -86,7 +86,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
 
         // The client polls again only after it has downloaded these frames, so extend the idle timeout according to their size.
         var readTime = TimeSpan.FromSeconds(frames.Sum(frame => frame.Length) / BytesPerSecondMin);
-        _idle.CancelAfter(PollGapMax + (readTime < ReadTimeMax ? readTime : ReadTimeMax));
+        _idle.Restart(PollGapMax + (readTime < ReadTimeMax ? readTime : ReadTimeMax));
         return frames;
     }
 
@@ -206,7 +206,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
 
         // The timer is not disposed: it still ends a last response that the client does not read.
         Abort();
-        _idle.CancelAfter(PollGapMax);
+        _idle.Restart(PollGapMax);
     }
 
     public override async Task<WebSocketReceiveResult> ReceiveAsync(ArraySegment<byte> buffer, CancellationToken cancellationToken)

@@ -103,7 +103,7 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
                 context.WebSockets.WebSocketRequestedProtocols.Contains(Subprotocol, StringComparer.Ordinal) ? Subprotocol : null
             )
             .ConfigureAwait(false);
-        using var connection = new SocketConnection(socket, version, services.GetService<TimeProvider>() ?? TimeProvider.System);
+        using var connection = new SocketConnection(socket, version, ApplicationClock.Of(services));
         await SocketSession
             .RunAsync(services, connection, new SocketUser(context, credentials), context.RequestAborted)
             .ConfigureAwait(false);

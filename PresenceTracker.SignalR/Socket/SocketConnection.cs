@@ -37,7 +37,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
     private static readonly TimeSpan DrainCheckInterval = TimeSpan.FromMilliseconds(25);
 
     private readonly SemaphoreSlim _writeLock = new(1, 1);
-    private readonly CancellationTokenSource _end = new(Timeout.InfiniteTimeSpan, time);
+    private readonly TimeoutSource _end = new(Timeout.InfiniteTimeSpan, time);
     private byte[] _buffer = new byte[512];
     private long _receivedAt = time.GetTimestamp();
     private volatile bool _isClosing;
@@ -175,7 +175,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
             if (!_isClosing)
             {
                 _isClosing = true;
-                _end.CancelAfter(CloseTimeout);
+                _end.Restart(CloseTimeout);
                 await socket.CloseOutputAsync(code, reason, timeout.Token).ConfigureAwait(false);
             }
         }
@@ -196,7 +196,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
     /// Like <see cref="CloseAsync"/>, but first waits up to 2 s for the reader to handle the frames that have already arrived.
     /// </summary>
     /// <param name="finalWrites">The writes that must precede the close. If they take more than 2 s, the connection is aborted.</param>
-    public async Task CloseAfterReadingAsync(Task finalWrites, WebSocketCloseStatus code, string reason)
+    public async Task CloseAfterReadingAsync(Task finalWrites, WebSocketCloseStatus code, string reason, TimeProvider systemClock)
     {
         try
         {
@@ -210,7 +210,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
 
         for (var checks = 0; !_isWaitingForData && checks < DrainChecksMax; checks++)
         {
-            await Task.Delay(DrainCheckInterval).ConfigureAwait(false);
+            await Task.Delay(DrainCheckInterval, systemClock).ConfigureAwait(false);
         }
 
         await CloseAsync(code, reason).ConfigureAwait(false);
@@ -254,11 +254,11 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
 
                 if (!_isClosing)
                 {
-                    _end.CancelAfter(IdleTimeout);
+                    _end.Restart(IdleTimeout);
                     if (_isClosing)
                     {
                         // The line above may have overwritten the shorter timeout of a concurrent close, so restore it.
-                        _end.CancelAfter(CloseTimeout);
+                        _end.Restart(CloseTimeout);
                     }
                 }
 

@@ -17,7 +17,7 @@ internal sealed partial class SocketSession
 
         // Some clients do not reconnect after a normal closure. The others reconnect without their channels.
         var status = isReplaced ? WebSocketCloseStatus.NormalClosure : WebSocketCloseStatus.PolicyViolation;
-        return _connection.CloseAfterReadingAsync(ReportAsync(), status, isKicked ? "removed" : $"{reason.Code}");
+        return _connection.CloseAfterReadingAsync(ReportAsync(), status, isKicked ? "removed" : $"{reason.Code}", _tracker.SystemClock);
 
         // A kicked client rejoins its other channels on its next connection. A replaced one would replace the newer login in turn.
         async Task ReportAsync()

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using PresenceTracker.SignalR.Sessions.Inspection;
 
 namespace PresenceTracker.SignalR.Socket;
@@ -73,10 +72,10 @@ internal sealed partial class SocketSession
 
             // Supabase reports its rate limits with a system event too.
             Session.OnRefused(Refusal.Of(refused), channel.Room);
-            if (_rateLimitNoticeAt > 0 && Stopwatch.GetElapsedTime(_rateLimitNoticeAt) < RateLimitNoticeInterval)
+            if (_rateLimitNoticeAt > 0 && _tracker.SystemClock.GetElapsedTime(_rateLimitNoticeAt) < RateLimitNoticeInterval)
                 return;
 
-            _rateLimitNoticeAt = Stopwatch.GetTimestamp();
+            _rateLimitNoticeAt = _tracker.SystemClock.GetTimestamp();
             await _connection
                 .SendAsync(SocketFrames.SystemError(_connection.Version, channel.JoinRef, channel.Topic, Refusal.Of(refused)))
                 .ConfigureAwait(false);

@@ -57,7 +57,7 @@ internal sealed partial class SocketSession : IPresenceClient
     )
     {
         (_connection, _user, _metrics, _tracker, _logger, Aborted) = (connection, user, feeds.Metrics, tracker, logger, aborted);
-        _presences = new ConnectionPresences(sessions, feeds, policy, this, feeds.Time);
+        _presences = new ConnectionPresences(sessions, feeds, policy, this);
         connection.Outbox = Session.Outbox;
     }
 

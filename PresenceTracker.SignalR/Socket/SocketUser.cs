@@ -29,7 +29,7 @@ internal sealed partial class SocketUser
         _options = context.RequestServices.GetRequiredService<SessionRegistry>().Options;
         _signOuts = context.RequestServices.GetRequiredService<SignOuts>();
         _logger = context.RequestServices.GetRequiredService<ILogger<SocketUser>>();
-        _time = context.RequestServices.GetService<TimeProvider>() ?? TimeProvider.System;
+        _time = ApplicationClock.Of(context.RequestServices);
         var caller = new PresenceCaller(Guid.NewGuid().ToString("N"), _options.UserIdOf(context.User), context.User);
         _current = _initialIdentity = new Identity(caller, credentials, Token: null);
     }

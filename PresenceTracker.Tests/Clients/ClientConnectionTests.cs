@@ -106,7 +106,12 @@ public sealed class ClientConnectionTests : IAsyncLifetime
         var connection = new HubConnectionBuilder()
             .WithUrl($"http://{silent.LocalEndpoint}/hub", HttpTransportType.WebSockets, http => http.SkipNegotiation = true)
             .Build();
-        await using var client = new PresenceHubClient(new SignalRTransport(connection), options: null, time, new Random(1));
+        await using var client = new PresenceHubClient(
+            new SignalRTransport(connection, TimeProvider.System),
+            options: null,
+            time,
+            new Random(1)
+        );
         var started = client.StartAsync();
         using var accepted = await silent.AcceptSocketAsync().InTime();
 
@@ -136,7 +141,12 @@ public sealed class ClientConnectionTests : IAsyncLifetime
     {
         var (time, hangs) = (new FakeTimeProvider(), 1);
         var connection = new HubConnectionBuilder().WithUrl(_app.Hub, http => http.AccessTokenProvider = GetToken).Build();
-        await using var client = new PresenceHubClient(new SignalRTransport(connection), options: null, time, new Random(1));
+        await using var client = new PresenceHubClient(
+            new SignalRTransport(connection, TimeProvider.System),
+            options: null,
+            time,
+            new Random(1)
+        );
         client.Start();
         await Expect.UntilAsync(() => Volatile.Read(ref hangs) == 0, "the first token request");
         var joined = new PresenceRoom(client, Topic).JoinAsync("alice");

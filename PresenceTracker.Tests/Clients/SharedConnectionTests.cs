@@ -22,7 +22,9 @@ public sealed class SharedConnectionTests : WebServerTest
         );
         _connection = new HubConnectionBuilder().WithUrl(new Uri(app.Url, "/own")).Build();
         await _connection.StartAsync().InTime();
-        _client = DisposeAfterTest(new PresenceHubClient(new SignalRTransport(_connection), options: null, _time, new Random(1)));
+        _client = DisposeAfterTest(
+            new PresenceHubClient(new SignalRTransport(_connection, TimeProvider.System), options: null, _time, new Random(1))
+        );
         _room = new PresenceRoom(_client, Room);
         await _client.StartAsync().InTime();
     }

@@ -1,13 +1,9 @@
 using System.Security.Claims;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
-using Microsoft.Extensions.Logging.Abstractions;
 using PresenceTracker.SignalR.Access;
-using PresenceTracker.SignalR.Enrichment;
-using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Hubs;
-using PresenceTracker.SignalR.Sessions;
 
 namespace PresenceTracker.Tests.Support;
 
@@ -67,21 +63,7 @@ internal sealed class HubApp : WebServer
 
     /// <summary>Replaces the clock for batching, which is not the application's. Pass the result as <c>add</c>.</summary>
     public static Action<IServiceCollection> BatchingClock(TimeProvider time) =>
-        services =>
-            services.AddSingleton(provider =>
-            {
-                var (sessions, enricher) = (provider.GetRequiredService<SessionRegistry>(), provider.GetRequiredService<EnricherCalls>());
-                return new TopicFeeds(
-                    sessions.Tracker,
-                    enricher,
-                    sessions.Options,
-                    sessions.Budget.Presence,
-                    NullLogger<TopicFeeds>.Instance
-                )
-                {
-                    Time = time,
-                };
-            });
+        services => services.AddSingleton(TimeProvider.System).Configure<PresenceTrackerOptions>(options => options.WithSystemClock(time));
 
     /// <summary>Pass this method as <c>add</c>.</summary>
     public static void AllowHttpSearch(IServiceCollection services) =>

@@ -22,7 +22,7 @@ internal sealed class NodeRuntime : INodeContext
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<string> _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _stopping = new();
-    private readonly DateTimeOffset _createdAt = DateTimeOffset.UtcNow;
+    private readonly DateTimeOffset _createdAt;
 
     // Created once, because every write calls WhenStopped.
     private readonly Action<object?> _reportStop;
@@ -31,9 +31,17 @@ internal sealed class NodeRuntime : INodeContext
     private readonly IActorRef[] _parts = [.. Enumerable.Repeat(ActorRefs.Nobody, (int)Part.Shard0)];
     private ImmutableHashSet<int> _shardsDown = [];
 
-    public NodeRuntime(PresenceSettings settings, NodeId startedAs, TimeProvider? clock = null, ITrackerStore? store = null)
+    public NodeRuntime(
+        PresenceSettings settings,
+        NodeId startedAs,
+        TimeProvider systemClock,
+        TimeProvider? clock = null,
+        ITrackerStore? store = null
+    )
     {
-        (Settings, StartedAs, Clock) = (settings, startedAs, clock ?? TimeProvider.System);
+        (Settings, StartedAs, SystemClock, Clock) = (settings, startedAs, systemClock, clock ?? systemClock);
+        _createdAt = systemClock.GetUtcNow();
+        Ports = new PeerPorts(systemClock);
         _reportStop = callback => ((Action<Exception>)callback!)(_createException!());
         LastSeen = new LastSeenTimes(this, settings.LastSeenRetention, store);
         Refs = new RefSource(startedAs.Incarnation.ProcessId);
@@ -42,9 +50,9 @@ internal sealed class NodeRuntime : INodeContext
         Logins = new LoginRegistry(this, key => ViewPairs.SelectMany(pair => pair.GetByKey(topic: null, key)));
         Directory = new NodeDirectory(startedAs);
         Metrics = new PresenceMetrics(Directory);
-        Background = new BackgroundTasks(Metrics, () => Events.Log, Stopped);
+        Background = new BackgroundTasks(Metrics, () => Events.Log, Stopped, systemClock);
         Messages = new MessageExchange(this, Metrics);
-        StoreHealth = new StoreHealth(Metrics.Meter, startedAs.Address);
+        StoreHealth = new StoreHealth(Metrics.Meter, startedAs.Address, systemClock);
         Store = store is null ? null : new NodeStore(store, this, Bans, LastSeen, StoreHealth);
         Gauges = new NodeGauges(this);
     }
@@ -74,6 +82,8 @@ internal sealed class NodeRuntime : INodeContext
 
     public TimeProvider Clock { get; }
 
+    public TimeProvider SystemClock { get; }
+
     public PresenceJsonSetup? Json { get; init; }
 
     public LastSeenTimes LastSeen { get; }
@@ -90,7 +100,7 @@ internal sealed class NodeRuntime : INodeContext
 
     public LegacyNodes LegacyNodes { get; } = new(WireLimits.NodesMax);
 
-    public PeerPorts Ports { get; init; } = new();
+    public PeerPorts Ports { get; init; }
 
     /// <inheritdoc cref="PresenceTrackerOptions.ForwardingTimeout"/>
     public TimeSpan ForwardingTimeout { get; init; } = LeaseActor.Options.AnswerWait;

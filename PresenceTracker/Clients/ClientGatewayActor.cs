@@ -24,12 +24,13 @@ internal sealed class ClientGatewayActor : ReceiveActor
     private readonly ClientCallExecutor _calls;
     private readonly HashSet<IActorRef> _busyClients = [];
     private readonly Dictionary<IActorRef, (ulong Number, IActorRef Actor)> _sessions = [];
-    private readonly LogThrottle _logThrottle = new();
+    private readonly LogThrottle _logThrottle;
     private bool _hasRedirected;
 
     public ClientGatewayActor(Tracker tracker)
     {
         _tracker = tracker;
+        _logThrottle = new LogThrottle(tracker.SystemClock);
         _calls = new ClientCallExecutor(tracker);
         Receive<IsReady>(_ => ClusterClientReceptionist.Get(Context.System).RegisterService(Self));
         Receive<Status.Failure>(_ => Stop());

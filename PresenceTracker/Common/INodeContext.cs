@@ -8,7 +8,14 @@ internal interface INodeContext
     /// <summary>The node's id at startup. The node takes a new id later if its peers know a newer one for its address.</summary>
     NodeId StartedAs { get; }
 
+    /// <summary>The time of the actors' scheduler, which an application's tests may stop or skew. Only for reading the time.</summary>
     TimeProvider Clock { get; }
+
+    /// <summary>
+    /// The clock for everything that must continue while an application fakes time, such as batching, retries and shutdown. The other
+    /// clocks default to it. Only our own tests replace it.
+    /// </summary>
+    TimeProvider SystemClock { get; }
 
     /// <summary>The application's JSON options; null for the defaults.</summary>
     PresenceJsonSetup? Json { get; }

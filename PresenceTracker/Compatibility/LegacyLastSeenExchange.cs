@@ -9,7 +9,7 @@ namespace PresenceTracker.Compatibility;
 /// Exchanges last-seen times with nodes of release 0.2, which do not replicate the table. Such a node asks one other node at its start,
 /// and this node asks one of them. So the times survive a rolling upgrade and a rollback.
 /// </summary>
-internal sealed class LegacyLastSeenExchange(LastSeenTimes times)
+internal sealed class LegacyLastSeenExchange(LastSeenTimes times, TimeProvider clock)
 {
     // Release 0.2 sends full pages, so a shorter one is the last.
     private const int KeysPerPage = 10_000;
@@ -18,7 +18,7 @@ internal sealed class LegacyLastSeenExchange(LastSeenTimes times)
     private static readonly byte[] RequestPayload = "null"u8.ToArray();
 
     private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly NodeRequests<DepartedKey[]> _requests = new();
+    private readonly NodeRequests<DepartedKey[]> _requests = new(clock);
     private readonly ConcurrentDictionary<NodeId, bool> _nodesWithKeys = new();
 
     /// <summary>Completes when this node has an answer, or has stopped waiting for one.</summary>

@@ -68,7 +68,9 @@ internal sealed class ListenAddress(Func<string, IPAddress[]> resolve, Func<IPAd
         try
         {
             var lookUp = Dns.GetHostAddressesAsync(name);
+#pragma warning disable RS0030 // Runs before the node and its clock exist.
             return lookUp.Wait(ResolveTimeout) ? lookUp.Result : [];
+#pragma warning restore RS0030
         }
         catch (Exception unresolved) when (unresolved.GetBaseException() is SocketException or ArgumentException)
         {

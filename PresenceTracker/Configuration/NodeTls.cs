@@ -110,14 +110,15 @@ internal sealed class NodeTls
         var firstToExpire = chain.ChainElements.Select(link => link.Certificate).MinBy(certificate => certificate.NotAfter)!;
         var (subject, expiry) = (firstToExpire.Subject, firstToExpire.NotAfter);
         var log = Logging.GetLogger(system, typeof(NodeTls)).AsLogger();
+        var clock = ClockSetup.SystemClockOf(system);
         while (!stopped.IsCompleted)
         {
-            if (expiry - DateTime.Now < ExpiryWarningPeriod)
+            if (expiry - clock.GetUtcNow() < ExpiryWarningPeriod)
             {
                 log.CertificateExpiring(subject, expiry.ToUniversalTime());
             }
 
-            await stopped.WaitAsync(TimeSpan.FromDays(1)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stopped.WaitAsync(TimeSpan.FromDays(1), clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 

@@ -156,6 +156,9 @@ public sealed class PresenceTrackerOptions
     /// <summary>How long a forwarded call waits for the node that holds the presence. Only tests change it.</summary>
     internal TimeSpan ForwardingTimeout { get; set; } = new LeaseOptions().AnswerWait;
 
+    /// <inheritdoc cref="INodeContext.SystemClock"/>
+    internal TimeProvider? SystemClock { get; set; }
+
     /// <summary>The name of the actor system. It is part of every actor address, so it must be the same on all nodes.</summary>
     internal const string SystemName = "presence";
 

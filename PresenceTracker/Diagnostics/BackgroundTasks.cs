@@ -8,7 +8,7 @@ namespace PresenceTracker.Diagnostics;
 /// </summary>
 /// <param name="log">Returns the node's logger, which exists only once the actors run.</param>
 /// <param name="stopped">Completes when the node has stopped.</param>
-internal sealed class BackgroundTasks(PresenceMetrics metrics, Func<ILogger> log, Task stopped)
+internal sealed class BackgroundTasks(PresenceMetrics metrics, Func<ILogger> log, Task stopped, TimeProvider time)
 {
     /// <summary>Returns how long to wait before a restart: a second at first, doubling up to about a minute.</summary>
     public static TimeSpan BackoffAfter(int restarts) => TimeSpan.FromSeconds(1 << Math.Min(restarts, 6));
@@ -46,7 +46,9 @@ internal sealed class BackgroundTasks(PresenceMetrics metrics, Func<ILogger> log
                 ReportFailure(name, error);
             }
 
-            await stopped.WaitAsync(BackoffAfter(restarts++), cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stopped
+                .WaitAsync(BackoffAfter(restarts++), time, cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         } while (!stopped.IsCompleted && !cancellationToken.IsCancellationRequested);
     }
 

@@ -1,10 +1,9 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 
 namespace PresenceTracker.Diagnostics;
 
 /// <summary>Limits a recurring log message to once per subject in ten minutes. Thread-safe.</summary>
-internal sealed class LogThrottle
+internal sealed class LogThrottle(TimeProvider time)
 {
     // A subject can be any remote address, so their number is limited. A forgotten subject is just logged again.
     private const int SubjectsMax = 1_000;
@@ -15,12 +14,12 @@ internal sealed class LogThrottle
 
     public bool ShouldLog(string subject)
     {
-        if (_lastLogged.TryGetValue(subject, out var at) && Stopwatch.GetElapsedTime(at) < Interval)
+        if (_lastLogged.TryGetValue(subject, out var at) && time.GetElapsedTime(at) < Interval)
             return false;
 
         if (_lastLogged.Count >= SubjectsMax)
             _lastLogged.Clear();
-        _lastLogged[subject] = Stopwatch.GetTimestamp();
+        _lastLogged[subject] = time.GetTimestamp();
         return true;
     }
 }

@@ -15,7 +15,8 @@ internal sealed class AkkaDiscovery(
     PresenceSettings settings,
     string self,
     int countMax,
-    Func<string, CancellationToken, Task<IPAddress[]>> resolve
+    Func<string, CancellationToken, Task<IPAddress[]>> resolve,
+    TimeProvider clock
 ) : IDiscovery
 {
     // The same timeout that Akka.Management uses.
@@ -41,7 +42,7 @@ internal sealed class AkkaDiscovery(
         {
             // A third-party plugin may block or ignore its timeout, so use the thread pool and a timeout of our own.
             var answer = await Task.Run(() => method.Lookup(_service, WaitTimeout), cancellation)
-                .WaitAsync(2 * WaitTimeout, cancellation)
+                .WaitAsync(2 * WaitTimeout, clock, cancellation)
                 .ConfigureAwait(false);
             targets = answer.Addresses;
         }

@@ -13,6 +13,7 @@ internal static class Discoveries
     /// <exception cref="PresenceConfigurationException">Akka.Discovery is enabled, but its method cannot be loaded.</exception>
     public static ImmutableArray<IDiscovery> From(PresenceSettings settings, string self, ActorSystem system, string bindHost)
     {
+        var clock = ClockSetup.SystemClockOf(system);
         var all = ImmutableArray.CreateBuilder<IDiscovery>();
         all.AddRange(
             settings
@@ -44,19 +45,19 @@ internal static class Discoveries
                     self,
                     settings.Token,
                     WireLimits.NodesMax,
-                    TimeProvider.System
+                    clock
                 )
             );
         }
 
         if (settings.DiscoveryServiceName.Length > 0)
         {
-            all.Add(new AkkaDiscovery(MethodOf(system), settings, self, WireLimits.NodesMax, ResolveAsync));
+            all.Add(new AkkaDiscovery(MethodOf(system), settings, self, WireLimits.NodesMax, ResolveAsync, clock));
         }
 
         if (settings.DiscoveryCallback is { } callback)
         {
-            all.Add(new CallbackDiscovery(callback, self, WireLimits.NodesMax, TimeProvider.System));
+            all.Add(new CallbackDiscovery(callback, self, WireLimits.NodesMax, clock));
         }
 
         return all.DrainToImmutable();

@@ -20,6 +20,7 @@ internal sealed class MulticastDiscovery : IDiscovery
     private readonly IPAddress _interface;
     private readonly byte[] _clusterName;
     private readonly string _self;
+    private readonly TimeProvider _clock;
     private readonly SharedToken? _token;
     private readonly Func<byte[]> _beacon;
     private readonly AnnouncedNodes _announced;
@@ -49,6 +50,7 @@ internal sealed class MulticastDiscovery : IDiscovery
         _clusterName = Encoding.UTF8.GetBytes(clusterName);
         _self = self;
         _token = token;
+        _clock = clock;
 
         // Written for each send, because the token can be rotated.
         _beacon = () => Beacon.Write(clusterName, self, token);
@@ -140,7 +142,7 @@ internal sealed class MulticastDiscovery : IDiscovery
     {
         // The extra byte reveals an oversized datagram.
         var buffer = new byte[Beacon.BytesMax + 1];
-        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1));
+        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1), _clock);
         try
         {
             while (true)

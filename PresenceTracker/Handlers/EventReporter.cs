@@ -62,7 +62,9 @@ internal sealed class EventReporter : IDisposable
         for (var restarts = 0; await Task.WhenAny(_run.Failed, _tracker.Stopped).ConfigureAwait(false) == _run.Failed; restarts++)
         {
             await _run.AbortAsync().ConfigureAwait(false);
-            await _stopping.Task.WaitAsync(BackgroundTasks.BackoffAfter(restarts)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await _stopping
+                .Task.WaitAsync(BackgroundTasks.BackoffAfter(restarts), _tracker.SystemClock)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             lock (_gate)
             {
                 if (_stopping.Task.IsCompleted)

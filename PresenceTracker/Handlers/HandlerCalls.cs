@@ -5,9 +5,9 @@ using PresenceTracker.Subscriptions;
 namespace PresenceTracker.Handlers;
 
 /// <summary>Calls one handler and logs its exceptions. An event on which the handler throws counts as delivered.</summary>
-internal sealed class HandlerCalls(IPresenceHandler handler, ILogger logger) : IEventReceiver
+internal sealed class HandlerCalls(IPresenceHandler handler, TimeProvider time, ILogger logger) : IEventReceiver
 {
-    private readonly LogThrottle _traces = new();
+    private readonly LogThrottle _traces = new(time);
 
     public string Name { get; } = handler.GetType().Name;
 

@@ -24,12 +24,17 @@ internal sealed class PresenceHandlerService(
         [
             .. handlers
                 .Where(handler => handler.Scope == PresenceHandlerScope.OneNode)
-                .Select(handler => new EventReporter(tracker, handler.GetType().ToString(), new HandlerCalls(handler, logger), logger)),
+                .Select(handler => new EventReporter(
+                    tracker,
+                    handler.GetType().ToString(),
+                    new HandlerCalls(handler, tracker.SystemClock, logger),
+                    logger
+                )),
         ];
         var subscriptions = (
             from handler in handlers
             where handler.Scope != PresenceHandlerScope.OneNode
-            let calls = new HandlerCalls(handler, logger)
+            let calls = new HandlerCalls(handler, tracker.SystemClock, logger)
             from shard in Enumerable.Range(0, tracker.Settings.ShardCount)
             select (handler.Scope, Calls: calls, Shard: shard, Subscribed: SubscribeAsync(handler.Scope, shard))
         ).ToList();

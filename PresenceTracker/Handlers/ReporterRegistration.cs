@@ -73,7 +73,7 @@ internal sealed class ReporterRegistration(Tracker tracker, string name, Action<
             catch (PresenceException busy)
                 when (busy is ShardUnavailableException { IsForGood: false } or LimitExceededException { IsTemporary: true })
             {
-                await Task.Delay(RetryAfter, cancellationToken).ConfigureAwait(false);
+                await Task.Delay(RetryAfter, tracker.SystemClock, cancellationToken).ConfigureAwait(false);
             }
         }
     }

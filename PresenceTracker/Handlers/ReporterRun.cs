@@ -25,7 +25,7 @@ internal sealed class ReporterRun : IDisposable
     private readonly ReportingCore _core;
     private readonly ReporterRegistration _registration;
     private readonly ReporterMetrics _metrics;
-    private readonly LogThrottle _warnings = new();
+    private readonly LogThrottle _warnings;
     private readonly Lock _gate = new();
     private readonly List<ReportingEffect> _effects = [];
     private readonly CancellationTokenSource _reading = new();
@@ -50,6 +50,7 @@ internal sealed class ReporterRun : IDisposable
         {
             Restarts = restarts,
         };
+        _warnings = new LogThrottle(tracker.SystemClock);
         _core = new ReportingCore(_options, tracker.Directory);
         _registration = new ReporterRegistration(tracker, name, Fail);
         _deliveries = [.. Enumerable.Repeat(Task.CompletedTask, _options.ShardCount + 1)];
@@ -90,7 +91,11 @@ internal sealed class ReporterRun : IDisposable
             Handle(new ReportingInput.Stopping());
             return _stopAnnounced ??=
                 _stage == Stage.Running
-                    ? Task.WhenAny(_stopAcknowledged.Task, _tracker.Stopped, Task.Delay(ReportingOptions.StopNoticeTimeout))
+                    ? Task.WhenAny(
+                        _stopAcknowledged.Task,
+                        _tracker.Stopped,
+                        Task.Delay(ReportingOptions.StopNoticeTimeout, _tracker.SystemClock)
+                    )
                     : Task.CompletedTask;
         }
     }
@@ -114,7 +119,9 @@ internal sealed class ReporterRun : IDisposable
             Handle(new ReportingInput.Stopping());
         }
 
-        await _drained.Task.WaitAsync(ReportingOptions.DrainTime, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _drained
+            .Task.WaitAsync(ReportingOptions.DrainTime, _tracker.SystemClock, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         int abandoned;
         lock (_gate)
             (_stage, abandoned) = (Stage.Stopped, Failed.IsCompleted ? 0 : _core.CountUndelivered());
@@ -139,7 +146,9 @@ internal sealed class ReporterRun : IDisposable
         await _registration.StopAsync().ConfigureAwait(false);
 
         // The next run should not call the handler while this one still does, but a handler that hangs must not prevent the restart.
-        await Task.WhenAll(_deliveries).WaitAsync(ReportingOptions.DrainTime).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Task.WhenAll(_deliveries)
+            .WaitAsync(ReportingOptions.DrainTime, _tracker.SystemClock)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public void Dispose()
@@ -205,7 +214,7 @@ internal sealed class ReporterRun : IDisposable
     {
         for (var waited = TimeSpan.Zero; waited < FirstReporter.WaitMax; waited += FirstReporter.PollInterval)
         {
-            await Task.Delay(FirstReporter.PollInterval, _reading.Token).ConfigureAwait(false);
+            await Task.Delay(FirstReporter.PollInterval, _tracker.SystemClock, _reading.Token).ConfigureAwait(false);
             if (_tracker.List(Tracker.HandlersTopic).Contains(_name))
                 return true;
         }
@@ -244,7 +253,7 @@ internal sealed class ReporterRun : IDisposable
 
     private async Task TickAsync()
     {
-        using var timer = new PeriodicTimer(ReportingOptions.TickInterval);
+        using var timer = new PeriodicTimer(ReportingOptions.TickInterval, _tracker.SystemClock);
         await using var stop = _reading.Token.Register(timer.Dispose).ConfigureAwait(false);
 
         // A node that has left has a frozen view, from which it must not report.

@@ -12,7 +12,7 @@ internal sealed class ConsoleLogger : DefaultLogger
     public static readonly string Config =
         $"""akka.loggers = ["{typeof(ConsoleLogger).FullName}, {typeof(ConsoleLogger).Assembly.GetName().Name}"]""";
 
-    private readonly RejectedConnectionLog _rejections = new();
+    private readonly RejectedConnectionLog _rejections = new(ClockSetup.SystemClockOf(Context.System));
 
     protected override void Print(LogEvent logEvent)
     {

@@ -18,7 +18,7 @@ internal sealed class HostLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
         akka.stdout-logger-class = "{typeof(SilentLogger).FullName}, {typeof(SilentLogger).Assembly.GetName().Name}"
         """;
 
-    private readonly RejectedConnectionLog _rejections = new();
+    private readonly RejectedConnectionLog _rejections = new(ClockSetup.SystemClockOf(Context.System));
 
     public HostLogger()
     {

@@ -233,7 +233,7 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
             callback(
                 new TrackerStoppedException(ClientCall.DisposedReason)
                 {
-                    HostClock = ProcessEnd.IsHostHandlingSignal(_system) ? TimeProvider.System : null,
+                    HostClock = ProcessEnd.IsHostHandlingSignal(_system) ? ClockSetup.SystemClockOf(_system) : null,
                 }
             )
         );

@@ -139,7 +139,9 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
                 nodeSetup = nodeSetup.WithSetup(new PresenceJsonSetup(json));
             if (options.Store is { } store)
                 nodeSetup = nodeSetup.WithSetup(new TrackerStoreSetup(store));
-            var system = options.TimeProvider is { } clock
+            if (options.SystemClock is { } systemClock)
+                nodeSetup = nodeSetup.WithSetup(new ClockSetup(systemClock));
+            var system = (options.TimeProvider ?? options.SystemClock) is { } clock
                 ? TimeProviderScheduler.CreateSystem(clock, schedulerConfig =>
                     Create(schedulerConfig.WithFallback(config), configuration, nodeSetup, loggers)
                 )

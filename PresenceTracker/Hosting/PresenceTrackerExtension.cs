@@ -67,11 +67,12 @@ public sealed class PresenceTrackerExtension : IExtension
         LocalSerializer.Register(system);
         var serializer = PresenceSerializer.Of(system);
         var address = AddressOf(system);
-        var self = new NodeId(address, NewIncarnation(system, settings));
+        var clock = ClockSetup.SystemClockOf(system);
+        var self = new NodeId(address, NewIncarnation(system, settings, clock));
         var link = nodeSetup.HasValue ? nodeSetup.Value.Link : null;
-        var runtime = new NodeRuntime(settings, self, new SchedulerClock(system.Scheduler), TrackerStoreSetup.StoreOf(system))
+        var runtime = new NodeRuntime(settings, self, clock, new SchedulerClock(system), TrackerStoreSetup.StoreOf(system))
         {
-            Ports = new PeerPorts(HandshakeTrial.For(system)) { Resolver = PeerResolver.For(system.Settings.Config), Link = link },
+            Ports = new PeerPorts(clock, HandshakeTrial.For(system)) { Resolver = PeerResolver.For(system.Settings.Config), Link = link },
             Json = PresenceJsonSetup.Of(system),
             ForwardingTimeout = nodeSetup.HasValue ? nodeSetup.Value.ForwardingTimeout : LeaseActor.Options.AnswerWait,
         };
@@ -80,7 +81,7 @@ public sealed class PresenceTrackerExtension : IExtension
         link?.Observe(runtime.Metrics.Meter, PresenceMetrics.Tag("node", address));
 
         // Load the last-seen times before reporting ready, because a rolling upgrade may then stop the last node that has them.
-        var legacyLastSeen = new LegacyLastSeenExchange(runtime.LastSeen);
+        var legacyLastSeen = new LegacyLastSeenExchange(runtime.LastSeen, clock);
         runtime.DelayReady(Task.WhenAll(runtime.LastSeen.Loaded.Task, legacyLastSeen.Loaded));
         runtime.DelayReady(runtime.Bans.Enforced.Task);
         if (runtime.Store is not null)
@@ -135,9 +136,9 @@ public sealed class PresenceTrackerExtension : IExtension
             {
                 if (CoordinatedShutdown.Get(system).ShutdownReason is { ExitCode: TlsHandshakeFailed } reason)
                     supervisor.Tell(new PresenceSupervisor.Failing($"{reason}"), ActorRefs.NoSender);
-                await (
-                    ProcessEnd.IsHostHandlingSignal(system) ? tracker.LeaveWithHostAsync(TimeProvider.System) : tracker.LeaveAsync()
-                ).ConfigureAwait(false);
+                await (ProcessEnd.IsHostHandlingSignal(system) ? tracker.LeaveWithHostAsync(clock) : tracker.LeaveAsync()).ConfigureAwait(
+                    false
+                );
                 return Akka.Done.Instance;
             });
         return new PresenceTrackerExtension(
@@ -241,7 +242,7 @@ public sealed class PresenceTrackerExtension : IExtension
     /// must grow with each restart. It starts at the Unix time, and the handshake raises it if the clock went back. In an Akka.Cluster, the
     /// low 32 bits of the process id are the member's UID, so that cluster events can be matched to an incarnation.
     /// </summary>
-    private static Incarnation NewIncarnation(ExtendedActorSystem system, PresenceSettings settings)
+    private static Incarnation NewIncarnation(ExtendedActorSystem system, PresenceSettings settings, TimeProvider clock)
     {
         var processId = RandomUInt64();
         if (settings.IsInAkkaCluster)
@@ -249,7 +250,7 @@ public sealed class PresenceTrackerExtension : IExtension
             processId = (processId & ~(ulong)uint.MaxValue) | (uint)Cluster.Get(system).SelfUniqueAddress.Uid;
         }
 
-        return new Incarnation((ulong)DateTimeOffset.UtcNow.ToUnixTimeSeconds(), processId);
+        return new Incarnation((ulong)clock.GetUtcNow().ToUnixTimeSeconds(), processId);
     }
 
     private static ulong RandomUInt64() => BitConverter.ToUInt64(RandomNumberGenerator.GetBytes(sizeof(ulong)));

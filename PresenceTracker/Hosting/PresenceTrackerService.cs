@@ -37,7 +37,7 @@ internal sealed class PresenceTrackerService(
         _monitoring = MonitorAsync(node);
         node.Tracker.HostShutdown = new HostShutdown(lifetime.ApplicationStopping, CloseServerAsync);
         lifetime.ApplicationStopping.Register(() =>
-            _leaving = node.Tracker.LeaveWithHostAsync(services.GetService<TimeProvider>() ?? TimeProvider.System)
+            _leaving = node.Tracker.LeaveWithHostAsync(services.GetService<TimeProvider>() ?? node.Tracker.SystemClock)
         );
     }
 
@@ -70,7 +70,7 @@ internal sealed class PresenceTrackerService(
         // thread, because StopApplication closes connections synchronously.
         if (!lifetime.ApplicationStopping.IsCancellationRequested)
             _ = Task.Run(lifetime.StopApplication);
-        return Task.WhenAny(_serverStopped.Task, _node!.Tracker.Stopped, Task.Delay(ServerCloseTimeout));
+        return Task.WhenAny(_serverStopped.Task, _node!.Tracker.Stopped, Task.Delay(ServerCloseTimeout, _node.Tracker.SystemClock));
     }
 
     private static bool HasSystem(IServiceProvider services) =>

@@ -27,7 +27,9 @@ internal static class ProcessEnd
             // After a signal, this exception is the expected result of the shutdown and not a crash.
             if (_terminated is { } terminated && (unhandled.ExceptionObject as Exception)?.GetBaseException() is TrackerStoppedException)
             {
+#pragma warning disable RS0030 // Blocks a process that is about to crash.
                 terminated.Wait(ExitDelay);
+#pragma warning restore RS0030
                 Environment.Exit(Environment.ExitCode);
             }
         };
@@ -59,7 +61,7 @@ internal static class ProcessEnd
     private static async Task ExitAsync(ActorSystem system)
     {
         await system.WhenTerminated.ConfigureAwait(false);
-        await Task.Delay(ExitDelay).ConfigureAwait(false);
+        await Task.Delay(ExitDelay, ClockSetup.SystemClockOf(system)).ConfigureAwait(false);
         Environment.Exit(Environment.ExitCode);
     }
 }

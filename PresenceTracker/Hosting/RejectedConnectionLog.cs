@@ -8,11 +8,11 @@ namespace PresenceTracker.Hosting;
 /// Throttles Akka.Remote's log events for inbound connections that fail the TLS handshake or use another protocol. Akka.Remote logs
 /// errors with stack traces for each one, and a load balancer may probe the port every second.
 /// </summary>
-internal sealed class RejectedConnectionLog
+internal sealed class RejectedConnectionLog(TimeProvider time)
 {
     private const string RejectedPrefix = "Rejected incoming connection from ";
 
-    private readonly LogThrottle _logThrottle = new();
+    private readonly LogThrottle _logThrottle = new(time);
 
     public static bool IsRejection(LogEvent log) =>
         log.LogClass.Name == "TcpServerHandler"

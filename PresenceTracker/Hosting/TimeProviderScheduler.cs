@@ -158,11 +158,18 @@ internal sealed class TimeProviderScheduler : SchedulerBase, IDateTimeOffsetNowT
 }
 
 /// <summary>Exposes the time of an actor system's scheduler, so that the tracker follows a test's virtual clock.</summary>
-internal sealed class SchedulerClock(IScheduler scheduler) : TimeProvider
+internal sealed class SchedulerClock(ActorSystem system) : TimeProvider
 {
+    private readonly IScheduler _scheduler = system.Scheduler;
+    private readonly TimeProvider _timers = ClockSetup.SystemClockOf(system);
+
     public override long TimestampFrequency => TimeSpan.TicksPerSecond;
 
-    public override DateTimeOffset GetUtcNow() => scheduler.Now;
+    public override DateTimeOffset GetUtcNow() => _scheduler.Now;
 
-    public override long GetTimestamp() => scheduler.MonotonicClock.Ticks;
+    public override long GetTimestamp() => _scheduler.MonotonicClock.Ticks;
+
+    // Not the scheduler's timers, which end with the actor system.
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+        _timers.CreateTimer(callback, state, dueTime, period);
 }

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace PresenceTracker.Hosting;
 
 /// <summary>
@@ -9,7 +7,7 @@ namespace PresenceTracker.Hosting;
 internal sealed class TimerThread : TimeProvider, IDisposable
 {
     // Due times are rounded up to 10 ms, as in Akka.NET's scheduler, so that nearby timers share one wake-up.
-    private static readonly long Tick = Stopwatch.Frequency / 100;
+    private long Tick => TimestampFrequency / 100;
 
     private readonly SortedSet<DueTimer> _timers = new(
         Comparer<DueTimer>.Create((one, other) => (one.Due, one.Number).CompareTo((other.Due, other.Number)))
@@ -52,7 +50,7 @@ internal sealed class TimerThread : TimeProvider, IDisposable
             while (!_isDisposed)
             {
                 var first = _timers.Min;
-                var now = Stopwatch.GetTimestamp();
+                var now = GetTimestamp();
                 if (first?.Due <= now)
                 {
                     _timers.Remove(first!);
@@ -66,7 +64,7 @@ internal sealed class TimerThread : TimeProvider, IDisposable
                 _wasTimerSet = false;
 
                 // Round up, so that the thread does not wake too early.
-                Monitor.Wait(_timers, (int)Math.Min(Math.Ceiling(Stopwatch.GetElapsedTime(now, _wakesAt).TotalMilliseconds), int.MaxValue));
+                Monitor.Wait(_timers, (int)Math.Min(Math.Ceiling(GetElapsedTime(now, _wakesAt).TotalMilliseconds), int.MaxValue));
             }
 
             return null;
@@ -88,7 +86,7 @@ internal sealed class TimerThread : TimeProvider, IDisposable
             if (_isDisposed || dueTime == Timeout.InfiniteTimeSpan)
                 return !_isDisposed;
 
-            Add(timer, Stopwatch.GetTimestamp() + TicksOf(dueTime));
+            Add(timer, GetTimestamp() + TicksOf(dueTime));
             _wasTimerSet = true;
             if (timer.Due < _wakesAt)
                 Monitor.Pulse(_timers);
@@ -96,7 +94,7 @@ internal sealed class TimerThread : TimeProvider, IDisposable
         }
     }
 
-    private static long TicksOf(TimeSpan time) => (long)(time.TotalSeconds * Stopwatch.Frequency);
+    private long TicksOf(TimeSpan time) => (long)(time.TotalSeconds * TimestampFrequency);
 
     private sealed class DueTimer(TimerThread thread, Action callback, long number) : ITimer
     {
@@ -104,7 +102,7 @@ internal sealed class TimerThread : TimeProvider, IDisposable
 
         public long Number { get; } = number;
 
-        /// <summary>A <see cref="Stopwatch"/> timestamp. <see cref="Period"/> has the same unit, and is 0 for a one-time timer.</summary>
+        /// <summary>A timestamp. <see cref="Period"/> has the same unit, and is 0 for a one-time timer.</summary>
         public long Due { get; set; }
 
         public long Period { get; set; }

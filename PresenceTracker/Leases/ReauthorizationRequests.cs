@@ -60,7 +60,7 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
     {
         while (!runtime.Stopped.IsCompleted)
         {
-            await Task.Delay(RetryInterval, runtime.Clock).ConfigureAwait(false);
+            await Task.Delay(RetryInterval, runtime.SystemClock).ConfigureAwait(false);
             var member = FindMember(address);
             if (member?.State == MemberState.Down)
                 continue;

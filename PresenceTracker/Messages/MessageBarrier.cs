@@ -6,7 +6,7 @@ namespace PresenceTracker.Messages;
 /// Waits until the messages in transit to and from this node have been delivered. A request and its replies travel in the same ordered
 /// streams as those messages, and so arrive after them. Concurrent callers share a round. Thread-safe.
 /// </summary>
-internal sealed class MessageBarrier(MessageExchange exchange)
+internal sealed class MessageBarrier(MessageExchange exchange, TimeProvider time)
 {
     public const string RequestChannel = "presence:barrier";
     public const string ReplyChannel = "presence:barrier-reply";
@@ -69,7 +69,7 @@ internal sealed class MessageBarrier(MessageExchange exchange)
         var number = new byte[sizeof(long)];
         BinaryPrimitives.WriteInt64LittleEndian(number, round.Number);
         _ = SendAsync(RequestChannel, number, to: null);
-        await round.Passed.Task.WaitAsync(ReplyTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await round.Passed.Task.WaitAsync(ReplyTimeout, time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return round.Passed.Task.IsCompleted;
     }
 

@@ -24,7 +24,7 @@ internal sealed class MessageExchange
         _node = node;
         Metrics = metrics;
         Groups = new LocalGroups(this);
-        Barrier = new MessageBarrier(this);
+        Barrier = new MessageBarrier(this, node.SystemClock);
     }
 
     /// <summary>Raised by the delivery actor when <see cref="DeliveryCore.Gaps"/> has increased.</summary>
@@ -101,7 +101,7 @@ internal sealed class MessageExchange
     {
         // DeliveryCore has its own deadline, but the actor system's clock may be one that a test has stopped.
         var timeout = Options.DrainWaitMax + (2 * Options.TickInterval);
-        Task drained = TellAsync(answer => new DeliveryCommand.Drain(answer)).WaitAsync(timeout);
+        Task drained = TellAsync(answer => new DeliveryCommand.Drain(answer)).WaitAsync(timeout, _node.SystemClock);
         await drained.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 

@@ -4,7 +4,7 @@ namespace PresenceTracker.Messages;
 /// Request and reply over a <see cref="NodeChannel"/>: numbers the requests, and matches replies to the callers that wait for them. The
 /// user of the channel encodes the messages and reads the channel. Thread-safe.
 /// </summary>
-internal sealed class NodeRequests<TReply>
+internal sealed class NodeRequests<TReply>(TimeProvider time)
     where TReply : class
 {
     // Bounds how long a caller waits before a lost request or reply is noticed.
@@ -23,8 +23,8 @@ internal sealed class NodeRequests<TReply>
         CancellationToken cancellationToken
     )
     {
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        deadline.CancelAfter(timeout);
+        using var expiry = new CancellationTokenSource(timeout, time);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, expiry.Token);
         try
         {
             return await AskAsync(
@@ -135,11 +135,11 @@ internal sealed class NodeRequests<TReply>
         }
     }
 
-    private static async Task<bool> IsAnsweredSoonAsync(Request request, CancellationToken cancellationToken)
+    private async Task<bool> IsAnsweredSoonAsync(Request request, CancellationToken cancellationToken)
     {
         try
         {
-            await request.Result.WaitAsync(RemindInterval, cancellationToken).ConfigureAwait(false);
+            await request.Result.WaitAsync(RemindInterval, time, cancellationToken).ConfigureAwait(false);
             return true;
         }
         catch (TimeoutException)

@@ -18,7 +18,7 @@ internal sealed class BanLeaseFeed(Tracker tracker, NodeRuntime runtime)
             while (true)
             {
                 await FollowAsync().ConfigureAwait(false);
-                await Task.Delay(RetryAfter).ConfigureAwait(false);
+                await Task.Delay(RetryAfter, runtime.SystemClock).ConfigureAwait(false);
             }
         }
         catch (PresenceException)

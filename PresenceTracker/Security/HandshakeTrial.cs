@@ -14,13 +14,13 @@ namespace PresenceTracker.Security;
 /// setting prevents that, so one node with a wrong certificate would stop every node that contacts it. Thread-safe.
 /// </summary>
 /// <param name="system">The start of a node's Akka.NET address: <c>protocol://system@</c>.</param>
-internal sealed class HandshakeTrial(DotNettySslSetup setup, string system, ILogger log)
+internal sealed class HandshakeTrial(DotNettySslSetup setup, string system, TimeProvider time, ILogger log)
 {
     // A peer rejects our certificate only after the handshake has completed on this side, by closing the connection. A peer that
     // accepts it sends nothing, so we can only wait.
     private static readonly TimeSpan RejectionTimeout = TimeSpan.FromMilliseconds(500);
 
-    private readonly LogThrottle _logThrottle = new();
+    private readonly LogThrottle _logThrottle = new(time);
 
     private readonly SslPolicyErrors _ignoredErrors =
         (setup.SuppressValidation ? SslPolicyErrors.RemoteCertificateChainErrors : SslPolicyErrors.None)
@@ -32,7 +32,12 @@ internal sealed class HandshakeTrial(DotNettySslSetup setup, string system, ILog
     public static HandshakeTrial? For(ExtendedActorSystem system) =>
         system.Provider.DefaultAddress is { Protocol: "akka.ssl.tcp" } self
         && system.Settings.Setup.Get<DotNettySslSetup>() is { HasValue: true, Value: var setup }
-            ? new HandshakeTrial(setup, $"{self.Protocol}://{self.System}@", Logging.GetLogger(system, typeof(HandshakeTrial)).AsLogger())
+            ? new HandshakeTrial(
+                setup,
+                $"{self.Protocol}://{self.System}@",
+                ClockSetup.SystemClockOf(system),
+                Logging.GetLogger(system, typeof(HandshakeTrial)).AsLogger()
+            )
             : null;
 
     /// <param name="connected">A connected socket, which cannot be reused afterwards.</param>
@@ -84,9 +89,9 @@ internal sealed class HandshakeTrial(DotNettySslSetup setup, string system, ILog
         return false;
     }
 
-    private static async Task<bool> StaysOpenAsync(SslStream stream)
+    private async Task<bool> StaysOpenAsync(SslStream stream)
     {
-        using var timeout = new CancellationTokenSource(RejectionTimeout);
+        using var timeout = new CancellationTokenSource(RejectionTimeout, time);
         try
         {
             return await stream.ReadAsync(new byte[1], timeout.Token).ConfigureAwait(false) > 0;

@@ -30,7 +30,9 @@ internal sealed class BanStorage(ITrackerStore store, INodeContext node, BanView
     public async Task LoadAsync()
     {
         var since = (node.Clock.GetUtcNow() - new BanOptions().KeptFor).UtcTicks;
-        var rows = RegistersOf(await StoreCall.RunAsync(token => store.ReadBansAsync(since, token)).ConfigureAwait(false));
+        var rows = RegistersOf(
+            await StoreCall.RunAsync(node.SystemClock, token => store.ReadBansAsync(since, token)).ConfigureAwait(false)
+        );
         var stored = rows.ToDictionary();
         foreach (var register in bans.Registers)
         {
@@ -48,7 +50,7 @@ internal sealed class BanStorage(ITrackerStore store, INodeContext node, BanView
         foreach (var batch in _pending.ToArray().Chunk(BatchSize))
         {
             var rows = Array.ConvertAll(batch, register => RowOf(register.Key, register.Value));
-            var merged = await StoreCall.RunAsync(token => store.MergeBansAsync(rows, token)).ConfigureAwait(false);
+            var merged = await StoreCall.RunAsync(node.SystemClock, token => store.MergeBansAsync(rows, token)).ConfigureAwait(false);
 
             // The store remembers an unban for longer than the table does.
             if (RegistersOf(merged.Except(rows)) is { IsEmpty: false } newer)

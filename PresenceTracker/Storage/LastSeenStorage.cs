@@ -18,7 +18,7 @@ internal sealed class LastSeenStorage(ITrackerStore store, INodeContext node, La
     private int _largeBatchesInARow;
 
     public Task<List<StoredLastSeen>> ReadRecentAsync() =>
-        StoreCall.RunAsync(async token =>
+        StoreCall.RunAsync(node.SystemClock, async token =>
             (await store.ReadRecentLastSeenAsync(new LastSeenOptions().KeysMin, token).ConfigureAwait(false))
                 .Select(StoredRows.Validated)
                 .ToList()
@@ -42,7 +42,9 @@ internal sealed class LastSeenStorage(ITrackerStore store, INodeContext node, La
         var isStored = false;
         try
         {
-            await StoreCall.RunAsync(token => store.MergeLastSeenAsync(_nodeId, heartbeat.UtcTicks, rows, token)).ConfigureAwait(false);
+            await StoreCall
+                .RunAsync(node.SystemClock, token => store.MergeLastSeenAsync(_nodeId, heartbeat.UtcTicks, rows, token))
+                .ConfigureAwait(false);
             (isStored, _heartbeat) = (true, heartbeat);
             return isLast;
         }

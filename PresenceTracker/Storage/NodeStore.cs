@@ -33,7 +33,7 @@ internal sealed class NodeStore(ITrackerStore store, INodeContext node, BanView 
 
     public LastSeenStorage LastSeen { get; } = new(store, node, times);
 
-    public StoreLookups Lookups { get; } = new(store, node.Clock, health);
+    public StoreLookups Lookups { get; } = new(store, node.SystemClock, health);
 
     public bool IsAvailable => _isOpen;
 
@@ -68,7 +68,7 @@ internal sealed class NodeStore(ITrackerStore store, INodeContext node, BanView 
     {
         _isStopping = true;
         WakeUp();
-        await _closed.Task.WaitAsync(StopTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _closed.Task.WaitAsync(StopTimeout, node.SystemClock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!_closed.Task.IsCompleted || health.IsFailing)
             health.StoppedUnsaved(PendingCount);
     }
@@ -78,8 +78,10 @@ internal sealed class NodeStore(ITrackerStore store, INodeContext node, BanView 
         try
         {
             await Task.WhenAny(owner.ActorsStarted, node.Stopped).ConfigureAwait(false);
-            await using var rounds = new Timer(_ => WakeUp(), null, RoundInterval, RoundInterval).ConfigureAwait(false);
-            await using var startup = new Timer(_ => OnStartupTimeout(), null, WaitTimeout, Timeout.InfiniteTimeSpan).ConfigureAwait(false);
+            await using var rounds = node.SystemClock.CreateTimer(_ => WakeUp(), null, RoundInterval, RoundInterval).ConfigureAwait(false);
+            await using var startup = node
+                .SystemClock.CreateTimer(_ => OnStartupTimeout(), null, WaitTimeout, Timeout.InfiniteTimeSpan)
+                .ConfigureAwait(false);
             while (!node.Stopped.IsCompleted)
             {
                 var isLast = _isStopping;
@@ -90,7 +92,7 @@ internal sealed class NodeStore(ITrackerStore store, INodeContext node, BanView 
             }
 
             _isOpen = false;
-            await StoreCall.RunAsync(_ => store.CloseAsync()).ConfigureAwait(false);
+            await StoreCall.RunAsync(node.SystemClock, _ => store.CloseAsync()).ConfigureAwait(false);
         }
         finally
         {
@@ -126,7 +128,7 @@ internal sealed class NodeStore(ITrackerStore store, INodeContext node, BanView 
             lastSeenWrite?.SetResult(null);
             if (_mayHaveExpiredRows && !_isStopping)
                 _mayHaveExpiredRows = await StoreCall
-                    .RunAsync(token => store.DeleteExpiredAsync(times.RetainedSince, token))
+                    .RunAsync(node.SystemClock, token => store.DeleteExpiredAsync(times.RetainedSince, token))
                     .ConfigureAwait(false);
             health.SyncSucceeded();
             return true;
@@ -150,7 +152,7 @@ internal sealed class NodeStore(ITrackerStore store, INodeContext node, BanView 
         if (_isOpen && node.Clock.GetElapsedTime(_maintainedAt) < MaintenanceInterval)
             return;
 
-        await StoreCall.RunAsync(token => store.OpenAsync(owner.ClusterName, token)).ConfigureAwait(false);
+        await StoreCall.RunAsync(node.SystemClock, token => store.OpenAsync(owner.ClusterName, token)).ConfigureAwait(false);
         await Bans.LoadAsync().ConfigureAwait(false);
         _hasReadBans = true;
         (_isOpen, _mayHaveExpiredRows, _maintainedAt) = (true, true, node.Clock.GetTimestamp());
@@ -180,7 +182,7 @@ internal sealed class NodeStore(ITrackerStore store, INodeContext node, BanView 
         WakeUp();
         try
         {
-            return await outcome.WaitAsync(WaitTimeout, cancellationToken).ConfigureAwait(false);
+            return await outcome.WaitAsync(WaitTimeout, node.SystemClock, cancellationToken).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {

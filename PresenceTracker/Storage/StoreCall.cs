@@ -5,17 +5,16 @@ internal static class StoreCall
 {
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
 
-    public static Task RunAsync(Func<CancellationToken, Task> call) =>
-        RunAsync(async token =>
+    public static Task RunAsync(TimeProvider clock, Func<CancellationToken, Task> call) => RunAsync(clock, async token =>
         {
             await call(token).ConfigureAwait(false);
             return true;
         });
 
-    public static async Task<T> RunAsync<T>(Func<CancellationToken, Task<T>> call, TimeSpan? timeout = null, TimeProvider? clock = null)
+    public static async Task<T> RunAsync<T>(TimeProvider clock, Func<CancellationToken, Task<T>> call, TimeSpan? timeout = null)
     {
         var limit = timeout ?? DefaultTimeout;
-        using var deadline = new CancellationTokenSource(limit, clock ?? TimeProvider.System);
+        using var deadline = new CancellationTokenSource(limit, clock);
         var token = deadline.Token;
         try
         {

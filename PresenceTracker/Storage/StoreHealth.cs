@@ -6,7 +6,7 @@ using PresenceTracker.Diagnostics;
 namespace PresenceTracker.Storage;
 
 /// <summary>Whether the store works, with the logs and the counter of its failures. Thread-safe.</summary>
-internal sealed partial class StoreHealth(Meter meter, string address)
+internal sealed partial class StoreHealth(Meter meter, string address, TimeProvider time)
 {
     private readonly Counter<long> _failures = meter.CreateCounter<long>(
         "presence.store.failures",
@@ -14,7 +14,7 @@ internal sealed partial class StoreHealth(Meter meter, string address)
         "Failed attempts to use the store, by operation."
     );
 
-    private volatile LogThrottle _throttle = new();
+    private volatile LogThrottle _throttle = new(time);
     private volatile bool _isFailing;
 
     public ILogger Log { get; set; } = NullLogger.Instance;
@@ -26,7 +26,7 @@ internal sealed partial class StoreHealth(Meter meter, string address)
         if (!_isFailing)
             return;
 
-        (_isFailing, _throttle) = (false, new LogThrottle());
+        (_isFailing, _throttle) = (false, new LogThrottle(time));
         LogRecovered(Log);
     }
 

@@ -66,7 +66,7 @@ internal sealed class StoreLookups(ITrackerStore store, TimeProvider clock, Stor
         try
         {
             stall.Token.ThrowIfCancellationRequested();
-            var reading = StoreCall.RunAsync(token => store.ReadLastSeenAsync(keys, token), ReadTimeout, clock);
+            var reading = StoreCall.RunAsync(clock, token => store.ReadLastSeenAsync(keys, token), ReadTimeout);
             foreach (var row in await reading.ConfigureAwait(false))
                 found[row.Key] = StoredRows.Validated(row).At;
         }

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Diagnostics;
 using System.Globalization;
 using System.Net.Sockets;
 using PresenceTracker.Security;
@@ -12,7 +11,7 @@ namespace PresenceTracker.Transport;
 /// nothing. Thread-safe.
 /// </summary>
 /// <param name="tls">Null if the nodes do not use TLS.</param>
-internal sealed class PeerPorts(HandshakeTrial? tls = null)
+internal sealed class PeerPorts(TimeProvider time, HandshakeTrial? tls = null)
 {
     // How many messages may wait for a probe. A live node responds within milliseconds, or within a second with TLS.
     private const int WaitingMax = 64;
@@ -81,7 +80,7 @@ internal sealed class PeerPorts(HandshakeTrial? tls = null)
     {
         lock (_probes)
         {
-            _quarantined[address] = Stopwatch.GetTimestamp();
+            _quarantined[address] = time.GetTimestamp();
         }
     }
 
@@ -129,10 +128,10 @@ internal sealed class PeerPorts(HandshakeTrial? tls = null)
     {
         if (!_quarantined.TryGetValue(address, out var since))
             return true;
-        if (Stopwatch.GetElapsedTime(since) < QuarantineRecheckAfter)
+        if (time.GetElapsedTime(since) < QuarantineRecheckAfter)
             return false;
 
-        _quarantined[address] = Stopwatch.GetTimestamp();
+        _quarantined[address] = time.GetTimestamp();
         return true;
     }
 
@@ -152,7 +151,7 @@ internal sealed class PeerPorts(HandshakeTrial? tls = null)
         if (Link is not null)
             return Link.CanReach(address) ? SocketError.Success : SocketError.TimedOut;
 
-        using var timeout = new CancellationTokenSource(tls is null ? ConnectTimeout : TlsTimeout);
+        using var timeout = new CancellationTokenSource(tls is null ? ConnectTimeout : TlsTimeout, time);
         try
         {
             // Inside the try block, because this throws if the process is out of handles.

@@ -23,7 +23,7 @@ internal sealed record ViewSource
 
     public required BackgroundTasks Background { get; init; }
 
-    public TimeProvider Time { get; init; } = TimeProvider.System;
+    public required TimeProvider Time { get; init; }
 
     public TimeSpan CountInterval { get; init; } = TimeSpan.FromSeconds(1);
 

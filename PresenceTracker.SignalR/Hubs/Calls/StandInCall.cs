@@ -149,7 +149,10 @@ internal sealed partial class StandInCall(
     {
         Task decided = Task.WhenAny(arrived.Task, pass);
         await decided
-            .WaitAsync(_olderPasses.Count == 0 ? Timeout.InfiniteTimeSpan : PassTimeout)
+            .WaitAsync(
+                _olderPasses.Count == 0 ? Timeout.InfiniteTimeSpan : PassTimeout,
+                call.ServiceProvider.GetRequiredService<Tracker>().SystemClock
+            )
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!arrived.TrySetCanceled())
             return await arrived.Task.ConfigureAwait(false);

@@ -31,7 +31,12 @@ internal sealed class RealServer : ModelServer, IHubFilter, IPresenceAuthorizer,
 
     public override PresenceHubClient CreateClient()
     {
-        return new PresenceHubClient(new SignalRTransport(Build), options: null, TimeProvider.System, new ShortBackoff());
+        return new PresenceHubClient(
+            new SignalRTransport(Build, TimeProvider.System),
+            options: null,
+            TimeProvider.System,
+            new ShortBackoff()
+        );
 
         HubConnection Build() =>
             new HubConnectionBuilder().WithUrl(new Uri(_app.Hub, "?user=me"), http => http.AccessTokenProvider = Token).Build();

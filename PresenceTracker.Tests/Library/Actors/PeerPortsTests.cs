@@ -7,7 +7,7 @@ namespace PresenceTracker.Tests.Library.Actors;
 public sealed class PeerPortsTests : IDisposable
 {
     private readonly int _port = FreePorts.Take();
-    private readonly PeerPorts _ports = new();
+    private readonly PeerPorts _ports = new(TimeProvider.System);
     private readonly List<int> _sent = [];
     private TcpListener? _listener;
 

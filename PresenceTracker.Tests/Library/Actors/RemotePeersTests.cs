@@ -11,7 +11,7 @@ public sealed class RemotePeersTests
         await using var node = PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0 });
         var peers = new RemotePeers(
             (ExtendedActorSystem)node.System,
-            new PeerPorts(),
+            new PeerPorts(TimeProvider.System),
             new LegacyNodes(WireLimits.NodesMax),
             ReplicaMonitorActor.Name
         );

@@ -27,7 +27,11 @@ public sealed class ShardActorTests : VirtualClockTest
         _heartbeat = new Recorder(Sys, "heartbeat");
         _owners = new Recorder(Sys, "owner-watch");
         _publisher = new Recorder(Sys, "diff-publisher");
-        _runtime = new NodeRuntime(PresenceSettings.From(ConfigurationFactory.ParseString("presence.shards = 1")), Self);
+        _runtime = new NodeRuntime(
+            PresenceSettings.From(ConfigurationFactory.ParseString("presence.shards = 1")),
+            Self,
+            TimeProvider.System
+        );
         (_runtime[Part.Heartbeat], _runtime[Part.Owners], _runtime[Part.Publisher]) = (_heartbeat, _owners, _publisher);
         _shard = (IInternalActorRef)Sys.ActorOf(ShardActor.PropsOf(_runtime, new ShardIdentity(Self, 0)));
     }

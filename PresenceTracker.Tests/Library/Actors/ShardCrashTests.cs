@@ -224,7 +224,7 @@ public sealed class ShardCrashTests : VirtualTimeTest
     {
         var heartbeat = new Recorder(Sys, "heartbeat");
         var from = Tracker.Self;
-        var runtime = new NodeRuntime(Tracker.Settings, from) { [Part.Heartbeat] = heartbeat };
+        var runtime = new NodeRuntime(Tracker.Settings, from, TimeProvider.System) { [Part.Heartbeat] = heartbeat };
         var identity = new ShardIdentity(from, 0);
         for (var i = 0; i < 3; i++)
             identity.Crashed(default);

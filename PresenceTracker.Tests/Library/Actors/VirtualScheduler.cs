@@ -1,3 +1,4 @@
+using Akka.Actor.Setup;
 using Akka.Event;
 using Akka.TestKit;
 using Akka.TestKit.Xunit2;
@@ -20,16 +21,23 @@ public sealed class VirtualScheduler(Config config, ILoggingAdapter log) : TestS
 }
 
 /// <summary>A base for tests with an actor system that has no remoting, and whose clock advances only when the test says so.</summary>
-public abstract class VirtualClockTest(string hocon = "")
+public abstract class VirtualClockTest(string hocon = "", TimeProvider? systemClock = null)
     : TestKit(
-        ConfigurationFactory.ParseString(
-            $"""
-            akka.scheduler.implementation = "PresenceTracker.Tests.Library.Actors.VirtualScheduler, PresenceTracker.Tests"
-            akka.loglevel = OFF
-            akka.stdout-loglevel = OFF
-            akka.test.single-expect-default = {Expect.WaitTimeout.TotalSeconds} s
-            {hocon}
-            """
+        ActorSystemSetup.Create(
+            new ClockSetup(systemClock ?? TimeProvider.System),
+            BootstrapSetup
+                .Create()
+                .WithConfig(
+                    ConfigurationFactory.ParseString(
+                        $"""
+                        akka.scheduler.implementation = "PresenceTracker.Tests.Library.Actors.VirtualScheduler, PresenceTracker.Tests"
+                        akka.loglevel = OFF
+                        akka.stdout-loglevel = OFF
+                        akka.test.single-expect-default = {Expect.WaitTimeout.TotalSeconds} s
+                        {hocon}
+                        """
+                    )
+                )
         )
     )
 {

@@ -13,8 +13,8 @@ public abstract class VirtualTimeTest : VirtualClockTest
     private readonly Owner _unusedOwner = Owner.Connection("nobody");
 
     // With the default cluster name, a hosted node of a concurrent test would cause the warning about two trackers in one process.
-    protected VirtualTimeTest(string hocon = "")
-        : base($"presence.cluster-name = virtual-time, presence.shards = 1, presence.leave-grace = 3 s\n{hocon}") =>
+    protected VirtualTimeTest(string hocon = "", TimeProvider? systemClock = null)
+        : base($"presence.cluster-name = virtual-time, presence.shards = 1, presence.leave-grace = 3 s\n{hocon}", systemClock) =>
         Tracker = PresenceTrackerExtension.For(Sys).Tracker;
 
     internal Tracker Tracker { get; }

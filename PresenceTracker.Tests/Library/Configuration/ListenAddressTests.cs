@@ -89,7 +89,10 @@ public sealed class ListenAddressTests
     {
         using var listener = new TcpListener(IPAddress.Loopback, port: 0);
         listener.Start();
-        var ports = new PeerPorts { Resolver = new PeerResolver(AddressFamily.InterNetwork, (_, _) => Task.FromResult(Parse(resolved))) };
+        var ports = new PeerPorts(TimeProvider.System)
+        {
+            Resolver = new PeerResolver(AddressFamily.InterNetwork, (_, _) => Task.FromResult(Parse(resolved))),
+        };
 
         return await ports.DialAsync($"peer.example:{((IPEndPoint)listener.LocalEndpoint).Port}");
     }

@@ -75,8 +75,13 @@ public sealed class AkkaDiscoveryTests
     }
 
     private static AkkaDiscovery Create(Plugin plugin, string self, string settings = "") =>
-        new(plugin, PresenceSettings.From(ConfigurationFactory.ParseString($"{Service}\n{settings}")), self, countMax: 9, (host, _) =>
-            Task.FromResult<IPAddress[]>([IPAddress.Parse($"10.0.0.{host["pod-".Length]}")])
+        new(
+            plugin,
+            PresenceSettings.From(ConfigurationFactory.ParseString($"{Service}\n{settings}")),
+            self,
+            countMax: 9,
+            (host, _) => Task.FromResult<IPAddress[]>([IPAddress.Parse($"10.0.0.{host["pod-".Length]}")]),
+            TimeProvider.System
         );
 
     /// <param name="targets">Null makes every lookup throw.</param>

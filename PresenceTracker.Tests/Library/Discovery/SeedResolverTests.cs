@@ -23,7 +23,7 @@ public sealed class SeedResolverTests : VirtualClockTest
         Sys.EventStream.Subscribe(_network.Ref, typeof(SuppressedDeadLetter));
 
         var settings = PresenceSettings.From(Sys.Settings.Config);
-        var runtime = new NodeRuntime(settings, new NodeId("10.0.0.5:4053", new Incarnation(1, 1)));
+        var runtime = new NodeRuntime(settings, new NodeId("10.0.0.5:4053", new Incarnation(1, 1)), TimeProvider.System);
         var options = NodeOptions.From(settings, [], seed: 0, "akka.actor.default-dispatcher");
         Func<string, Task<IPAddress[]>> resolve = LookUpAsync;
         _membershipActor = CreateTestProbe().ChildActorOf(Props.Create(() => new ReplicaMonitorActor(runtime, options, resolve)));

@@ -9,7 +9,7 @@ public sealed class NodeRequestsTests
     private static readonly NodeId Quick = new("quick:1", new Incarnation(1, 1));
     private static readonly NodeId Slow = new("slow:1", new Incarnation(1, 1));
 
-    private readonly Requests _requests = new();
+    private readonly Requests _requests = new(TimeProvider.System);
     private ulong _number;
 
     [Fact]

@@ -11,7 +11,8 @@ public sealed class WatchedKeysTests : IAsyncDisposable
 {
     private static readonly NodeRuntime Runtime = new(
         PresenceSettings.From(ConfigurationFactory.ParseString("presence.shards = 2")),
-        new NodeId("127.0.0.1:4053", new Incarnation(1, 1))
+        new NodeId("127.0.0.1:4053", new Incarnation(1, 1)),
+        TimeProvider.System
     );
 
     private readonly ShardView[] _views = [new(), new()];

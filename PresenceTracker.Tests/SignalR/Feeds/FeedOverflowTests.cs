@@ -16,12 +16,15 @@ public sealed class FeedOverflowTests
     [Fact]
     public async Task A_subscriber_that_starts_during_an_overflow_receives_a_leave_that_cancels_out_for_the_feed()
     {
+        var time = new FakeTimeProvider();
         await using var node = PresenceNode.Start(
-            new PresenceTrackerOptions { InMemory = true, Hocon = "akka.loglevel = OFF, presence.subscriber-queue = 2" }
+            new PresenceTrackerOptions { InMemory = true, Hocon = "akka.loglevel = OFF, presence.subscriber-queue = 2" }.WithSystemClock(
+                time
+            )
         );
-        var (tracker, time, window) = (node.Tracker, new FakeTimeProvider(), TimeSpan.FromSeconds(10));
+        var (tracker, window) = (node.Tracker, TimeSpan.FromSeconds(10));
         var options = new PresenceHubOptions { DiffWindowPerConnection = window, DiffWindowMax = window };
-        using var connections = new FakeConnections(tracker, feedOptions: options, feedTime: time);
+        using var connections = new FakeConnections(tracker, feedOptions: options);
         var (owner, early) = (Owner.Connection("other"), await SubscribeAsync(connections));
         await tracker.TrackAsync(Room, "ann", owner);
         await Expect.UntilAsync(() => early.Keys.ContainsKey("ann"), "the first batch");

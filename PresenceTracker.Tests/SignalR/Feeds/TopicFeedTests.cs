@@ -11,10 +11,10 @@ public sealed class TopicFeedTests : IAsyncLifetime
 {
     private const string Room = "room:1";
 
-    private readonly PresenceNode _node = PresenceNode.Start(new PresenceTrackerOptions { InMemory = true, Hocon = "akka.loglevel = OFF" });
+    private PresenceNode _node = null!;
     private FakeConnections _connections = null!;
 
-    public Task InitializeAsync() => _node.Tracker.Ready.InTime();
+    public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
     {
@@ -65,7 +65,10 @@ public sealed class TopicFeedTests : IAsyncLifetime
 
     private async Task StartAsync(int members, PresenceHubOptions options, TimeProvider time, Action<FeedMessage> writeDiff)
     {
-        _connections = new FakeConnections(_node.Tracker, feedOptions: options, feedTime: time);
+        _node = await PresenceNode
+            .StartAsync(new PresenceTrackerOptions { InMemory = true, Hocon = "akka.loglevel = OFF" }.WithSystemClock(time))
+            .InTime();
+        _connections = new FakeConnections(_node.Tracker, feedOptions: options);
         var states = 0;
         var client = new FakePresenceClient(message =>
         {

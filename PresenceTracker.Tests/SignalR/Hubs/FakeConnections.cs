@@ -18,36 +18,28 @@ internal sealed class FakeConnections : IDisposable
     private readonly EnricherCalls _enricher;
 
     /// <param name="feedTracker">The tracker that the feeds subscribe to, if it differs from the one that tracks presences.</param>
-    public FakeConnections(
-        Tracker tracker,
-        Tracker? feedTracker = null,
-        PresenceHubOptions? feedOptions = null,
-        TimeProvider? feedTime = null
-    )
+    public FakeConnections(Tracker tracker, Tracker? feedTracker = null, PresenceHubOptions? feedOptions = null)
     {
         _tracker = tracker;
         _enricher = new EnricherCalls(feedTracker ?? tracker, Defaults, NullLogger<EnricherCalls>.Instance);
-        Sessions = new SessionRegistry(tracker, Defaults, NullLogger<SessionRegistry>.Instance);
+        Sessions = new SessionRegistry(tracker, Defaults, NullLogger<SessionRegistry>.Instance, TimeProvider.System);
         Feeds = new TopicFeeds(
             feedTracker ?? tracker,
             _enricher,
             feedOptions ?? Defaults.Value,
             Sessions.Budget.Presence,
             NullLogger<TopicFeeds>.Instance
-        )
-        {
-            Time = feedTime ?? TimeProvider.System,
-        };
+        );
     }
 
     public SessionRegistry Sessions { get; }
 
     public TopicFeeds Feeds { get; }
 
-    public ConnectionPresences Open(IPresenceClient client, IPresenceAuthorizer? authorizer = null, TimeProvider? time = null)
+    public ConnectionPresences Open(IPresenceClient client, IPresenceAuthorizer? authorizer = null)
     {
         var policy = new AccessPolicy(_tracker, authorizer ?? new OpenAuthorizer(), Defaults);
-        var presences = new ConnectionPresences(Sessions, Feeds, policy, client, time);
+        var presences = new ConnectionPresences(Sessions, Feeds, policy, client);
         presences.Session.Start();
         return presences;
     }

@@ -5,14 +5,18 @@ using PresenceTracker.Tests.Library.Actors;
 namespace PresenceTracker.Tests.SignalR.Hubs;
 
 /// <summary>A shard crashes while it processes an update that the update interval had delayed.</summary>
-public sealed class UpdateAcrossCrashTests : VirtualTimeTest
+public sealed class UpdateAcrossCrashTests() : VirtualTimeTest(systemClock: new FakeTimeProvider())
 {
     [Fact]
     public async Task A_delayed_update_is_published_after_a_shard_restart_without_closing_the_connection()
     {
-        var (client, time, interval) = (new FakePresenceClient(), new FakeTimeProvider(), new PresenceHubOptions().UpdateInterval);
+        var (client, time, interval) = (
+            new FakePresenceClient(),
+            (FakeTimeProvider)Tracker.SystemClock,
+            new PresenceHubOptions().UpdateInterval
+        );
         using var connections = new FakeConnections(Tracker);
-        var presences = connections.Open(client, time: time);
+        var presences = connections.Open(client);
         await presences.JoinAsync(Room, "alice", Meta.Empty);
         await presences.UpdateAsync(Room, Metas.From(new { n = 1 }));
         await using var room = await Tracker.SubscribeAsync(Room);

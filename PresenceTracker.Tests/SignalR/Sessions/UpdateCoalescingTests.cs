@@ -16,10 +16,12 @@ public sealed class UpdateCoalescingTests
     [Fact]
     public async Task The_size_limit_and_the_update_interval_apply_before_the_authorizer()
     {
-        await using var node = PresenceNode.Start(new PresenceTrackerOptions { InMemory = true, Hocon = "presence.limits.meta = 100" });
+        await using var node = PresenceNode.Start(
+            new PresenceTrackerOptions { InMemory = true, Hocon = "presence.limits.meta = 100" }.WithSystemClock(_time)
+        );
         using var connections = new FakeConnections(node.Tracker);
         var authorizer = new CountingAuthorizer();
-        var alice = connections.Open(new FakePresenceClient(), authorizer, _time);
+        var alice = connections.Open(new FakePresenceClient(), authorizer);
         var oversized = Metas.From(new { text = new string('x', 100) });
         await Assert.ThrowsAsync<LimitExceededException>(() => alice.JoinAsync(Room, "alice", oversized));
         await alice.JoinAsync(Room, "alice", Numbered(0));
@@ -39,10 +41,10 @@ public sealed class UpdateCoalescingTests
     [Fact]
     public async Task The_connection_closes_if_the_authorizer_throws_for_a_delayed_update()
     {
-        await using var node = PresenceNode.StartInMemory();
+        await using var node = PresenceNode.StartInMemory(new PresenceTrackerOptions().WithSystemClock(_time));
         using var connections = new FakeConnections(node.Tracker);
         var (client, authorizer) = (new FakePresenceClient(), new CountingAuthorizer());
-        var alice = connections.Open(client, authorizer, _time);
+        var alice = connections.Open(client, authorizer);
         await alice.JoinAsync(Room, "alice", Numbered(0));
         for (var n = 1; n <= 20; n++)
             await alice.UpdateAsync(Room, Numbered(n));
@@ -57,7 +59,7 @@ public sealed class UpdateCoalescingTests
     [Fact]
     public async Task Message_limits_apply_before_the_authorizer()
     {
-        await using var node = PresenceNode.StartInMemory();
+        await using var node = PresenceNode.StartInMemory(new PresenceTrackerOptions().WithSystemClock(_time));
         using var connections = new FakeConnections(node.Tracker);
         var outsider = connections.Open(new FakePresenceClient());
 
@@ -70,9 +72,9 @@ public sealed class UpdateCoalescingTests
     public async Task Only_the_last_update_of_each_interval_is_published()
     {
         const int Updates = 100;
-        await using var node = PresenceNode.StartInMemory();
+        await using var node = PresenceNode.StartInMemory(new PresenceTrackerOptions().WithSystemClock(_time));
         using var connections = new FakeConnections(node.Tracker);
-        var alice = connections.Open(new FakePresenceClient(), time: _time);
+        var alice = connections.Open(new FakePresenceClient());
         await alice.JoinAsync(Room, "alice", Numbered(0));
         await using var room = await node.Tracker.SubscribeAsync(Room);
 
@@ -88,9 +90,9 @@ public sealed class UpdateCoalescingTests
     [Fact]
     public async Task A_pending_update_that_equals_the_published_meta_causes_no_event()
     {
-        await using var node = PresenceNode.StartInMemory();
+        await using var node = PresenceNode.StartInMemory(new PresenceTrackerOptions().WithSystemClock(_time));
         using var connections = new FakeConnections(node.Tracker);
-        var alice = connections.Open(new FakePresenceClient(), time: _time);
+        var alice = connections.Open(new FakePresenceClient());
         await alice.JoinAsync(Room, "alice", Numbered(0));
         await using var room = await node.Tracker.SubscribeAsync(Room);
 
@@ -111,9 +113,9 @@ public sealed class UpdateCoalescingTests
     [Fact]
     public async Task A_leave_or_rejoin_discards_the_pending_update()
     {
-        await using var node = PresenceNode.StartInMemory();
+        await using var node = PresenceNode.StartInMemory(new PresenceTrackerOptions().WithSystemClock(_time));
         using var connections = new FakeConnections(node.Tracker);
-        var alice = connections.Open(new FakePresenceClient(), time: _time);
+        var alice = connections.Open(new FakePresenceClient());
         await using var room = await node.Tracker.SubscribeAsync(Room);
         await alice.JoinAsync(Room, "alice", Numbered(0));
         await alice.UpdateAsync(Room, Numbered(1));
