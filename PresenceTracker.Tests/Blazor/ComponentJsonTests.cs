@@ -10,7 +10,7 @@ public sealed class ComponentJsonTests : WebServerTest
     public async Task Components_on_the_server_write_and_read_metas_with_the_JSON_options_of_the_tracker()
     {
         var app = DisposeAfterTest(
-            await HubApp.StartAsync(add: services =>
+            await HubApp.StartInMemoryAsync(add: services =>
                 services
                     .Configure<PresenceTrackerOptions>(options => options.JsonSerializerOptions = GameJson.Default.Options)
                     .AddServerSideBlazor()

@@ -48,7 +48,7 @@ public sealed class PresenceListTests : WebServerTest
     {
         // With one shard, the events of different topics keep their order.
         var app = DisposeAfterTest(
-            await HubApp.StartAsync("presence.shards = 1", add: services => services.AddServerSideBlazor().AddPresence())
+            await HubApp.StartInMemoryAsync("presence.shards = 1", add: services => services.AddServerSideBlazor().AddPresence())
         );
         await using var events = await app.Tracker.SubscribeEventsAsync();
         await using var page = new BlazorPage(app.Services, "ann");

@@ -14,6 +14,7 @@ public sealed class InspectionPageTests(Chromium chromium) : InspectionTest, ICl
     [BrowserFact]
     public async Task The_admin_page_shows_why_a_user_of_another_node_is_not_listed()
     {
+        UsesSockets = true;
         await StartBothAsync(options => (options.TopicsMax, options.CallsBurst) = (2, 5));
         Database.Topics["staff"] = (PresenceAccess.Refused("This room is for staff only."), PresenceAccess.Allowed);
         Database.Topics[Markup] = (PresenceAccess.Refused(Markup), PresenceAccess.Allowed);
@@ -56,6 +57,7 @@ public sealed class InspectionPageTests(Chromium chromium) : InspectionTest, ICl
     public async Task On_a_phone_the_admin_page_needs_no_sideways_scrolling_and_breaks_no_short_word()
     {
         const string Room = "project:7f3c9a52-1d4e-4b8a-9c60-5e2f8d7b1a34";
+        UsesSockets = true;
         await StartBothAsync(_ => { });
         await Tracker.BanAsync("bob", TimeSpan.FromDays(7), "Posted advertisements", "room:1");
         await JoinAsync("bob", "lobby", Room, "room:1");

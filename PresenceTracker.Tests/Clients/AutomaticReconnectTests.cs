@@ -6,7 +6,7 @@ using PresenceTracker.SignalR.Client;
 namespace PresenceTracker.Tests.Clients;
 
 /// <summary>The .NET client on a connection with <c>WithAutomaticReconnect</c>, whose events SignalR raises in no order.</summary>
-public sealed class AutomaticReconnectTests : HubTest
+public sealed class AutomaticReconnectTests() : HubTest(usesSockets: true)
 {
     private readonly TaskCompletionSource _blocked = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -18,8 +18,8 @@ public sealed class ClientJsonTests : WebServerTest
     [InlineData(true)]
     public async Task The_JSON_options_of_the_client_apply_to_metas_and_messages_over_both_protocols(bool usesMessagePack)
     {
-        var app = DisposeAfterTest(await HubApp.StartAsync(add: services => services.AddSignalR().AddMessagePackProtocol()));
-        var builder = new HubConnectionBuilder().WithUrl(app.Hub);
+        var app = DisposeAfterTest(await HubApp.StartInMemoryAsync(add: services => services.AddSignalR().AddMessagePackProtocol()));
+        var builder = InMemoryServers.ConnectionBuilder().WithUrl(app.Hub);
         if (usesMessagePack)
             builder.AddMessagePackProtocol();
         var json = new JsonSerializerOptions { Converters = { new JsonStringEnumConverter() } };
@@ -50,8 +50,8 @@ public sealed class ClientJsonTests : WebServerTest
     {
         const string Replaced = "Ann \uFFFD";
         var cut = "Ann 😀"[..5];
-        var app = DisposeAfterTest(await HubApp.StartAsync(add: services => services.AddSignalR().AddMessagePackProtocol()));
-        var builder = new HubConnectionBuilder().WithUrl(app.Hub);
+        var app = DisposeAfterTest(await HubApp.StartInMemoryAsync(add: services => services.AddSignalR().AddMessagePackProtocol()));
+        var builder = InMemoryServers.ConnectionBuilder().WithUrl(app.Hub);
         if (usesMessagePack)
             builder.AddMessagePackProtocol();
         var client = DisposeAfterTest(new PresenceHubClient(builder.Build()));
@@ -76,8 +76,9 @@ public sealed class ClientJsonTests : WebServerTest
     [Fact]
     public async Task Payloads_use_the_converters_of_the_connection_if_the_client_has_no_options()
     {
-        var app = DisposeAfterTest(await HubApp.StartAsync());
-        var connection = new HubConnectionBuilder()
+        var app = DisposeAfterTest(await HubApp.StartInMemoryAsync());
+        var connection = InMemoryServers
+            .ConnectionBuilder()
             .WithUrl(app.Hub)
             .AddJsonProtocol(json => json.PayloadSerializerOptions.Converters.Add(new JsonStringEnumConverter()))
             .Build();

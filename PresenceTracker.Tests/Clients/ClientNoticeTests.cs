@@ -21,10 +21,10 @@ public sealed class ClientNoticeTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _members.Add("ann");
-        _app = await HubApp.StartAsync(map: HubApp.SignInByQuery, authorizer: _members, configure: options =>
+        _app = await HubApp.StartInMemoryAsync(map: HubApp.SignInByQuery, authorizer: _members, configure: options =>
             options.ConnectionQueueBytesMax = 64 * 1024
         );
-        _connection = new HubConnectionBuilder().WithUrl(new Uri(_app.Hub, "?user=ann")).Build();
+        _connection = InMemoryServers.ConnectionBuilder().WithUrl(new Uri(_app.Hub, "?user=ann")).Build();
         _client = new PresenceHubClient(_connection);
         _room = new PresenceRoom(_client, Topic);
         _room.Said += _ => { };
@@ -98,12 +98,12 @@ public sealed class ClientNoticeTests : IAsyncLifetime
     public async Task A_handler_that_is_added_while_calls_are_rate_limited_starts_to_receive_and_is_notified_of_the_gap()
     {
         var time = new FakeTimeProvider();
-        await using var app = await HubApp.StartAsync(
+        await using var app = await HubApp.StartInMemoryAsync(
             add: services => services.AddSingleton<TimeProvider>(time),
             configure: options => options.CallsBurst = 1
         );
         using var metrics = new MeterProbe(app.Tracker.Self.Address);
-        await using var client = new PresenceHubClient(new HubConnectionBuilder().WithUrl(app.Hub).Build());
+        await using var client = new PresenceHubClient(InMemoryServers.ConnectionBuilder().WithUrl(app.Hub).Build());
         var room = new PresenceRoom(client, Topic);
         room.MessagesMissed += topic => _events.Writer.TryWrite($"missed {topic}");
         await client.StartAsync().InTime();

@@ -148,7 +148,7 @@ public sealed class ClientViewTests : WebServerTest
 
     private async Task<HubApp> StartAsync(Action<PresenceHubOptions>? configure = null, IPresenceAuthorizer? authorizer = null) =>
         DisposeAfterTest(
-            await HubApp.StartAsync(
+            await HubApp.StartInMemoryAsync(
                 add: services => services.AddSignalR().AddMessagePackProtocol(),
                 configure: configure + (options => options.CountInterval = TimeSpan.FromMilliseconds(20)),
                 authorizer: authorizer
@@ -157,7 +157,7 @@ public sealed class ClientViewTests : WebServerTest
 
     private PresenceHubClient Connect(HubApp app, bool usesMessagePack = false)
     {
-        var builder = new HubConnectionBuilder().WithUrl(app.Hub).WithAutomaticReconnect();
+        var builder = InMemoryServers.ConnectionBuilder().WithUrl(app.Hub).WithAutomaticReconnect();
         if (usesMessagePack)
             builder.AddMessagePackProtocol();
         var client = DisposeAfterTest(new PresenceHubClient(builder.Build(), new() { JsonSerializerOptions = GameJson.Default.Options }));

@@ -29,7 +29,7 @@ public sealed class FriendsListTests : HubTest
     public override async Task InitializeAsync()
     {
         await base.InitializeAsync();
-        _connection = new HubConnectionBuilder().WithUrl(new Uri(App.Hub, "?user=viewer")).Build();
+        _connection = InMemoryServers.ConnectionBuilder().WithUrl(new Uri(App.Hub, "?user=viewer")).Build();
         _client = DisposeAfterTest(new PresenceHubClient(_connection));
         Friends.Changed += (key, isOnline) => _changes.Writer.TryWrite((key, isOnline));
         _client.Start();
@@ -120,8 +120,8 @@ public sealed class FriendsListTests : HubTest
     [Fact]
     public async Task A_list_that_exceeds_one_SignalR_message_works_up_to_the_key_limit()
     {
-        await using var app = await HubApp.StartAsync();
-        await using var client = new PresenceHubClient($"{app.Hub}");
+        await using var app = await HubApp.StartInMemoryAsync();
+        await using var client = InMemoryServers.NewClient($"{app.Hub}");
         var keys = Enumerable.Range(0, 1_000).Select(number => $"{number:D36}").ToList();
         await app.Tracker.TrackAsync(Room, keys[0], Lease);
         await app.Tracker.TrackAsync(Room, keys[^1], Lease);

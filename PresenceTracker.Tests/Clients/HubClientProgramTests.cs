@@ -13,7 +13,7 @@ public sealed class HubClientProgramTests : WebServerTest
     [Fact]
     public async Task Types_with_public_fields_round_trip_as_metas_and_payloads()
     {
-        await using var app = await HubApp.StartAsync();
+        await using var app = await HubApp.StartInMemoryAsync();
         var (client, room) = Open(app);
         var messages = Channel.CreateUnbounded<Player>();
         room.Said += message => messages.Writer.TryWrite(message.As<Player[]>()![0]);
@@ -47,7 +47,7 @@ public sealed class HubClientProgramTests : WebServerTest
     [Fact]
     public async Task A_handler_that_throws_does_not_prevent_other_handlers_from_running()
     {
-        await using var app = await HubApp.StartAsync();
+        await using var app = await HubApp.StartInMemoryAsync();
         var (client, room) = Open(app);
         var received = new TaskCompletionSource<string>();
         var failed = new TaskCompletionSource<string>();
@@ -67,7 +67,9 @@ public sealed class HubClientProgramTests : WebServerTest
     public async Task A_client_that_reconnects_as_an_anonymous_user_reconnects_again_for_a_new_token()
     {
         var users = new Queue<string?>(["ann", null, "ann"]);
-        await using var app = await HubApp.StartAsync(add: services => services.AddSingleton<IUserIdProvider>(new UserIdSequence(users)));
+        await using var app = await HubApp.StartInMemoryAsync(add: services =>
+            services.AddSingleton<IUserIdProvider>(new UserIdSequence(users))
+        );
         var (client, room) = Open(app);
         var rejected = new TaskCompletionSource();
         room.Refused += _ => rejected.TrySetResult();
@@ -85,7 +87,7 @@ public sealed class HubClientProgramTests : WebServerTest
     public async Task A_reconnect_reports_no_leave_for_users_who_are_still_present()
     {
         var lease = Owner.Lease(TimeSpan.FromHours(1));
-        await using var app = await HubApp.StartAsync("presence.leave-grace = 1 h");
+        await using var app = await HubApp.StartInMemoryAsync("presence.leave-grace = 1 h");
         await app.Tracker.TrackAsync(Room, "bob", lease, new { n = 1 });
         await app.Tracker.TrackAsync(Room, "carol", lease);
         var (client, room) = Open(app);
@@ -121,7 +123,7 @@ public sealed class HubClientProgramTests : WebServerTest
     public async Task A_forbidden_rejoin_causes_reconnects_until_a_token_is_accepted(bool isPresent)
     {
         var users = new Queue<string?>(["ann", null, null, "ann"]);
-        await using var app = await HubApp.StartAsync(
+        await using var app = await HubApp.StartInMemoryAsync(
             add: services => services.AddSingleton<IUserIdProvider>(new UserIdSequence(users)),
             authorizer: new AuthenticatedOnlyAuthorizer()
         );
@@ -147,7 +149,7 @@ public sealed class HubClientProgramTests : WebServerTest
     )
     {
         var users = new Queue<string?>(["ann", null, "ann"]);
-        await using var app = await HubApp.StartAsync(
+        await using var app = await HubApp.StartInMemoryAsync(
             add: services => services.AddSingleton<IUserIdProvider>(new UserIdSequence(users)),
             authorizer: new AuthenticatedOnlyAuthorizer()
         );
@@ -170,7 +172,7 @@ public sealed class HubClientProgramTests : WebServerTest
     public async Task An_authorizer_exception_during_a_rejoin_causes_no_reconnect()
     {
         var authorizer = new ThrowingAuthorizer();
-        await using var app = await HubApp.StartAsync(authorizer: authorizer);
+        await using var app = await HubApp.StartInMemoryAsync(authorizer: authorizer);
         var (client, room) = Open(app);
         var connections = 0;
         client.Connected += () => connections++;
@@ -188,7 +190,7 @@ public sealed class HubClientProgramTests : WebServerTest
 
     private (PresenceHubClient Client, PresenceRoom Room) Open(HubApp app)
     {
-        _connection = new HubConnectionBuilder().WithUrl(app.Hub).Build();
+        _connection = InMemoryServers.ConnectionBuilder().WithUrl(app.Hub).Build();
         var client = DisposeAfterTest(new PresenceHubClient(_connection));
         return (client, new PresenceRoom(client, Room));
     }

@@ -4,7 +4,7 @@ using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Clients;
 
-public sealed class NodeOutageNoticeTests() : HubTest(count: 2)
+public sealed class NodeOutageNoticeTests() : HubTest(count: 2, usesSockets: true)
 {
     [Fact]
     public async Task Messages_that_another_node_dropped_are_reported_to_our_client_and_close_no_plain_client()

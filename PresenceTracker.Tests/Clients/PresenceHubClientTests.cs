@@ -83,7 +83,9 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
     [Fact]
     public async Task A_join_without_a_key_uses_the_id_of_the_authenticated_user()
     {
-        await using var app = await HubApp.StartAsync(add: services => services.AddSingleton<IUserIdProvider, AliceUserIdProvider>());
+        await using var app = await HubApp.StartInMemoryAsync(add: services =>
+            services.AddSingleton<IUserIdProvider, AliceUserIdProvider>()
+        );
         await using var client = new PresenceHubClient(ConnectionTo(app));
         client.Start();
 
@@ -250,7 +252,7 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
     public async Task A_rejected_rejoin_is_reported_and_retried_until_it_succeeds()
     {
         var authorizer = new SwitchableAuthorizer();
-        await using var app = await HubApp.StartAsync(authorizer: authorizer);
+        await using var app = await HubApp.StartInMemoryAsync(authorizer: authorizer);
         var connection = ConnectionTo(app);
         await using var client = new PresenceHubClient(connection);
         var room = new PresenceRoom(client, Topic);
@@ -335,11 +337,11 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
     public async Task The_client_reconnects_when_a_server_of_0_1_reports_that_it_is_stopping(string error)
     {
         var legacy = new LegacyNode(error);
-        await using var app = await HubApp.StartAsync(
+        await using var app = await HubApp.StartInMemoryAsync(
             add: services => services.AddSingleton(legacy),
             map: app => app.MapHub<LegacyHub>("/legacy")
         );
-        await using var client = new PresenceHubClient(new HubConnectionBuilder().WithUrl(new Uri(app.Url, "/legacy")).Build());
+        await using var client = new PresenceHubClient(InMemoryServers.ConnectionBuilder().WithUrl(new Uri(app.Url, "/legacy")).Build());
         client.Start();
 
         await new PresenceRoom(client, Topic).JoinAsync("alice").InTime();
@@ -348,7 +350,7 @@ public sealed class PresenceHubClientTests() : HubTest(hocon: "presence.leave-gr
         Assert.Equal(2, legacy.Joins.DistinctBy(join => join.Connection).Count());
     }
 
-    private static HubConnection ConnectionTo(HubApp app) => new HubConnectionBuilder().WithUrl(app.Hub).Build();
+    private static HubConnection ConnectionTo(HubApp app) => InMemoryServers.ConnectionBuilder().WithUrl(app.Hub).Build();
 
     private static Channel<(RoomChangeKind Kind, string Key, bool IsOfKey)[]> ChangesOf(PresenceRoom room)
     {

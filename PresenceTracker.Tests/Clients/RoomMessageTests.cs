@@ -15,7 +15,7 @@ public sealed class RoomMessageTests : HubTest
     public override async Task InitializeAsync()
     {
         await base.InitializeAsync();
-        _connection = new HubConnectionBuilder().WithUrl(App.Hub).Build();
+        _connection = InMemoryServers.ConnectionBuilder().WithUrl(App.Hub).Build();
         _client = DisposeAfterTest(new PresenceHubClient(_connection));
         _room = new PresenceRoom(_client, Topic);
     }
@@ -73,8 +73,8 @@ public sealed class RoomMessageTests : HubTest
     [Fact]
     public async Task A_member_receives_messages_without_the_permission_to_list_the_topic()
     {
-        await using var app = await HubApp.StartAsync(authorizer: new MembersOnly());
-        await using var client = new PresenceHubClient(new HubConnectionBuilder().WithUrl(app.Hub).Build());
+        await using var app = await HubApp.StartInMemoryAsync(authorizer: new MembersOnly());
+        await using var client = new PresenceHubClient(InMemoryServers.ConnectionBuilder().WithUrl(app.Hub).Build());
         var (room, received) = (new PresenceRoom(client, Topic), new TaskCompletionSource<string>());
         room.Said += message => received.TrySetResult(message.Name);
         client.Start();

@@ -18,9 +18,9 @@ public sealed class SharedConnectionTests : WebServerTest
     public override async Task InitializeAsync()
     {
         var app = DisposeAfterTest(
-            await HubApp.StartAsync(add: services => services.AddSingleton(_export), map: routes => routes.MapHub<OwnHub>("/own"))
+            await HubApp.StartInMemoryAsync(add: services => services.AddSingleton(_export), map: routes => routes.MapHub<OwnHub>("/own"))
         );
-        _connection = new HubConnectionBuilder().WithUrl(new Uri(app.Url, "/own")).Build();
+        _connection = InMemoryServers.ConnectionBuilder().WithUrl(new Uri(app.Url, "/own")).Build();
         await _connection.StartAsync().InTime();
         _client = DisposeAfterTest(
             new PresenceHubClient(new SignalRTransport(_connection, TimeProvider.System), options: null, _time, new Random(1))

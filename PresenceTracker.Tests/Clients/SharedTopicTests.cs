@@ -50,7 +50,7 @@ public sealed class SharedTopicTests() : HubTest(count: 2)
 
     private PresenceHubClient Connect(HubApp app)
     {
-        var client = DisposeAfterTest(new PresenceHubClient($"{app.Hub}"));
+        var client = DisposeAfterTest(InMemoryServers.NewClient($"{app.Hub}"));
         client.Start();
         return client;
     }

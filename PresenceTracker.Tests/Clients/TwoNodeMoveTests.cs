@@ -6,7 +6,7 @@ namespace PresenceTracker.Tests.Clients;
 
 /// <summary>Both clients move between real nodes behind a round-robin balancer, while one node publishes numbers.</summary>
 [Trait(Suite.Name, Suite.Integration)]
-public sealed class TwoNodeMoveTests() : HubTest(count: 2)
+public sealed class TwoNodeMoveTests() : HubTest(count: 2, usesSockets: true)
 {
     [Fact]
     public Task The_DotNet_client_receives_every_message_once_and_stays_active() =>

@@ -3,7 +3,7 @@ namespace PresenceTracker.Tests.Cluster;
 /// <summary>CPU saturation must not be mistaken for a node failure.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
-public sealed class CpuSaturationTests(ITestOutputHelper output) : SeveralNodesTest(Count, "akka.loglevel = WARNING")
+public sealed class CpuSaturationTests(ITestOutputHelper output) : SeveralNodesTest(Count, "akka.loglevel = WARNING", usesSockets: true)
 {
     private const int Count = 10;
     private const string Topic = "nodes";

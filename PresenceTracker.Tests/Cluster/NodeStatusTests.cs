@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Cluster;
 
-public sealed class NodeStatusTests() : SeveralNodesTest(count: 2)
+public sealed class NodeStatusTests() : SeveralNodesTest(count: 2, usesSockets: true)
 {
     [Fact]
     public async Task Node_status_reports_the_presences_and_traffic_of_each_node()

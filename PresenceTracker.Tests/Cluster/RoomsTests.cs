@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.Cluster;
 /// <summary>Replays a year of activity in seven real chat rooms on three nodes.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
-public sealed class RoomsTests(ITestOutputHelper output) : SeveralNodesTest(count: 3, hocon: "")
+public sealed class RoomsTests(ITestOutputHelper output) : SeveralNodesTest(count: 3, hocon: "", usesSockets: true)
 {
     private static readonly Owner Owner = Owner.Lease(TimeSpan.FromHours(24));
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);

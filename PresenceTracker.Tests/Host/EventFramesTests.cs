@@ -6,7 +6,7 @@ using EventStream = PresenceTracker.Tests.Host.Processes.EventStream;
 
 namespace PresenceTracker.Tests.Host;
 
-public sealed class EventFramesTests : HubTest
+public sealed class EventFramesTests() : HubTest(usesSockets: true)
 {
     [Theory]
     [InlineData(false, false)]

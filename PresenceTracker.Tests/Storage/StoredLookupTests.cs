@@ -117,7 +117,7 @@ public sealed class StoredLookupTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     private Task<HubApp> StartAsync(TimeProvider clock) =>
-        HubApp.StartAsync(
+        HubApp.StartInMemoryAsync(
             add: services => services.AddPresenceTracker(options => (options.Store, options.TimeProvider) = (_store, clock)),
             authorizer: new HidingAuthorizer()
         );

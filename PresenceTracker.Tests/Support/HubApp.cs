@@ -17,6 +17,21 @@ internal sealed class HubApp : WebServer
 
     public HubPresence Presence => Services.GetRequiredService<HubPresence>();
 
+    /// <summary>
+    /// Starts the application on a test server, with a node that only other in-memory nodes can reach. Prefer it to
+    /// <see cref="StartAsync"/>, unless the test is about sockets.
+    /// </summary>
+    public static Task<HubApp> StartInMemoryAsync(
+        string hocon = "",
+        HubApp? first = null,
+        Action<IServiceCollection>? add = null,
+        Action<WebApplication>? map = null,
+        Action<PresenceHubOptions>? configure = null,
+        IPresenceAuthorizer? authorizer = null,
+        bool waitsUntilReady = true
+    ) => StartAsync(hocon, first, url: null, add, map, configure, authorizer, waitsUntilReady);
+
+    /// <summary>Starts the application on Kestrel, with a node that listens on a TCP port.</summary>
     /// <param name="hocon">The node's settings.</param>
     /// <param name="first">The server to use as a seed.</param>
     /// <param name="url">The URL to listen on.</param>
@@ -27,7 +42,7 @@ internal sealed class HubApp : WebServer
     public static async Task<HubApp> StartAsync(
         string hocon = "",
         HubApp? first = null,
-        string url = "http://127.0.0.1:0",
+        string? url = "http://127.0.0.1:0",
         Action<IServiceCollection>? add = null,
         Action<WebApplication>? map = null,
         Action<PresenceHubOptions>? configure = null,

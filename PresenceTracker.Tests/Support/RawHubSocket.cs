@@ -2,20 +2,24 @@ using System.Net.WebSockets;
 
 namespace PresenceTracker.Tests.Support;
 
-/// <summary>A hub client that reads only on request and has a small receive buffer.</summary>
+/// <summary>A hub client that reads only on request. Over a real socket, it has a small receive buffer.</summary>
 internal sealed class RawHubSocket : IDisposable
 {
     private const byte RecordSeparator = 0x1e;
 
-    private readonly ClientWebSocket _socket = new();
+    private readonly WebSocket _socket;
     private readonly List<byte> _received = [];
+
+    private RawHubSocket(WebSocket socket) => _socket = socket;
 
     public static async Task<RawHubSocket> ConnectAsync(Uri hub)
     {
-        var raw = new RawHubSocket();
-        using var handler = SmallBufferConnection.NewHandler();
-        using var invoker = new HttpMessageInvoker(handler, disposeHandler: false);
-        await raw._socket.ConnectAsync(new UriBuilder(hub) { Scheme = "ws" }.Uri, invoker, default).InTime();
+        var url = new UriBuilder(hub) { Scheme = "ws" }.Uri;
+        var raw = new RawHubSocket(
+            InMemoryServers.Owns(url)
+                ? await InMemoryServers.ConnectAsync(url, [], [], default).InTime()
+                : await SocketClient.OpenAsync(url, SmallBufferConnection.NewHandler())
+        );
         await raw.SendAsync("""{"protocol":"json","version":1}""");
         return raw;
     }

@@ -13,7 +13,7 @@ internal sealed class SignalRClient : IAsyncDisposable
 
     private SignalRClient(Uri hub, HttpTransportType transports)
     {
-        _connection = new HubConnectionBuilder().WithUrl(hub, transports).Build();
+        _connection = InMemoryServers.ConnectionBuilder().WithUrl(hub, transports).Build();
         foreach (var name in new[] { HubEvent.State, HubEvent.Diff, HubEvent.Count })
         {
             _connection.On<string, JsonElement>(name, (topic, data) => _events.Writer.TryWrite(new HubEvent(name, topic, data)));

@@ -8,10 +8,10 @@ namespace PresenceTracker.Tests.Support;
 /// </summary>
 internal sealed partial class SocketClient : IDisposable, IAsyncDisposable
 {
-    private readonly ClientWebSocket _socket = new();
+    private readonly WebSocket _socket;
     private readonly byte[] _buffer = new byte[64 * 1024];
 
-    private SocketClient() { }
+    private SocketClient(WebSocket socket) => _socket = socket;
 
     public string? SubProtocol => _socket.SubProtocol;
 
@@ -22,45 +22,40 @@ internal sealed partial class SocketClient : IDisposable, IAsyncDisposable
     public static Task<SocketClient> ConnectAsync(Uri host, string query = "?vsn=2.0.0", params string[] protocols) =>
         ConnectToAsync(UrlOf(host, query), protocols);
 
-    public static async Task<SocketClient> ConnectToAsync(Uri socket, params string[] protocols)
-    {
-        var client = new SocketClient();
-        foreach (var protocol in protocols)
-        {
-            client._socket.Options.AddSubProtocol(protocol);
-        }
-
-        await client._socket.ConnectAsync(socket, default).InTime();
-        return client;
-    }
+    public static async Task<SocketClient> ConnectToAsync(Uri socket, params string[] protocols) =>
+        new(
+            InMemoryServers.Owns(socket)
+                ? await InMemoryServers.ConnectAsync(socket, protocols, [], default).InTime()
+                : await OpenAsync(socket, handler: null, options => Array.ForEach(protocols, options.AddSubProtocol))
+        );
 
     /// <summary>Connects without validating the server's certificate.</summary>
-    public static async Task<SocketClient> ConnectTrustingAsync(Uri host)
-    {
-        var client = new SocketClient();
-        client._socket.Options.RemoteCertificateValidationCallback = (_, _, _, _) => true;
-        await client._socket.ConnectAsync(UrlOf(host, "?vsn=2.0.0"), default).InTime();
-        return client;
-    }
+    public static async Task<SocketClient> ConnectTrustingAsync(Uri host) =>
+        new(
+            await OpenAsync(UrlOf(host, "?vsn=2.0.0"), handler: null, options =>
+                options.RemoteCertificateValidationCallback = (_, _, _, _) => true
+            )
+        );
 
-    public static async Task<SocketClient> ConnectByHttp2Async(Uri host)
-    {
-        var client = new SocketClient();
-        client._socket.Options.HttpVersion = HttpVersion.Version20;
-        client._socket.Options.HttpVersionPolicy = HttpVersionPolicy.RequestVersionExact;
-        using var invoker = new HttpMessageInvoker(new SocketsHttpHandler());
-        await client._socket.ConnectAsync(UrlOf(host, "?vsn=2.0.0"), invoker, default).InTime();
-        return client;
-    }
+    public static async Task<SocketClient> ConnectByHttp2Async(Uri host) =>
+        new(
+            await OpenAsync(UrlOf(host, "?vsn=2.0.0"), new SocketsHttpHandler(), options =>
+                (options.HttpVersion, options.HttpVersionPolicy) = (HttpVersion.Version20, HttpVersionPolicy.RequestVersionExact)
+            )
+        );
 
     /// <summary>Connects with a small receive buffer.</summary>
-    public static async Task<SocketClient> ConnectSlowAsync(Uri host)
+    public static async Task<SocketClient> ConnectSlowAsync(Uri host) =>
+        new(await OpenAsync(UrlOf(host, "?vsn=2.0.0"), SmallBufferConnection.NewHandler()));
+
+    /// <summary>Opens a WebSocket over a real socket.</summary>
+    public static async Task<WebSocket> OpenAsync(Uri url, HttpMessageHandler? handler, Action<ClientWebSocketOptions>? configure = null)
     {
-        var client = new SocketClient();
-        using var handler = SmallBufferConnection.NewHandler();
-        using var invoker = new HttpMessageInvoker(handler, disposeHandler: false);
-        await client._socket.ConnectAsync(UrlOf(host, "?vsn=2.0.0"), invoker, default).InTime();
-        return client;
+        var socket = new ClientWebSocket();
+        configure?.Invoke(socket.Options);
+        using var invoker = handler is null ? null : new HttpMessageInvoker(handler);
+        await socket.ConnectAsync(url, invoker, default).InTime();
+        return socket;
     }
 
     public Task SendAsync(string frame, WebSocketMessageType type = WebSocketMessageType.Text) =>

@@ -1,6 +1,8 @@
 using System.Net.Http.Json;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.TestHost;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Actors;
 using PresenceTracker.Tests.Library.Actors;
@@ -8,7 +10,7 @@ using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Support;
 
-/// <summary>An in-process web server and node on free ports, with a client for its HTTP API. Disposing it shuts it down.</summary>
+/// <summary>An in-process web server and node, with a client for its HTTP API. Disposing it shuts it down.</summary>
 internal abstract class WebServer : IAsyncDisposable
 {
     private readonly WebApplication _app;
@@ -17,8 +19,8 @@ internal abstract class WebServer : IAsyncDisposable
     protected WebServer(WebApplication app)
     {
         _app = app;
-        Url = new Uri(app.Urls.Single());
-        Http = new HttpClient { BaseAddress = Url, Timeout = Expect.WaitTimeout };
+        Url = app.Services.GetRequiredService<IServer>() is TestServer server ? InMemoryServers.Add(server) : new Uri(app.Urls.Single());
+        Http = new HttpClient(InMemoryServers.HandlerFor(Url)) { BaseAddress = Url, Timeout = Expect.WaitTimeout };
     }
 
     public Uri Url { get; }
@@ -75,23 +77,28 @@ internal abstract class WebServer : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         Http.Dispose();
+        InMemoryServers.Remove(Url);
         await _app.DisposeAsync();
     }
 
     /// <summary>Creates the builder of an application with a presence node.</summary>
     /// <param name="hocon">The node's settings.</param>
     /// <param name="first">The server to use as a seed, or null to start a new cluster.</param>
-    /// <param name="url">The URL to listen on.</param>
-    protected static WebApplicationBuilder NewBuilder(string hocon, WebServer? first, string url = "http://127.0.0.1:0")
+    /// <param name="url">The URL to listen on, or null for a test server and a node without sockets.</param>
+    protected static WebApplicationBuilder NewBuilder(string hocon, WebServer? first, string? url = "http://127.0.0.1:0")
     {
         var builder = WebApplication.CreateSlimBuilder();
-        builder.WebHost.UseUrls(url);
-        builder.WebHost.ConfigureKestrel(kestrel => kestrel.ConfigureEndpointDefaults(SmallBufferConnection.LimitSendBuffers));
+        if (url is null)
+            builder.WebHost.UseTestServer();
+        else
+            builder
+                .WebHost.UseUrls(url)
+                .ConfigureKestrel(kestrel => kestrel.ConfigureEndpointDefaults(SmallBufferConnection.LimitSendBuffers));
         builder.Logging.ClearProviders();
         builder.Services.AddPresenceTracker(options =>
         {
             options.NodePort = 0;
-            options.Hocon = hocon;
+            options.Hocon = url is null ? hocon + InMemoryTransport.Hocon : hocon;
             options.ForwardingTimeout = Expect.WaitTimeout;
             if (first is not null)
                 options.Seeds.Add(first.Tracker.Self.Address);

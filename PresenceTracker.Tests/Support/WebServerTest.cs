@@ -11,6 +11,12 @@ public abstract class WebServerTest : IAsyncLifetime
 
     private readonly Stack<IAsyncDisposable> _resources = new();
 
+    /// <summary>Set it before the servers start, in a test that is about sockets or has a client in another process.</summary>
+    private protected bool UsesSockets { get; set; }
+
+    /// <summary>The <c>url</c> for <see cref="HubApp.StartAsync"/>; null runs the server in memory.</summary>
+    private protected string? ListenUrl => UsesSockets ? "http://127.0.0.1:0" : null;
+
     public virtual Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
@@ -30,13 +36,14 @@ public abstract class WebServerTest : IAsyncLifetime
     }
 }
 
-/// <summary>Base class that starts one application, or a cluster of them, for each test.</summary>
+/// <summary>Base class that starts one application, or a cluster of them, for each test. They run in memory by default.</summary>
 public abstract class HubTest(
     int count = 1,
     string hocon = "",
     Action<WebApplication>? map = null,
     Action<PresenceHubOptions>? configure = null,
-    IPresenceAuthorizer? authorizer = null
+    IPresenceAuthorizer? authorizer = null,
+    bool usesSockets = false
 ) : WebServerTest
 {
     private readonly List<HubApp> _apps = [];
@@ -47,11 +54,19 @@ public abstract class HubTest(
 
     public override async Task InitializeAsync()
     {
+        UsesSockets = usesSockets;
         while (_apps.Count < count)
         {
             _apps.Add(
                 DisposeAfterTest(
-                    await HubApp.StartAsync(hocon, _apps.FirstOrDefault(), map: map, configure: configure, authorizer: authorizer)
+                    await HubApp.StartAsync(
+                        hocon,
+                        _apps.FirstOrDefault(),
+                        ListenUrl,
+                        map: map,
+                        configure: configure,
+                        authorizer: authorizer
+                    )
                 )
             );
         }

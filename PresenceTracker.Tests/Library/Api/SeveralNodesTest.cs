@@ -1,7 +1,7 @@
 namespace PresenceTracker.Tests.Library.Api;
 
-/// <summary>A base for tests with a cluster of in-process nodes.</summary>
-public abstract class SeveralNodesTest(int count, string hocon = "akka.loglevel = OFF") : IAsyncLifetime
+/// <summary>A base for tests with a cluster of in-process nodes. They connect in memory by default.</summary>
+public abstract class SeveralNodesTest(int count, string hocon = "akka.loglevel = OFF", bool usesSockets = false) : IAsyncLifetime
 {
     protected const string Room = "room:1";
 
@@ -20,7 +20,7 @@ public abstract class SeveralNodesTest(int count, string hocon = "akka.loglevel 
             var options = new PresenceTrackerOptions
             {
                 NodePort = 0,
-                Hocon = hocon,
+                Hocon = usesSockets ? hocon : hocon + InMemoryTransport.Hocon,
                 ForwardingTimeout = Expect.WaitTimeout,
             };
             if (i > 0)

@@ -8,7 +8,9 @@ public sealed class ObservationTests
     [Fact]
     public async Task The_health_check_reports_why_the_node_is_not_ready()
     {
-        await using var app = await HubApp.StartAsync(add: services => services.AddLogging().AddHealthChecks().AddPresenceTracker());
+        await using var app = await HubApp.StartInMemoryAsync(add: services =>
+            services.AddLogging().AddHealthChecks().AddPresenceTracker()
+        );
         var health = app.Services.GetRequiredService<HealthCheckService>();
         Assert.Equal(HealthStatus.Healthy, (await health.CheckHealthAsync()).Status);
 
@@ -33,7 +35,7 @@ public sealed class ObservationTests
             ActivityStopped = seen.Enqueue,
         };
         ActivitySource.AddActivityListener(listener);
-        await using var app = await HubApp.StartAsync();
+        await using var app = await HubApp.StartInMemoryAsync();
         await using var client = await SignalRClient.ConnectAsync(app);
 
         await client.JoinAsync(Room, "ann");

@@ -10,7 +10,9 @@ public sealed class SendAuthorizationTests
     [Fact]
     public async Task The_authorizer_controls_sending_through_the_hub_the_socket_and_HTTP()
     {
-        await using var app = await HubApp.StartAsync(add: services => services.AddSingleton<IPresenceAuthorizer, HostOrBellAuthorizer>());
+        await using var app = await HubApp.StartInMemoryAsync(add: services =>
+            services.AddSingleton<IPresenceAuthorizer, HostOrBellAuthorizer>()
+        );
         await using var messages = await app.Tracker.SubscribeMessagesAsync(Room);
         await using var ann = await SignalRClient.ConnectAsync(app);
         await ann.JoinAsync(Room, "ann");
@@ -27,7 +29,7 @@ public sealed class SendAuthorizationTests
         Assert.Contains("\"ok\"", replies[1], StringComparison.Ordinal);
         Assert.Contains("nobody may only ring", replies[3], StringComparison.Ordinal);
 
-        using var http = new HttpClient { BaseAddress = app.Url };
+        using var http = new HttpClient(InMemoryServers.HandlerFor(app.Url)) { BaseAddress = app.Url };
         Assert.Equal("nobody may only ring", await RejectionDetailAsync("new_msg"));
         Assert.Equal("Setting the query parameter 'sender' requires the API key.", await RejectionDetailAsync("bell&sender=host"));
         using var sent = await PostAsync("bell");

@@ -14,8 +14,8 @@ public sealed class DelayedSignOutTests : WebServerTest
     [InlineData(256)]
     public async Task Sign_outs_that_need_several_messages_disconnect_no_other_device(int idLength)
     {
-        var sender = DisposeAfterTest(await HubApp.StartAsync(add: WebServer.UseDefaultForwardingTimeout));
-        var receiver = DisposeAfterTest(await HubApp.StartAsync(first: sender));
+        var sender = DisposeAfterTest(await HubApp.StartInMemoryAsync(add: WebServer.UseDefaultForwardingTimeout));
+        var receiver = DisposeAfterTest(await HubApp.StartInMemoryAsync(first: sender));
         await Expect.UntilAsync(() => sender.Tracker.Nodes.Count == 2, "the nodes to join");
         var (signOuts, kicked) = (new ConcurrentDictionary<string, int>(), new ConcurrentQueue<string>());
         receiver.Tracker.Events.SignedOut += (userId, _) => signOuts.AddOrUpdate(userId, 1, (_, count) => count + 1);

@@ -47,7 +47,7 @@ public sealed class HubFilterTests : WebServerTest
     public async Task A_filter_of_one_hub_that_denies_a_topic_denies_its_views()
     {
         var filter = DelegateHubFilter.Denying(call => call.HubMethodArguments is [Room, ..]);
-        await using var app = await HubApp.StartAsync(add: services =>
+        await using var app = await HubApp.StartInMemoryAsync(add: services =>
             services.AddSignalR().AddHubOptions<PresenceHub>(hub => hub.AddFilter(filter))
         );
         await using var client = await SignalRClient.ConnectAsync(app);
@@ -121,7 +121,7 @@ public sealed class HubFilterTests : WebServerTest
     public async Task With_a_filter_a_view_counts_as_one_call_and_does_not_reach_the_authorizer_above_the_limit()
     {
         var authorizer = new NoSecretAuthorizer();
-        await using var app = await HubApp.StartAsync(
+        await using var app = await HubApp.StartInMemoryAsync(
             add: DelegateHubFilter.Denying(_ => false).AddTo,
             authorizer: authorizer,
             configure: options => (options.CallsBurst, options.CallsPerSecond) = (2, 0.001)
@@ -140,7 +140,7 @@ public sealed class HubFilterTests : WebServerTest
     [InlineData(HttpTransportType.LongPolling)]
     public async Task A_derived_hub_keeps_its_method_names_and_the_claims_that_it_adds(HttpTransportType transport)
     {
-        await using var app = await HubApp.StartAsync(map: routes =>
+        await using var app = await HubApp.StartInMemoryAsync(map: routes =>
         {
             HubApp.SignInByQuery(routes);
             routes.Use(AddTokenIdAsync);
@@ -231,7 +231,7 @@ public sealed class HubFilterTests : WebServerTest
     public async Task The_client_falls_back_if_a_filter_allows_only_older_methods()
     {
         await ConnectAsync(AllowList());
-        var client = DisposeAfterTest(new PresenceHubClient($"{_app.Hub}"));
+        var client = DisposeAfterTest(InMemoryServers.NewClient($"{_app.Hub}"));
         client.Friends.Add("ann");
         client.Start();
 
@@ -244,6 +244,7 @@ public sealed class HubFilterTests : WebServerTest
     [Trait(Suite.Name, Suite.Integration)]
     public async Task The_JavaScript_client_falls_back_if_a_filter_allows_only_older_methods()
     {
+        UsesSockets = true;
         await ConnectAsync(AllowList());
 
         await JavaScriptClient.RunScenarioAsync(_app.Hub, "trackedFriend");
@@ -252,9 +253,9 @@ public sealed class HubFilterTests : WebServerTest
     [Fact]
     public async Task A_derived_hub_keeps_its_own_methods_that_have_the_names_of_newer_ones()
     {
-        await using var app = await HubApp.StartAsync(map: routes => routes.MapHub<NamesakeHub>("/own"));
+        await using var app = await HubApp.StartInMemoryAsync(map: routes => routes.MapHub<NamesakeHub>("/own"));
         await using var plain = await SignalRClient.ConnectAsync(new Uri(app.Url, "/own"));
-        await using var client = new PresenceHubClient($"{app.Url}own");
+        await using var client = InMemoryServers.NewClient($"{app.Url}own");
         client.Start();
 
         Assert.Equal("page home", (await plain.CallAsync("TrackPresence", "home")).GetString());
@@ -266,8 +267,8 @@ public sealed class HubFilterTests : WebServerTest
     [Fact]
     public async Task An_Authorize_attribute_on_Join_cannot_be_bypassed()
     {
-        await using var app = await HubApp.StartAsync(map: routes => routes.MapHub<MembersHub>("/members"));
-        await using var client = new PresenceHubClient($"{app.Url}members");
+        await using var app = await HubApp.StartInMemoryAsync(map: routes => routes.MapHub<MembersHub>("/members"));
+        await using var client = InMemoryServers.NewClient($"{app.Url}members");
         client.Start();
 
         var error = await Assert.ThrowsAsync<HubException>(() => new PresenceRoom(client, Room).TrackAsync("ann").InTime());
@@ -280,7 +281,9 @@ public sealed class HubFilterTests : WebServerTest
 
     private async Task<SignalRClient> ConnectAsync(DelegateHubFilter filter, IPresenceAuthorizer? authorizer = null)
     {
-        _app = DisposeAfterTest(await HubApp.StartAsync(add: filter.AddTo, authorizer: authorizer ?? new NoCellarAuthorizer()));
+        _app = DisposeAfterTest(
+            await HubApp.StartAsync(url: ListenUrl, add: filter.AddTo, authorizer: authorizer ?? new NoCellarAuthorizer())
+        );
         return DisposeAfterTest(await SignalRClient.ConnectAsync(_app));
     }
 

@@ -11,7 +11,8 @@ internal sealed partial class HubProbe(HttpTransportType transport, bool withNot
 
     public override async Task OpenAsync(Visitor visitor)
     {
-        _connection = new HubConnectionBuilder()
+        _connection = InMemoryServers
+            .ConnectionBuilder()
             .WithUrl(visitor.Server.Hub, transport, http => http.AccessTokenProvider = () => Task.FromResult<string?>(visitor.Token))
             .Build();
         foreach (

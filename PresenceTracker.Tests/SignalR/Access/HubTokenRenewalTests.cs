@@ -142,10 +142,11 @@ public sealed class HubTokenRenewalTests : WebServerTest
     )
     {
         var app = DisposeAfterTest(
-            await HubApp.StartAsync(map: MapHubs, add: AddServices, configure: options => options.RenewTokensInPlace = true)
+            await HubApp.StartInMemoryAsync(map: MapHubs, add: AddServices, configure: options => options.RenewTokensInPlace = true)
         );
         _connection = DisposeAfterTest(
-            new HubConnectionBuilder()
+            InMemoryServers
+                .ConnectionBuilder()
                 .WithUrl(new Uri(app.Url, path), transport, http => http.AccessTokenProvider = () => Task.FromResult(token))
                 .Build()
         );

@@ -67,7 +67,7 @@ public sealed class InvisibleUserTests : WebServerTest
     [Fact]
     public async Task A_stateful_reconnect_after_the_leave_grace_restores_the_presence_as_invisible()
     {
-        _app = DisposeAfterTest(await HubApp.StartAsync("presence.leave-grace = 10 ms"));
+        _app = DisposeAfterTest(await HubApp.StartInMemoryAsync("presence.leave-grace = 10 ms"));
         using var connections = new FakeConnections(Tracker);
         var presences = connections.Open(new FakePresenceClient(), _authorizer);
         await presences.JoinAsync(Topic, "ann", Meta.Empty);
@@ -241,7 +241,7 @@ public sealed class InvisibleUserTests : WebServerTest
 
     private async Task StartAsync(Action<PresenceHubOptions>? configure = null) =>
         _app = DisposeAfterTest(
-            await HubApp.StartAsync(
+            await HubApp.StartInMemoryAsync(
                 authorizer: _authorizer,
                 configure: configure,
                 add: services =>

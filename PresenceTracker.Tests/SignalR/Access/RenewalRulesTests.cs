@@ -161,18 +161,20 @@ public sealed class RenewalRulesTests : WebServerTest
             return call.HubMethodName == "Join" && !call.Context.User!.IsInRole("staff");
         });
         var app = DisposeAfterTest(
-            await HubApp.StartAsync(
+            await HubApp.StartInMemoryAsync(
                 add: services => filter.AddTo(services.AddAuthentication().AddJwtBearer(ConfigureJwt).Services),
                 map: pipeline => pipeline.Use(CheckUserAsync),
                 configure: inPlace ? options => options.RenewTokensInPlace = true : null,
                 authorizer: new TenantAuthorizer()
             )
         );
-        var connection = new HubConnectionBuilder().WithUrl(new Uri(app.Hub, "?tenant=query" + query), http =>
-        {
-            http.AccessTokenProvider = () => Task.FromResult<string?>(_token);
-            http.Headers["X-Tenant"] = "header";
-        });
+        var connection = InMemoryServers
+            .ConnectionBuilder()
+            .WithUrl(new Uri(app.Hub, "?tenant=query" + query), http =>
+            {
+                http.AccessTokenProvider = () => Task.FromResult<string?>(_token);
+                http.Headers["X-Tenant"] = "header";
+            });
         _client = DisposeAfterTest(new PresenceHubClient(connection.Build()));
         await _client.StartAsync().InTime();
     }

@@ -17,7 +17,7 @@ public sealed class SafeDefaultsTests : WebServerTest
     {
         var log = new RecordingLoggerProvider("PresenceTracker.SignalR.Page");
         var app = DisposeAfterTest(
-            await HubApp.StartAsync(
+            await HubApp.StartInMemoryAsync(
                 add: services =>
                 {
                     TestTokens.AddTo(services.AddSingleton<ILoggerProvider>(log));
@@ -69,7 +69,7 @@ public sealed class SafeDefaultsTests : WebServerTest
     public async Task Adding_an_authorizer_does_not_open_topic_names_to_anonymous_callers()
     {
         var app = DisposeAfterTest(
-            await HubApp.StartAsync(authorizer: new OpenAuthorizer(), add: services =>
+            await HubApp.StartInMemoryAsync(authorizer: new OpenAuthorizer(), add: services =>
                 TestTokens.AddTo(services.Configure<PresenceApiOptions>(api => api.ApiKey = "secret"))
             )
         );
@@ -98,7 +98,7 @@ public sealed class SafeDefaultsTests : WebServerTest
         await browser.JoinAsync(Room);
 
         var app = DisposeAfterTest(
-            await HubApp.StartAsync(authorizer: new OpenAuthorizer(), configure: options => options.AllowAnonymous = false)
+            await HubApp.StartInMemoryAsync(authorizer: new OpenAuthorizer(), configure: options => options.AllowAnonymous = false)
         );
         await using var guest = await SignalRClient.ConnectAsync(app);
         await guest.AssertRejectedAsync("requires authentication", "Watch", Room);
@@ -109,7 +109,7 @@ public sealed class SafeDefaultsTests : WebServerTest
     public async Task An_enricher_never_sees_the_request_of_a_caller()
     {
         var app = DisposeAfterTest(
-            await HubApp.StartAsync(add: services =>
+            await HubApp.StartInMemoryAsync(add: services =>
             {
                 services.AddHttpContextAccessor().AddSingleton<IPresenceEnricher, PryingEnricher>();
                 // On this clock the enricher never times out.

@@ -89,7 +89,7 @@ public sealed class SignOutTests : WebServerTest
 
     private static async Task<HttpStatusCode> GetAsync(HubApp app, string path, string cookie)
     {
-        using var http = new HttpClient { DefaultRequestHeaders = { { "Cookie", cookie } } };
+        using var http = new HttpClient(InMemoryServers.HandlerFor(app.Url)) { DefaultRequestHeaders = { { "Cookie", cookie } } };
         using var response = await http.GetAsync(new Uri(app.Url, path));
         return response.StatusCode;
     }
@@ -97,7 +97,7 @@ public sealed class SignOutTests : WebServerTest
     /// <returns>Each later connection of the tab, and the code of each failure.</returns>
     private async Task<ConcurrentQueue<string?>> OpenTabAsync(Uri hub, string cookie)
     {
-        var connection = new HubConnectionBuilder().WithUrl(hub, http => http.Headers["Cookie"] = cookie).Build();
+        var connection = InMemoryServers.ConnectionBuilder().WithUrl(hub, http => http.Headers["Cookie"] = cookie).Build();
         var client = DisposeAfterTest(new PresenceHubClient(connection));
         var (outcomes, connections) = (new ConcurrentQueue<string?>(), 0);
         client.Disconnected += error => outcomes.Enqueue((error as HubException)?.GetErrorCode());
@@ -113,7 +113,7 @@ public sealed class SignOutTests : WebServerTest
 
     private async Task<HubApp> StartAsync(HubApp? first = null, IUserIdProvider? provider = null, TimeProvider? nodeTime = null) =>
         DisposeAfterTest(
-            await HubApp.StartAsync(
+            await HubApp.StartInMemoryAsync(
                 nodeTime is null ? "presence.leave-grace = 0 s" : "",
                 first,
                 add: services =>

@@ -19,7 +19,7 @@ public sealed class WatchPresenceKeysTests : WebServerTest
     public override async Task InitializeAsync()
     {
         _app = DisposeAfterTest(
-            await HubApp.StartAsync(
+            await HubApp.StartInMemoryAsync(
                 authorizer: _authorizer,
                 add: services => services.AddSingleton<TimeProvider>(_time),
                 map: app =>
@@ -32,7 +32,7 @@ public sealed class WatchPresenceKeysTests : WebServerTest
         foreach (var key in (string[])["ann", "bob", "cat"])
             await _app.Tracker.TrackAsync(Room, key, Owner.Connection(key));
 
-        _connection = DisposeAfterTest(new HubConnectionBuilder().WithUrl(new Uri(_app.Hub, "?user=viewer")).Build());
+        _connection = DisposeAfterTest(InMemoryServers.ConnectionBuilder().WithUrl(new Uri(_app.Hub, "?user=viewer")).Build());
         _connection.On<string[]>("keys_state", keys => Record("online", keys));
         _connection.On<Dictionary<string, JsonElement>>("presence_keys_rejected", notices => Record("rejected", notices.Keys));
         await _connection.StartAsync().InTime();
@@ -124,7 +124,7 @@ public sealed class WatchPresenceKeysTests : WebServerTest
     [Fact]
     public async Task A_hub_that_overrides_SubscribeKeys_is_not_bypassed()
     {
-        var client = DisposeAfterTest(new PresenceHubClient($"{new Uri(_app.Url, "/filtering")}"));
+        var client = DisposeAfterTest(InMemoryServers.NewClient($"{new Uri(_app.Url, "/filtering")}"));
         client.Friends.Add("ann", "bob");
 
         client.Start();

@@ -10,7 +10,7 @@ public sealed class WrappedAuthorizerTests
     public async Task A_token_hides_users_although_the_wrapper_does_not_forward_the_methods_for_visibility()
     {
         Claim[] claims = [new(ClaimTypes.NameIdentifier, "ann"), new("presence", """{"join":["*"],"invisible":true,"hide":["bob"]}""")];
-        await using var app = await HubApp.StartAsync(authorizer: new Wrapper(), map: app => app.Use(
+        await using var app = await HubApp.StartInMemoryAsync(authorizer: new Wrapper(), map: app => app.Use(
                 (context, next) =>
                 {
                     context.User = new ClaimsPrincipal(new ClaimsIdentity(claims, "token"));

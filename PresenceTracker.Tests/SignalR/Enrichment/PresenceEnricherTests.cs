@@ -23,7 +23,7 @@ public sealed class PresenceEnricherTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        _app = await HubApp.StartAsync(add: services =>
+        _app = await HubApp.StartInMemoryAsync(add: services =>
         {
             services.AddLogging(logging => logging.AddProvider(_log));
             services.AddSingleton<IPresenceEnricher>(_enricher);
@@ -95,7 +95,7 @@ public sealed class PresenceEnricherTests : IAsyncLifetime
             names.Enqueue(user.Value);
             return new(ScriptedEnricher.Names(keys));
         };
-        await using var app = await HubApp.StartAsync(
+        await using var app = await HubApp.StartInMemoryAsync(
             add: services => services.AddSingleton<IPresenceEnricher>(_enricher).AddSingleton<TimeProvider>(_time),
             map: app =>
                 app.Use(
@@ -144,7 +144,7 @@ public sealed class PresenceEnricherTests : IAsyncLifetime
     [Fact]
     public async Task A_refresh_invalidates_the_cache_on_a_node_without_subscribers()
     {
-        await using var other = await HubApp.StartAsync(first: _app);
+        await using var other = await HubApp.StartInMemoryAsync(first: _app);
         await other.Tracker.TrackAsync(Room, "ann", Lease);
         await Expect.UntilAsync(() => _app.Tracker.IsOnline("ann"), "ann to be there");
         Assert.Equal("ANN", await NameAsync());

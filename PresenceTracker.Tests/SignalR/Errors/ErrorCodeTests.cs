@@ -18,7 +18,7 @@ public sealed class ErrorCodeTests
     [Fact]
     public async Task The_code_of_an_authorizer_arrives_on_the_hub_the_socket_and_HTTP()
     {
-        await using var app = await HubApp.StartAsync(authorizer: new RefusesWithTopicAsCode());
+        await using var app = await HubApp.StartInMemoryAsync(authorizer: new RefusesWithTopicAsCode());
         await using var hub = await SignalRClient.ConnectAsync(app);
         using var socket = await SocketClient.ConnectAsync(app.Url);
 
@@ -43,7 +43,7 @@ public sealed class ErrorCodeTests
     [Fact]
     public async Task Hub_refusals_have_their_code_and_keep_the_text_that_released_clients_match()
     {
-        await using var app = await HubApp.StartAsync(configure: options => (options.TopicsMax, options.KeysMax) = (2, 1));
+        await using var app = await HubApp.StartInMemoryAsync(configure: options => (options.TopicsMax, options.KeysMax) = (2, 1));
         await app.Presence.BanAsync("bob", TimeSpan.FromMinutes(1));
         await using var hub = await SignalRClient.ConnectAsync(app);
         await hub.JoinAsync("a", "ann");

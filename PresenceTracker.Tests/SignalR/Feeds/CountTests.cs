@@ -24,7 +24,7 @@ public sealed class CountTests() : HubTest(hocon: $"presence.shards = {Shards}",
     {
         var time = new FakeTimeProvider();
         var app = DisposeAfterTest(
-            await HubApp.StartAsync(add: HubApp.BatchingClock(time), configure: options => options.CountInterval = Interval)
+            await HubApp.StartInMemoryAsync(add: HubApp.BatchingClock(time), configure: options => options.CountInterval = Interval)
         );
         _client = DisposeAfterTest(await SignalRClient.ConnectAsync(app));
         await _client.CallAsync("WatchCount", Room);
@@ -74,7 +74,7 @@ public sealed class CountTests() : HubTest(hocon: $"presence.shards = {Shards}",
     [Fact]
     public async Task Watching_a_count_requires_permission_to_list_the_topic()
     {
-        await using var app = await HubApp.StartAsync(authorizer: new NoCellarAuthorizer());
+        await using var app = await HubApp.StartInMemoryAsync(authorizer: new NoCellarAuthorizer());
         await using var client = await SignalRClient.ConnectAsync(app);
 
         await client.GetRejectionAsync("WatchCount", "cellar");

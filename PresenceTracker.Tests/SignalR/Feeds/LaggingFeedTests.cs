@@ -24,7 +24,7 @@ public sealed class LaggingFeedTests
             await release.Task;
             return ScriptedEnricher.Names(keys);
         };
-        await using var app = await HubApp.StartAsync("presence.subscriber-queue = 1", add: services =>
+        await using var app = await HubApp.StartInMemoryAsync("presence.subscriber-queue = 1", add: services =>
         {
             services.AddSingleton<IPresenceEnricher>(enricher);
 

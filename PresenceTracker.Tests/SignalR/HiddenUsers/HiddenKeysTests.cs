@@ -14,7 +14,7 @@ public sealed class HiddenKeysTests : WebServerTest
     public override async Task InitializeAsync()
     {
         _app = DisposeAfterTest(
-            await HubApp.StartAsync(
+            await HubApp.StartInMemoryAsync(
                 authorizer: _authorizer,
                 configure: options => (options.HiddenKeysMax, options.RenewTokensInPlace) = (2, true),
                 add: services => TestTokens.AddTo(services.AddSingleton<TimeProvider>(_time))

@@ -16,7 +16,7 @@ public sealed class ApiAccessTests
     [Fact]
     public async Task Application_routes_take_precedence_over_API_routes_added_in_later_releases()
     {
-        await using var app = await HubApp.StartAsync(map: app =>
+        await using var app = await HubApp.StartInMemoryAsync(map: app =>
         {
             app.Map("/api/events/{id?}", () => "mine");
             app.MapPost("/api/topics/{topic}/messages", (HttpRequest _) => "mine too");
@@ -34,8 +34,8 @@ public sealed class ApiAccessTests
     [InlineData("DELETE", "/api/last-seen?key=ann", HttpStatusCode.NoContent)]
     public async Task A_new_route_serves_only_requests_with_the_API_key(string method, string path, HttpStatusCode success)
     {
-        await using var keyless = await HubApp.StartAsync();
-        await using var proxy = await HubApp.StartAsync(
+        await using var keyless = await HubApp.StartInMemoryAsync();
+        await using var proxy = await HubApp.StartInMemoryAsync(
             add: services => services.Configure<PresenceApiOptions>(api => api.ApiKey = Key),
             map: app => app.Map("/api/{**rest}", () => Results.Accepted())
         );
@@ -55,7 +55,7 @@ public sealed class ApiAccessTests
     [Fact]
     public async Task The_authorizer_controls_reads_unless_the_request_has_the_API_key()
     {
-        await using var app = await HubApp.StartAsync(authorizer: new LobbyOnlyAuthorizer(), add: services =>
+        await using var app = await HubApp.StartInMemoryAsync(authorizer: new LobbyOnlyAuthorizer(), add: services =>
             services.Configure<PresenceApiOptions>(api => api.ApiKey = Key)
         );
         await app.Tracker.TrackAsync("lobby", "alice", Owner.Connection("c1"));
@@ -80,7 +80,7 @@ public sealed class ApiAccessTests
     [Fact]
     public async Task The_event_stream_includes_only_topics_that_the_caller_may_list()
     {
-        await using var app = await HubApp.StartAsync(authorizer: new LobbyOnlyAuthorizer(), add: services =>
+        await using var app = await HubApp.StartInMemoryAsync(authorizer: new LobbyOnlyAuthorizer(), add: services =>
             services.Configure<PresenceApiOptions>(api => api.ApiKey = Key)
         );
         await app.Tracker.TrackAsync("cellar", "alice", Owner.Connection("c1"));
@@ -103,7 +103,9 @@ public sealed class ApiAccessTests
     public async Task The_event_stream_sends_keep_alives_while_all_events_are_filtered_out()
     {
         var (time, authorizer) = (new FakeTimeProvider(), new HidingAuthorizer());
-        await using var app = await HubApp.StartAsync(authorizer: authorizer, add: services => services.AddSingleton<TimeProvider>(time));
+        await using var app = await HubApp.StartInMemoryAsync(authorizer: authorizer, add: services =>
+            services.AddSingleton<TimeProvider>(time)
+        );
         using var stream = new StreamReader(await app.Http.GetStreamAsync("/api/events"));
         await ReadUntilAsync("event: synced");
 
@@ -125,7 +127,9 @@ public sealed class ApiAccessTests
     [Fact]
     public async Task The_event_stream_requires_the_API_key_when_there_is_no_authorizer()
     {
-        await using var app = await HubApp.StartAsync(add: services => services.Configure<PresenceApiOptions>(api => api.ApiKey = Key));
+        await using var app = await HubApp.StartInMemoryAsync(add: services =>
+            services.Configure<PresenceApiOptions>(api => api.ApiKey = Key)
+        );
 
         await Problem.AssertAsync(await app.Http.GetAsync("/api/events"), HttpStatusCode.Unauthorized);
     }
@@ -136,7 +140,7 @@ public sealed class ApiAccessTests
     public async Task Startup_logs_a_warning_only_if_no_API_key_is_set(string? key, string expected)
     {
         var log = new RecordingLoggerProvider("PresenceTracker.SignalR.Http");
-        await using var app = await HubApp.StartAsync(add: services =>
+        await using var app = await HubApp.StartInMemoryAsync(add: services =>
             services.AddSingleton<ILoggerProvider>(log).Configure<PresenceApiOptions>(api => api.ApiKey = key)
         );
         app.Services.GetRequiredService<ILoggerFactory>().CreateLogger("PresenceTracker.SignalR.Http.End").LogWarning("the end");

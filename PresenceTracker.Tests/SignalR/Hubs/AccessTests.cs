@@ -9,7 +9,7 @@ public sealed class AccessTests
     [Fact]
     public async Task The_authorizer_controls_joins_lists_watches_and_metas()
     {
-        await using var app = await HubApp.StartAsync(authorizer: new LobbyOnlyAuthorizer());
+        await using var app = await HubApp.StartInMemoryAsync(authorizer: new LobbyOnlyAuthorizer());
         await using var alice = await SignalRClient.ConnectAsync(app);
         await alice.AssertRejectedAsync("alice has no role in lobby", "Join", "lobby", "alice", new { role = "moderator" });
         Assert.Empty(app.Tracker.List("lobby"));
@@ -56,7 +56,7 @@ public sealed class AccessTests
     [Fact]
     public async Task An_anonymous_client_cannot_join_when_authentication_is_configured()
     {
-        await using var app = await HubApp.StartAsync(add: services => services.AddAuthentication().AddCookie());
+        await using var app = await HubApp.StartInMemoryAsync(add: services => services.AddAuthentication().AddCookie());
         await using var guest = await SignalRClient.ConnectAsync(app);
 
         await guest.AssertRejectedAsync("Authentication is required to join a topic.", "Join", "room:1", "alice", null);
@@ -66,7 +66,7 @@ public sealed class AccessTests
     [Fact]
     public async Task An_authenticated_user_joins_without_naming_a_key()
     {
-        await using var app = await HubApp.StartAsync(map: HubApp.SignInByQuery);
+        await using var app = await HubApp.StartInMemoryAsync(map: HubApp.SignInByQuery);
         await using var alice = await SignalRClient.ConnectAsync(new Uri(app.Hub, "?user=alice"));
 
         await alice.CallAsync("Join", "room:1", null, null);
@@ -77,7 +77,7 @@ public sealed class AccessTests
     [Fact]
     public async Task A_user_banned_from_a_topic_cannot_read_it_on_any_transport()
     {
-        await using var app = await HubApp.StartAsync(map: HubApp.SignInByQuery);
+        await using var app = await HubApp.StartInMemoryAsync(map: HubApp.SignInByQuery);
         await app.Presence.BanAsync("bob", TimeSpan.FromMinutes(5), "spam", "room:1");
         await using var bob = await SignalRClient.ConnectAsync(new Uri(app.Hub, "?user=bob"));
 
@@ -107,7 +107,9 @@ public sealed class AccessTests
     [Fact]
     public async Task The_rate_limit_rejects_joins_and_lists_but_allows_leaves_and_keeps_the_connection_open()
     {
-        await using var app = await HubApp.StartAsync(configure: options => (options.CallsBurst, options.CallsPerSecond) = (5, 0.001));
+        await using var app = await HubApp.StartInMemoryAsync(configure: options =>
+            (options.CallsBurst, options.CallsPerSecond) = (5, 0.001)
+        );
         await using var alice = await SignalRClient.ConnectAsync(app);
         await using var bob = await SignalRClient.ConnectAsync(app);
         await alice.JoinAndReadStateAsync("room:1", "alice", new { n = 0 });
@@ -133,7 +135,9 @@ public sealed class AccessTests
     [Fact]
     public async Task The_first_listen_after_a_join_is_exempt_from_the_rate_limit()
     {
-        await using var app = await HubApp.StartAsync(configure: options => (options.CallsBurst, options.CallsPerSecond) = (1, 0.001));
+        await using var app = await HubApp.StartInMemoryAsync(configure: options =>
+            (options.CallsBurst, options.CallsPerSecond) = (1, 0.001)
+        );
         await using var alice = await SignalRClient.ConnectAsync(app);
         await alice.JoinAndReadStateAsync("room:1", "alice");
 

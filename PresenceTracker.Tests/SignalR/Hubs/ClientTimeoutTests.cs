@@ -32,6 +32,8 @@ public sealed class ClientTimeoutTests
 
     private async Task StartAndStopAsync(Action<HubOptions> configure)
     {
-        await using var app = await HubApp.StartAsync(add: services => services.Configure(configure).AddSingleton<ILoggerProvider>(_log));
+        await using var app = await HubApp.StartInMemoryAsync(add: services =>
+            services.Configure(configure).AddSingleton<ILoggerProvider>(_log)
+        );
     }
 }

@@ -60,11 +60,11 @@ public sealed class ConcurrentCallTests : WebServerTest
             async (call, next) =>
                 call.HubMethodName == "Join" ? await LimitToOneRoomAsync(call.Context, () => next(call).AsTask()) : await next(call)
         );
-        await using var app = await HubApp.StartAsync(
+        await using var app = await HubApp.StartInMemoryAsync(
             add: services => services.AddSingleton(_journal).AddSignalR().AddHubOptions<PresenceHub>(hub => hub.AddFilter(filter)),
             map: routes => routes.MapHub<OwnHub>("/own")
         );
-        await using var client = new PresenceHubClient($"{new Uri(app.Url, path)}");
+        await using var client = InMemoryServers.NewClient($"{new Uri(app.Url, path)}");
         var joins = Enumerable
             .Range(0, 20)
             .Select(n => Record.ExceptionAsync(() => new PresenceRoom(client, $"room:{n}").JoinAsync("ann")))
@@ -95,7 +95,7 @@ public sealed class ConcurrentCallTests : WebServerTest
             }
         );
         var app = DisposeAfterTest(
-            await HubApp.StartAsync(
+            await HubApp.StartInMemoryAsync(
                 add: services => filter.AddTo(services.AddSingleton(_journal)),
                 map: routes => routes.MapHub<OwnHub>("/own"),
                 configure: options => (options.AllowConcurrentHubCode, options.TopicsMax) = (true, 100)

@@ -6,7 +6,8 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.SignalR.Hubs;
 
-public sealed class CustomHubTests() : HubTest(hocon: "presence.leave-grace = 0 s", map: app => app.MapHub<OwnHub>(OwnHub.Path))
+public sealed class CustomHubTests()
+    : HubTest(hocon: "presence.leave-grace = 0 s", map: app => app.MapHub<OwnHub>(OwnHub.Path), usesSockets: true)
 {
     private Uri Hub => new(App.Url, OwnHub.Path);
 

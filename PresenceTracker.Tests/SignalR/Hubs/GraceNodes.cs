@@ -24,10 +24,10 @@ public sealed class GraceNodes : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        Long = await HubApp.StartAsync($"{Shards}, presence.leave-grace = 1 h", add: services =>
+        Long = await HubApp.StartInMemoryAsync($"{Shards}, presence.leave-grace = 1 h", add: services =>
             services.AddSingleton<IStartupFilter>(Connections)
         );
-        Short = await HubApp.StartAsync($"{Shards}, presence.leave-grace = {ShortGrace.TotalMilliseconds} ms", Long);
+        Short = await HubApp.StartInMemoryAsync($"{Shards}, presence.leave-grace = {ShortGrace.TotalMilliseconds} ms", Long);
     }
 
     public async Task DisposeAsync()

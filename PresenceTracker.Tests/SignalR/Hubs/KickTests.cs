@@ -13,8 +13,13 @@ public sealed class KickTests
     [Fact]
     public async Task A_custom_ban_disconnects_the_user_on_another_server_and_rejects_a_rejoin()
     {
-        await using var first = await HubApp.StartAsync("presence.leave-grace = 1 h", map: HubApp.SignInByQuery, add: AddBans);
-        await using var second = await HubApp.StartAsync("presence.leave-grace = 1 h", first, map: HubApp.SignInByQuery, add: AddBans);
+        await using var first = await HubApp.StartInMemoryAsync("presence.leave-grace = 1 h", map: HubApp.SignInByQuery, add: AddBans);
+        await using var second = await HubApp.StartInMemoryAsync(
+            "presence.leave-grace = 1 h",
+            first,
+            map: HubApp.SignInByQuery,
+            add: AddBans
+        );
         await using var alice = await ConnectAsync(second, "alice");
         await alice.JoinAsync(Room, "alice");
         await using var bob = await ConnectAsync(second, "bob");
@@ -34,7 +39,7 @@ public sealed class KickTests
     [Fact]
     public async Task A_client_cannot_create_a_custom_ban()
     {
-        await using var app = await HubApp.StartAsync(map: HubApp.SignInByQuery, add: AddBans);
+        await using var app = await HubApp.StartInMemoryAsync(map: HubApp.SignInByQuery, add: AddBans);
         await using var mallory = await ConnectAsync(app, "out:bob");
 
         await mallory.AssertRejectedAsync("bans are for moderators", "Join", "out:" + Room, "out:bob", null);

@@ -24,7 +24,7 @@ public sealed class LastSeenTests() : HubTest(count: 2, authorizer: new LobbyOnl
         Assert.InRange(App.Tracker.LastSeen("ann")!.Value, before.AddMilliseconds(-50), after.AddMilliseconds(50));
         Assert.Null(App.Tracker.LastSeen("ben"));
 
-        await using var third = await HubApp.StartAsync(first: App);
+        await using var third = await HubApp.StartInMemoryAsync(first: App);
         await Expect.UntilAsync(() => third.Tracker.LastSeen("ann") is not null, "the new node to learn of ann");
         Assert.InRange(third.Tracker.LastSeen("ann")!.Value, before.AddSeconds(-1), after.AddSeconds(1.5));
     }
@@ -35,7 +35,7 @@ public sealed class LastSeenTests() : HubTest(count: 2, authorizer: new LobbyOnl
         await Other.Tracker.TrackAsync("room:1", "ann", _owner);
         await Other.Tracker.TrackAsync("room:1", "ben", _owner);
         await Other.Tracker.UntrackAsync("room:1", "ben", _owner);
-        await using var client = new PresenceHubClient(new HubConnectionBuilder().WithUrl(Other.Hub).Build());
+        await using var client = new PresenceHubClient(InMemoryServers.ConnectionBuilder().WithUrl(Other.Hub).Build());
         await Assert.ThrowsAsync<InvalidOperationException>(() => client.Friends.LastSeenAsync("ann"));
         var connected = new TaskCompletionSource();
         client.Connected += connected.SetResult;
@@ -57,7 +57,7 @@ public sealed class LastSeenTests() : HubTest(count: 2, authorizer: new LobbyOnl
     public async Task Seconds_since_seen_use_the_clock_of_the_node()
     {
         var clock = new FakeTimeProvider();
-        await using var app = await HubApp.StartAsync(add: services =>
+        await using var app = await HubApp.StartInMemoryAsync(add: services =>
             services.AddPresenceTracker(options => options.TimeProvider = clock)
         );
         await app.Tracker.TrackAsync("room:1", "ann", _owner);

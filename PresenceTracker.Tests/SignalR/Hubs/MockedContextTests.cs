@@ -10,7 +10,7 @@ public sealed class MockedContextTests
     [InlineData(null)]
     public async Task A_call_with_a_mocked_context_explains_how_to_test_a_hub(string? connectionId)
     {
-        await using var app = await HubApp.StartAsync();
+        await using var app = await HubApp.StartInMemoryAsync();
 
         var error = await Assert.ThrowsAnyAsync<HubException>(() =>
             app.Presence.JoinAsync(new MockContext(connectionId!), "room:1", "ann")

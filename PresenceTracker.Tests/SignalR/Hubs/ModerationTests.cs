@@ -116,7 +116,8 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
     [Fact]
     public async Task A_plain_SignalR_client_reconnects_after_a_kick_or_topic_ban_but_not_after_a_global_ban()
     {
-        await using var cas = new HubConnectionBuilder()
+        await using var cas = InMemoryServers
+            .ConnectionBuilder()
             .WithUrl(new Uri(Other.Hub, "?user=cas"))
             .WithAutomaticReconnect([TimeSpan.Zero])
             .Build();
@@ -176,7 +177,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
     public async Task A_kick_rejects_and_closes_running_and_queued_socket_joins(bool hasQueuedJoins)
     {
         var authorizer = new HangingAuthorizer();
-        await using var app = await HubApp.StartAsync(authorizer: authorizer);
+        await using var app = await HubApp.StartInMemoryAsync(authorizer: authorizer);
         using var socket = await SocketClient.ConnectAsync(app.Url);
 
         // The authorizer blocks the silent topics. The second join of one of them waits behind the first.
@@ -272,7 +273,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
     public async Task A_ban_during_authorization_rejects_the_join()
     {
         var authorizer = new HangingAuthorizer();
-        await using var app = await HubApp.StartAsync(authorizer: authorizer);
+        await using var app = await HubApp.StartInMemoryAsync(authorizer: authorizer);
         await using var ann = await SignalRClient.ConnectAsync(app);
         var refusal = ann.GetRejectionAsync("Join", "silent", "ann", null);
         await authorizer.Asked.InTime();
@@ -305,7 +306,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
     [Fact]
     public async Task A_node_at_its_presence_limit_accepts_bans()
     {
-        await using var full = await HubApp.StartAsync("presence.limits.presences = 1");
+        await using var full = await HubApp.StartInMemoryAsync("presence.limits.presences = 1");
         await full.Tracker.TrackAsync(Room, "ann", Owner.Connection("c1"));
 
         await full.Presence.BanAsync("ben", TimeSpan.FromMinutes(5));
@@ -332,14 +333,9 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
     [Fact]
     public async Task A_ban_survives_on_a_node_without_SignalR_when_the_only_web_server_stops()
     {
-        await using var web = await HubApp.StartAsync();
+        await using var web = await HubApp.StartInMemoryAsync();
         await using var game = PresenceNode.Start(
-            new PresenceTrackerOptions
-            {
-                NodePort = 0,
-                Seeds = { web.Tracker.Self.Address },
-                Hocon = "akka.loglevel = WARNING",
-            }
+            new PresenceTrackerOptions { Seeds = { web.Tracker.Self.Address }, Hocon = "akka.loglevel = WARNING" + InMemoryTransport.Hocon }
         );
         await game.Tracker.Ready.InTime();
         await web.Presence.BanAsync("ann", TimeSpan.FromHours(48), "spam");
@@ -351,7 +347,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
             () => game.Tracker.GetByKey("banned:ann") is [var ban] && ban.Node == game.Tracker.Self,
             "the game server to take over the ban"
         );
-        await using var next = await HubApp.StartAsync($"presence.seeds = [\"{game.Tracker.Self.Address}\"]");
+        await using var next = await HubApp.StartInMemoryAsync($"presence.seeds = [\"{game.Tracker.Self.Address}\"]");
         Assert.Contains("spam", await RefusalAsync(next, Room, "ann"), StringComparison.Ordinal);
     }
 
@@ -359,7 +355,7 @@ public sealed class ModerationTests() : HubTest(count: 2, "presence.leave-grace 
     public async Task A_ban_expires_according_to_the_clock_of_the_node()
     {
         var clock = new FakeTimeProvider();
-        await using var app = await HubApp.StartAsync(add: services =>
+        await using var app = await HubApp.StartInMemoryAsync(add: services =>
             services.AddPresenceTracker(options => options.TimeProvider = clock)
         );
         await app.Presence.BanAsync("ann", TimeSpan.FromMinutes(5));

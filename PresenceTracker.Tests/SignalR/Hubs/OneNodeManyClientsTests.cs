@@ -16,7 +16,7 @@ public sealed class OneNodeManyClientsTests
         const int Clients = 20;
         const int Changes = 10;
         var protocol = new CountingProtocol();
-        await using var app = await HubApp.StartAsync(add: services => services.AddSingleton<IHubProtocol>(protocol));
+        await using var app = await HubApp.StartInMemoryAsync(add: services => services.AddSingleton<IHubProtocol>(protocol));
         using var probe = new MeterProbe(app.Tracker.Self.Address);
         var clients = new List<SignalRClient>();
         var sent = 0;
@@ -68,7 +68,7 @@ public sealed class OneNodeManyClientsTests
     [Fact]
     public async Task A_backplane_registered_later_carries_hub_messages_but_no_presence_events()
     {
-        await using var app = await HubApp.StartAsync(
+        await using var app = await HubApp.StartInMemoryAsync(
             add: services => services.AddSingleton(typeof(HubLifetimeManager<>), typeof(CountingManager<>)),
             map: app => app.MapHub<OwnHub>(OwnHub.Path)
         );
@@ -101,7 +101,7 @@ public sealed class OneNodeManyClientsTests
                 }
             },
         };
-        await using var app = await HubApp.StartAsync(add: services => services.AddSingleton<IHubProtocol>(protocol));
+        await using var app = await HubApp.StartInMemoryAsync(add: services => services.AddSingleton<IHubProtocol>(protocol));
         using var probe = new MeterProbe(app.Tracker.Self.Address);
         await using var client = await SignalRClient.ConnectAsync(app);
         await client.CallAsync("Watch", Room);

@@ -10,8 +10,8 @@ public sealed class OtherProtocolTests
     [Fact]
     public async Task A_MessagePack_client_can_use_its_own_types_for_metas_states_and_diffs()
     {
-        await using var app = await HubApp.StartAsync(add: services => services.AddSignalR().AddMessagePackProtocol());
-        await using var game = new HubConnectionBuilder().WithUrl(app.Hub).AddMessagePackProtocol().Build();
+        await using var app = await HubApp.StartInMemoryAsync(add: services => services.AddSignalR().AddMessagePackProtocol());
+        await using var game = InMemoryServers.ConnectionBuilder().WithUrl(app.Hub).AddMessagePackProtocol().Build();
         var states = Channel.CreateUnbounded<Dictionary<string, Listed>>();
         var diffs = Channel.CreateUnbounded<Change>();
         var friends = Channel.CreateUnbounded<string[]>();
@@ -62,8 +62,8 @@ public sealed class OtherProtocolTests
     [Fact]
     public async Task A_MessagePack_client_may_send_null_metas_and_payloads_but_not_invalid_metas()
     {
-        await using var app = await HubApp.StartAsync(add: services => services.AddSignalR().AddMessagePackProtocol());
-        await using var game = new HubConnectionBuilder().WithUrl(app.Hub).AddMessagePackProtocol().Build();
+        await using var app = await HubApp.StartInMemoryAsync(add: services => services.AddSignalR().AddMessagePackProtocol());
+        await using var game = InMemoryServers.ConnectionBuilder().WithUrl(app.Hub).AddMessagePackProtocol().Build();
         await game.StartAsync().InTime();
 
         var refused = await Assert.ThrowsAsync<HubException>(() => game.InvokeAsync("Join", Room, "ann", new[] { 1 }).InTime());
@@ -82,8 +82,8 @@ public sealed class OtherProtocolTests
     [Fact]
     public async Task A_MessagePack_call_that_is_too_deep_gets_an_error_that_names_the_limit()
     {
-        await using var app = await HubApp.StartAsync(add: services => services.AddSignalR().AddMessagePackProtocol());
-        await using var game = new HubConnectionBuilder().WithUrl(app.Hub).AddMessagePackProtocol().Build();
+        await using var app = await HubApp.StartInMemoryAsync(add: services => services.AddSignalR().AddMessagePackProtocol());
+        await using var game = InMemoryServers.ConnectionBuilder().WithUrl(app.Hub).AddMessagePackProtocol().Build();
         await game.StartAsync().InTime();
         var deep = Enumerable.Range(0, 70).Aggregate((object)1, (inner, _) => new[] { inner });
 
@@ -95,8 +95,8 @@ public sealed class OtherProtocolTests
     [Fact]
     public async Task A_MessagePack_client_receives_payloads_with_duplicate_properties_or_maximum_depth()
     {
-        await using var app = await HubApp.StartAsync(add: services => services.AddSignalR().AddMessagePackProtocol());
-        await using var game = new HubConnectionBuilder().WithUrl(app.Hub).AddMessagePackProtocol().Build();
+        await using var app = await HubApp.StartInMemoryAsync(add: services => services.AddSignalR().AddMessagePackProtocol());
+        await using var game = InMemoryServers.ConnectionBuilder().WithUrl(app.Hub).AddMessagePackProtocol().Build();
         var messages = Channel.CreateUnbounded<Dictionary<string, object>>();
         game.On<string, Dictionary<string, object>>("presence_message", (_, message) => messages.Writer.TryWrite(message));
         await game.StartAsync().InTime();
@@ -113,8 +113,8 @@ public sealed class OtherProtocolTests
     [Fact]
     public async Task Calls_over_the_Newtonsoft_protocol_are_rejected_with_the_reason()
     {
-        await using var app = await HubApp.StartAsync(add: services => services.AddSignalR().AddNewtonsoftJsonProtocol());
-        await using var client = new HubConnectionBuilder().WithUrl(app.Hub).Build();
+        await using var app = await HubApp.StartInMemoryAsync(add: services => services.AddSignalR().AddNewtonsoftJsonProtocol());
+        await using var client = InMemoryServers.ConnectionBuilder().WithUrl(app.Hub).Build();
         await client.StartAsync().InTime();
 
         var refused = await Assert.ThrowsAsync<HubException>(() => client.InvokeAsync("Watch", Room).InTime());

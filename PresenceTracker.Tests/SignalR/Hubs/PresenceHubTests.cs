@@ -132,7 +132,7 @@ public sealed class PresenceHubTests() : HubTest(count: 2, LongGrace)
     [Fact]
     public async Task A_user_who_reconnects_to_another_node_before_the_old_connection_closes_stays_listed()
     {
-        await using var app = await HubApp.StartAsync(ShortGrace, App);
+        await using var app = await HubApp.StartInMemoryAsync(ShortGrace, App);
         await using var observer = await SignalRClient.ConnectAsync(App);
         await observer.JoinAndReadStateAsync(Room, "observer");
         var alice = await SignalRClient.ConnectAsync(app);
@@ -155,7 +155,7 @@ public sealed class PresenceHubTests() : HubTest(count: 2, LongGrace)
     [Fact]
     public async Task A_connection_that_breaks_and_stays_away_leaves_after_its_grace()
     {
-        await using var app = await HubApp.StartAsync(ShortGrace, App);
+        await using var app = await HubApp.StartInMemoryAsync(ShortGrace, App);
         await using var subscription = await App.Tracker.SubscribeAsync(Room);
         var alice = await SignalRClient.ConnectAsync(app);
         await alice.JoinAsync(Room, "alice");
@@ -248,7 +248,7 @@ public sealed class PresenceHubTests() : HubTest(count: 2, LongGrace)
     [Fact]
     public async Task A_stop_of_the_server_ends_its_connections_at_once()
     {
-        await using var app = await HubApp.StartAsync(LongGrace, App, add: services =>
+        await using var app = await HubApp.StartInMemoryAsync(LongGrace, App, add: services =>
             services.Configure<HostOptions>(host => host.ShutdownTimeout = TimeSpan.FromHours(1))
         );
         await using var alice = await SignalRClient.ConnectAsync(app);
@@ -263,7 +263,7 @@ public sealed class PresenceHubTests() : HubTest(count: 2, LongGrace)
     [Fact]
     public async Task Stopping_the_tracker_closes_subscribed_connections()
     {
-        await using var app = await HubApp.StartAsync(LongGrace, App);
+        await using var app = await HubApp.StartInMemoryAsync(LongGrace, App);
         await using var alice = await SignalRClient.ConnectAsync(app);
         await alice.JoinAndReadStateAsync(Room, "alice");
 

@@ -19,7 +19,7 @@ public sealed class SilentClientTests
     public async Task Hub_client_was_last_seen_at_its_last_message_unless_it_closed_the_connection(bool timesOut)
     {
         await using var app = await StartAsync();
-        await using var client = new HubConnectionBuilder().WithUrl(app.Hub).WithKeepAliveInterval(TimeSpan.FromHours(1)).Build();
+        await using var client = InMemoryServers.ConnectionBuilder().WithUrl(app.Hub).WithKeepAliveInterval(TimeSpan.FromHours(1)).Build();
         await client.StartAsync().InTime();
         Advance(TimeSpan.FromSeconds(10));
         await client.InvokeAsync("Join", "room:1", "ann", new { }).InTime();
@@ -98,7 +98,7 @@ public sealed class SilentClientTests
                 await Task.Delay(Timeout.Infinite, closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await page.LoseConnectionAsync();
         };
-        await using var client = new HubConnectionBuilder().WithUrl(app.Hub).WithKeepAliveInterval(TimeSpan.FromHours(1)).Build();
+        await using var client = InMemoryServers.ConnectionBuilder().WithUrl(app.Hub).WithKeepAliveInterval(TimeSpan.FromHours(1)).Build();
         await client.StartAsync().InTime();
         await client.InvokeAsync("List", "room:1").InTime();
 
@@ -116,7 +116,7 @@ public sealed class SilentClientTests
     }
 
     private Task<HubApp> StartAsync(HangingAuthorizer? authorizer = null) =>
-        HubApp.StartAsync("presence.leave-grace = 0 s", authorizer: authorizer, add: services =>
+        HubApp.StartInMemoryAsync("presence.leave-grace = 0 s", authorizer: authorizer, add: services =>
         {
             services.AddPresenceTracker(options => options.TimeProvider = _nodeClock);
             services.AddSingleton<TimeProvider>(_serverClock).AddSingleton<ConnectionRecorder>();

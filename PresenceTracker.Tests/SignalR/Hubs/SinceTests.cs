@@ -31,7 +31,7 @@ public sealed class SinceTests : HubTest
     [Fact]
     public async Task The_dotnet_client_exposes_the_join_time_as_a_DateTimeOffset()
     {
-        await using var client = new PresenceHubClient(new HubConnectionBuilder().WithUrl(new Uri(App.Hub, SinceQuery)).Build());
+        await using var client = new PresenceHubClient(InMemoryServers.ConnectionBuilder().WithUrl(new Uri(App.Hub, SinceQuery)).Build());
         var room = new PresenceRoom(client, Room);
         var joined = new TaskCompletionSource<DateTimeOffset?>();
         room.Changed += changes => joined.TrySetResult(changes[0].Meta.Since);

@@ -13,8 +13,8 @@ public sealed class StampedMetaTests
     {
         StampingAuthorizer here = new(),
             there = new();
-        await using var first = await HubApp.StartAsync(authorizer: here);
-        await using var second = await HubApp.StartAsync(first: first, authorizer: there);
+        await using var first = await HubApp.StartInMemoryAsync(authorizer: here);
+        await using var second = await HubApp.StartInMemoryAsync(first: first, authorizer: there);
         await using var ann = await SignalRClient.ConnectAsync(first);
         using var bob = await SocketClient.ConnectAsync(first.Url);
 
@@ -48,7 +48,7 @@ public sealed class StampedMetaTests
     [Fact]
     public async Task A_rejection_during_stamping_returns_the_reason_and_tracks_nothing()
     {
-        await using var app = await HubApp.StartAsync(authorizer: new StampingAuthorizer());
+        await using var app = await HubApp.StartInMemoryAsync(authorizer: new StampingAuthorizer());
         await using var client = await SignalRClient.ConnectAsync(app);
 
         await client.AssertRejectedAsync("unknown user", "Join", "room", "nobody", null);
@@ -68,7 +68,7 @@ public sealed class StampedMetaTests
     [Fact]
     public async Task A_derived_hub_can_override_Join()
     {
-        await using var app = await HubApp.StartAsync(map: app => app.MapHub<UppercaseKeyHub>("/loud"));
+        await using var app = await HubApp.StartInMemoryAsync(map: app => app.MapHub<UppercaseKeyHub>("/loud"));
         await using var client = await SignalRClient.ConnectAsync(new Uri(app.Url, "/loud"));
 
         await client.CallAsync("Join", "room", "ann", null);

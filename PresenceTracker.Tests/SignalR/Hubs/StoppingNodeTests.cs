@@ -8,7 +8,7 @@ namespace PresenceTracker.Tests.SignalR.Hubs;
 /// <summary>Requests that reach an application during its shutdown.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
-public sealed class StoppingNodeTests : HubTest
+public sealed class StoppingNodeTests() : HubTest(usesSockets: true)
 {
     [Fact]
     public async Task A_stopping_node_rejects_new_clients_on_every_transport()

@@ -15,8 +15,8 @@ public sealed class TypedMetaTests : WebServerTest
     [Fact]
     public async Task Metas_and_messages_from_a_hub_round_trip_to_another_node()
     {
-        var first = DisposeAfterTest(await HubApp.StartAsync(add: UseGameJson, map: app => app.MapHub<GameHub>("/game")));
-        var second = DisposeAfterTest(await HubApp.StartAsync(first: first, add: UseGameJson));
+        var first = DisposeAfterTest(await HubApp.StartInMemoryAsync(add: UseGameJson, map: app => app.MapHub<GameHub>("/game")));
+        var second = DisposeAfterTest(await HubApp.StartInMemoryAsync(first: first, add: UseGameJson));
         await using var room = await second.Tracker.SubscribeAsync(Room);
         await using var messages = await second.Tracker.SubscribeMessagesAsync(Room);
         await using var client = await SignalRClient.ConnectAsync(new Uri(first.Url, "/game"));
@@ -34,7 +34,7 @@ public sealed class TypedMetaTests : WebServerTest
     [Fact]
     public async Task Metas_keep_the_JSON_options_after_a_shard_restarts()
     {
-        var app = DisposeAfterTest(await HubApp.StartAsync("presence.shards = 1", add: UseGameJson));
+        var app = DisposeAfterTest(await HubApp.StartInMemoryAsync("presence.shards = 1", add: UseGameJson));
         await app.Tracker.TrackAsync(Room, "ann", Owner.Connection("c1"), Gamer.Ranked);
 
         await app.BreakShardAsync(0, crashes: 1);
@@ -46,7 +46,7 @@ public sealed class TypedMetaTests : WebServerTest
     [Fact]
     public async Task The_authorizer_and_Blazor_use_the_JSON_options()
     {
-        var app = DisposeAfterTest(await HubApp.StartAsync(authorizer: new CopyModeAuthorizer(), add: services =>
+        var app = DisposeAfterTest(await HubApp.StartInMemoryAsync(authorizer: new CopyModeAuthorizer(), add: services =>
             {
                 UseGameJson(services);
                 services.AddServerSideBlazor().AddPresence();
@@ -68,7 +68,9 @@ public sealed class TypedMetaTests : WebServerTest
     [InlineData("""{"idle":true,"zoom":-1}""")]
     public async Task A_meta_of_another_type_is_skipped_by_OfMeta_and_rejected_by_RequireMeta(string json)
     {
-        var app = DisposeAfterTest(await HubApp.StartAsync(configure: options => options.RequireMeta<Gamer>().RequireMeta<Tab>("room:")));
+        var app = DisposeAfterTest(
+            await HubApp.StartInMemoryAsync(configure: options => options.RequireMeta<Gamer>().RequireMeta<Tab>("room:"))
+        );
         await using var client = await SignalRClient.ConnectAsync(app);
         var invalid = JsonElement.Parse(json);
 
@@ -100,7 +102,7 @@ public sealed class TypedMetaTests : WebServerTest
     public async Task A_minimal_API_returns_and_accepts_a_meta_as_its_JSON()
     {
         var app = DisposeAfterTest(
-            await HubApp.StartAsync(map: web =>
+            await HubApp.StartInMemoryAsync(map: web =>
             {
                 web.MapPost("/users", (Tracker tracker, [FromBody] Meta meta) =>
                     tracker.TrackAsync(Room, "ann", Owner.Connection("c1"), meta)

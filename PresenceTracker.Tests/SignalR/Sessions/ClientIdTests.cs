@@ -122,7 +122,8 @@ public sealed class ClientIdTests : WebServerTest
     {
         var app = await StartAsync(policy: null);
         await JoinAsync(app, $"{Phone}.1");
-        await using var polling = new HubConnectionBuilder()
+        await using var polling = InMemoryServers
+            .ConnectionBuilder()
             .WithUrl(new Uri(app.Url, $"/HUBS/presence?user=ann&presence_client={Phone}.1"), HttpTransportType.LongPolling)
             .Build();
         await polling.StartAsync().InTime();
@@ -175,7 +176,7 @@ public sealed class ClientIdTests : WebServerTest
     /// <param name="policy">Applies to a limit of one device in one topic. Null for no limits.</param>
     private async Task<HubApp> StartAsync(ConnectionsPerKeyPolicy? policy, HubApp? first = null) =>
         DisposeAfterTest(
-            await HubApp.StartAsync(
+            await HubApp.StartInMemoryAsync(
                 "presence.leave-grace = 0 s",
                 first,
                 add: services => UsersHub.AddTo(services),

@@ -17,6 +17,7 @@ public abstract class InspectionTest : SessionTest
         Operator = DisposeAfterTest(
             await HubApp.StartAsync(
                 first: App,
+                url: ListenUrl,
                 add: services => services.AddPresenceApi(api => api.ApiKey = ApiKey),
                 map: app => app.MapPresencePage(),
                 configure: ofOperator

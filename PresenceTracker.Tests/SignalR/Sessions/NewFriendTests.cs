@@ -25,7 +25,10 @@ public sealed class NewFriendTests : SessionTest
         string[] friends = [.. keys.Chunk(strangers / 10).Select(group => group[^1])];
         foreach (var friend in friends)
             await Tracker.TrackAsync(A, friend, Owner.Connection(friend));
-        await using var bob = new HubConnectionBuilder().WithUrl(new Uri(App.Hub, $"?access_token={TestTokens.For("bob")}")).Build();
+        await using var bob = InMemoryServers
+            .ConnectionBuilder()
+            .WithUrl(new Uri(App.Hub, $"?access_token={TestTokens.For("bob")}"))
+            .Build();
         var shown = "";
         bob.On<JsonElement>("keys_state", state => shown = $"{state}");
         bob.On<string, JsonElement>("presence_view", (_, frame) => shown = $"{frame}");

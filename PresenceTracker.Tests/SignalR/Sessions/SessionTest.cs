@@ -27,7 +27,7 @@ public abstract class SessionTest : WebServerTest
     private protected Tracker Tracker => App.Tracker;
 
     private protected async Task StartAsync(Action<PresenceHubOptions>? configure = null, Action<IServiceCollection>? add = null) =>
-        App = DisposeAfterTest(await HubApp.StartAsync(authorizer: Database, configure: configure, add: services =>
+        App = DisposeAfterTest(await HubApp.StartAsync(url: ListenUrl, authorizer: Database, configure: configure, add: services =>
             {
                 TestTokens.AddTo(services.AddSingleton<TimeProvider>(Time).AddSingleton<ILoggerProvider>(Log));
                 services.Configure<PresenceHubOptions>(options => options.RenewTokensInPlace = true);

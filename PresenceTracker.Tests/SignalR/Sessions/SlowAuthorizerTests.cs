@@ -245,6 +245,8 @@ public sealed class SlowAuthorizerTests : SessionTest
     [InlineData(ClientProtocol.Supabase)]
     public async Task Closing_right_after_a_token_that_makes_the_user_invisible_logs_no_error(ClientProtocol protocol)
     {
+        // A test server does not abort the request of a broken WebSocket.
+        UsesSockets = true;
         await StartAsync();
         var (ann, token) = (await ConnectAsync(protocol, "ann", A), TestTokens.For("ann", role: "hidden"));
         var sessions = App.Services.GetRequiredService<SessionRegistry>();

@@ -9,7 +9,7 @@ public sealed class LongPollTests
     [Fact]
     public async Task Polls_return_the_replies_to_posted_frames_and_an_aborted_poll_ends_the_session()
     {
-        await using var app = await HubApp.StartAsync("presence.leave-grace = 0 s");
+        await using var app = await HubApp.StartInMemoryAsync("presence.leave-grace = 0 s");
         var token = await OpenAsync(app.Http);
 
         Assert.Equal("""{"status":200}""", await PostAsync(app.Http, token, Join + "\n" + """[null,"2","phoenix","heartbeat",{}]"""));
@@ -42,7 +42,7 @@ public sealed class LongPollTests
     [Fact]
     public async Task An_unknown_session_or_invalid_request_gets_an_error_without_a_new_token()
     {
-        await using var app = await HubApp.StartAsync();
+        await using var app = await HubApp.StartInMemoryAsync();
 
         AssertRejected(500, "NotFound", await app.Http.GetStringAsync(Path + "&token=of-another-node"));
         AssertRejected(403, "InvalidRequest", await app.Http.GetStringAsync("/socket/longpoll?vsn=3.0.0"));

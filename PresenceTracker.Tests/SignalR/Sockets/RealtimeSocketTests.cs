@@ -34,7 +34,7 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
     [InlineData(false)]
     public async Task A_client_without_a_key_leaves_without_a_grace_period(bool enabled)
     {
-        await using var app = await HubApp.StartAsync("presence.leave-grace = 1 h");
+        await using var app = await HubApp.StartInMemoryAsync("presence.leave-grace = 1 h");
         using (var client = await SocketClient.ConnectAsync(app.Url))
         {
             await client.SendAsync(
@@ -296,7 +296,7 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
     [Fact]
     public async Task The_authorizer_sees_a_distinct_topic_for_a_private_channel()
     {
-        await using var app = await HubApp.StartAsync(authorizer: new LobbyOnlyAuthorizer());
+        await using var app = await HubApp.StartInMemoryAsync(authorizer: new LobbyOnlyAuthorizer());
         using var client = await SocketClient.ConnectAsync(app.Url);
 
         foreach (
@@ -384,7 +384,7 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
     [Fact]
     public async Task An_unauthorized_broadcast_is_dropped_without_a_reply()
     {
-        await using var app = await HubApp.StartAsync(authorizer: new OnlyAnnAuthorizer());
+        await using var app = await HubApp.StartInMemoryAsync(authorizer: new OnlyAnnAuthorizer());
         using var bob = await SocketClient.ConnectAsync(app.Url);
         using var ann = await SocketClient.ConnectAsync(app.Url);
         foreach (var (client, key) in ((SocketClient, string)[])[(bob, "bob"), (ann, "ann")])

@@ -12,7 +12,7 @@ public sealed class SocketAccessTests
     [Fact]
     public async Task The_authorizer_decides_about_joins_and_watches()
     {
-        await using var app = await HubApp.StartAsync(authorizer: new LobbyOnlyAuthorizer());
+        await using var app = await HubApp.StartInMemoryAsync(authorizer: new LobbyOnlyAuthorizer());
         using var client = await SocketClient.ConnectAsync(app.Url);
 
         await client.AssertRejectedAsync("cellar", "phx_join", """{"key":"ann"}""", "ann may not enter cellar");
@@ -29,7 +29,7 @@ public sealed class SocketAccessTests
     [Fact]
     public async Task Supabase_clients_are_authorized_when_they_track()
     {
-        await using var app = await HubApp.StartAsync(authorizer: new OnlyAnnAuthorizer());
+        await using var app = await HubApp.StartInMemoryAsync(authorizer: new OnlyAnnAuthorizer());
         using var ann = await SocketClient.ConnectAsync(app.Url);
         using var bob = await SocketClient.ConnectAsync(app.Url);
         await JoinRealtimeAsync(bob, """{"config":{"presence":{"key":"bob"}}}""");
@@ -51,7 +51,7 @@ public sealed class SocketAccessTests
     [Fact]
     public async Task By_default_an_authenticated_user_can_only_join_under_their_user_id()
     {
-        await using var app = await HubApp.StartAsync(map: HubApp.SignInByQuery);
+        await using var app = await HubApp.StartInMemoryAsync(map: HubApp.SignInByQuery);
         using var client = await SocketClient.ConnectAsync(app.Url, "?vsn=2.0.0&user=alice");
 
         await client.AssertRejectedAsync(
@@ -82,7 +82,7 @@ public sealed class SocketAccessTests
     public async Task An_exception_in_the_authorizer_rejects_the_join_and_is_logged()
     {
         using var log = new RecordingLoggerProvider("PresenceTracker.SignalR.Socket");
-        await using var app = await HubApp.StartAsync(authorizer: new ThrowingAuthorizer(), add: services =>
+        await using var app = await HubApp.StartInMemoryAsync(authorizer: new ThrowingAuthorizer(), add: services =>
             services.AddLogging(logging => logging.AddProvider(log))
         );
         using var client = await SocketClient.ConnectAsync(app.Url);
@@ -98,7 +98,7 @@ public sealed class SocketAccessTests
     public async Task A_disconnected_client_leaves_even_if_the_authorizer_hangs()
     {
         var authorizer = new HangingAuthorizer();
-        await using var app = await HubApp.StartAsync("presence.leave-grace = 0 s", authorizer: authorizer);
+        await using var app = await HubApp.StartInMemoryAsync("presence.leave-grace = 0 s", authorizer: authorizer);
         using (var client = await SocketClient.ConnectAsync(app.Url))
         {
             await client.JoinAsync("room:1", """{"key":"ann"}""", """{"ann":{"metas":[{"phx_ref":"*"}]}}""");
@@ -114,7 +114,7 @@ public sealed class SocketAccessTests
     public async Task A_rejected_rejoin_does_not_close_the_connection()
     {
         const int Count = 100;
-        await using var app = await HubApp.StartAsync(configure: options => options.CallsBurst = 2 * Count);
+        await using var app = await HubApp.StartInMemoryAsync(configure: options => options.CallsBurst = 2 * Count);
         using var client = await SocketClient.ConnectAsync(app.Url);
         for (var n = 0; n < Count; n++)
         {
@@ -128,7 +128,9 @@ public sealed class SocketAccessTests
     public async Task Joins_over_the_rate_limit_are_rejected_without_affecting_other_clients()
     {
         const int Burst = 5;
-        await using var app = await HubApp.StartAsync(configure: options => (options.CallsBurst, options.CallsPerSecond) = (Burst, 0.001));
+        await using var app = await HubApp.StartInMemoryAsync(configure: options =>
+            (options.CallsBurst, options.CallsPerSecond) = (Burst, 0.001)
+        );
         using var greedy = await SocketClient.ConnectAsync(app.Url);
         using var other = await SocketClient.ConnectAsync(app.Url);
         await other.JoinAsync("room:2", "{}", "{}");
@@ -159,7 +161,7 @@ public sealed class SocketAccessTests
     [Fact]
     public async Task Untracking_closes_the_channel_if_the_client_may_not_list_the_topic()
     {
-        await using var app = await HubApp.StartAsync(
+        await using var app = await HubApp.StartInMemoryAsync(
             authorizer: new MembersOnlyAuthorizer(),
             configure: options => (options.CallsBurst, options.CallsPerSecond) = (1, 0.001),
             // The server closes a connection if revoking its access takes too long. The fake clock prevents that timeout.
@@ -183,7 +185,9 @@ public sealed class SocketAccessTests
     [Fact]
     public async Task A_leave_after_a_rate_limited_rejoin_ends_the_presence()
     {
-        await using var app = await HubApp.StartAsync(configure: options => (options.CallsBurst, options.CallsPerSecond) = (1, 0.001));
+        await using var app = await HubApp.StartInMemoryAsync(configure: options =>
+            (options.CallsBurst, options.CallsPerSecond) = (1, 0.001)
+        );
         using var client = await SocketClient.ConnectAsync(app.Url);
         await client.JoinAsync("room:1", """{"key":"ann"}""");
         await client.SendAsync("""["2","2","room:1","phx_join",{"key":"ann"}]""");

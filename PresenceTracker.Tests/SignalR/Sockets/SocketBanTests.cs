@@ -7,7 +7,7 @@ public sealed class SocketBanTests
     public async Task A_ban_from_one_room_closes_only_that_channel()
     {
         var authorizer = new HangingAuthorizer();
-        await using var app = await HubApp.StartAsync(authorizer: authorizer, configure: options => options.TopicsMax = 5);
+        await using var app = await HubApp.StartInMemoryAsync(authorizer: authorizer, configure: options => options.TopicsMax = 5);
         using var ann = await SocketClient.ConnectAsync(app.Url);
         await ann.JoinAsync("room:1", """{"key":"ann"}""");
         await ann.JoinAsync("room:2", """{"key":"ann"}""");
@@ -29,7 +29,7 @@ public sealed class SocketBanTests
     [Fact]
     public async Task A_ban_from_the_only_joined_room_does_not_close_watched_channels()
     {
-        await using var app = await HubApp.StartAsync();
+        await using var app = await HubApp.StartInMemoryAsync();
         using var ann = await SocketClient.ConnectAsync(app.Url);
         await ann.JoinAsync("room:1", """{"key":"ann"}""");
         await ann.JoinAsync("watched");

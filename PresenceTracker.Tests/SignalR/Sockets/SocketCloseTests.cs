@@ -13,7 +13,7 @@ public sealed class SocketCloseTests
     public async Task Shutdown_ends_a_stalled_connection_after_the_close_timeout()
     {
         var time = new FakeTimeProvider();
-        await using var app = await HubApp.StartAsync();
+        await using var app = await HubApp.StartInMemoryAsync();
         await using var socket = MemoryWebSocket.Open(app, isVersion1: false, time);
         socket.Gate = new TaskCompletionSource().Task;
         socket.Receive("""[null,"9","phoenix","heartbeat",{}]""");
@@ -30,7 +30,7 @@ public sealed class SocketCloseTests
     public async Task A_kick_ends_a_stalled_connection_after_the_close_timeout()
     {
         var time = new FakeTimeProvider();
-        await using var app = await HubApp.StartAsync();
+        await using var app = await HubApp.StartInMemoryAsync();
         await using var socket = MemoryWebSocket.Open(app, isVersion1: false, time);
         socket.Receive("""["1","1","room:1","phx_join",{"key":"ann"}]""");
         Assert.Contains("phx_reply", (await socket.SentAsync()).Text, StringComparison.Ordinal);

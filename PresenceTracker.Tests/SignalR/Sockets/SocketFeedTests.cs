@@ -13,7 +13,7 @@ public sealed class SocketFeedTests
     {
         const int Updates = 100;
         var time = new FakeTimeProvider();
-        await using var app = await HubApp.StartAsync(add: HubApp.BatchingClock(time));
+        await using var app = await HubApp.StartInMemoryAsync(add: HubApp.BatchingClock(time));
         await using var room = await app.Tracker.SubscribeAsync(topic);
         using var client = await SocketClient.ConnectAsync(app.Url);
         await client.SendAsync($$$$"""["1","1","{{{{topic}}}}","phx_join",{"key":"ann","config":{"presence":{"key":"ann"}}}]""");
@@ -36,7 +36,7 @@ public sealed class SocketFeedTests
     public async Task A_shard_that_stays_down_disconnects_only_the_clients_of_its_topics()
     {
         const int Shards = 2;
-        await using var app = await HubApp.StartAsync($"presence.shards = {Shards}");
+        await using var app = await HubApp.StartInMemoryAsync($"presence.shards = {Shards}");
         var topics = Enumerable.Range(0, 100).Select(i => $"room:{i}").ToLookup(topic => StableHash.ShardOf(topic, Shards));
         using var ann = await JoinedAsync(app, topics[0].First());
         using var bob = await JoinedAsync(app, topics[1].First());
@@ -70,7 +70,7 @@ public sealed class SocketFeedTests
     [InlineData("realtime:1")]
     public async Task Sockets_close_with_a_shutdown_reason_when_the_tracker_leaves_the_cluster(string topic)
     {
-        await using var app = await HubApp.StartAsync();
+        await using var app = await HubApp.StartInMemoryAsync();
         using var client = await SocketClient.ConnectAsync(app.Url);
         await client.SendAsync($$$"""["1","1","{{{topic}}}","phx_join",{"config":{}}]""");
         await client.ReadRepliesAsync(1);
@@ -106,7 +106,7 @@ public sealed class SocketFeedTests
     )]
     public async Task A_meta_is_sent_with_normalized_whitespace_and_escapes(string meta, string expected)
     {
-        await using var app = await HubApp.StartAsync();
+        await using var app = await HubApp.StartInMemoryAsync();
         await app.Tracker.TrackAsync("room:1", "bob", Owner.Lease(TimeSpan.FromHours(1)), Metas.Parse(meta));
         using var client = await SocketClient.ConnectAsync(app.Url);
         await client.JoinAsync("room:1", "{}", $$$"""{"bob":{"metas":[{{{{expected}}}"phx_ref":"*"}]}}""");
@@ -116,7 +116,7 @@ public sealed class SocketFeedTests
     public async Task A_join_and_leave_within_one_batching_window_are_not_sent()
     {
         var time = new FakeTimeProvider();
-        await using var app = await HubApp.StartAsync(add: HubApp.BatchingClock(time), configure: options =>
+        await using var app = await HubApp.StartInMemoryAsync(add: HubApp.BatchingClock(time), configure: options =>
             (options.DiffWindowPerConnection, options.DiffWindowMax) = (TimeSpan.FromSeconds(4), TimeSpan.FromSeconds(4))
         );
         using var client = await SocketClient.ConnectAsync(app.Url);
@@ -145,7 +145,7 @@ public sealed class SocketFeedTests
     public async Task A_diff_is_encoded_once_for_all_sockets_of_a_version()
     {
         const int SocketsPerVersion = 20;
-        await using var app = await HubApp.StartAsync();
+        await using var app = await HubApp.StartInMemoryAsync();
         var sockets = new List<MemoryWebSocket>();
         try
         {

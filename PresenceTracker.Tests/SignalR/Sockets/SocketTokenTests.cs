@@ -11,7 +11,7 @@ using PresenceTracker.Tests.Clients;
 namespace PresenceTracker.Tests.SignalR.Sockets;
 
 /// <summary>Supabase clients send the user's token on the open connection, and not with the request.</summary>
-public sealed class SocketTokenTests
+public sealed class SocketTokenTests : WebServerTest
 {
     private const string Track = """{"type":"presence","event":"track","payload":{}}""";
     private const string AuthenticationRequired = "Authentication is required to join a topic.";
@@ -150,6 +150,7 @@ public sealed class SocketTokenTests
     public async Task A_user_of_supabase_js_is_listed()
     {
         await ThirdPartyClients.InstalledAsync();
+        UsesSockets = true;
         await using var app = await StartAsync();
 
         var printed = await ConsoleProcess.ExecuteAsync(
@@ -163,8 +164,9 @@ public sealed class SocketTokenTests
         Assert.Contains("track: ok, list: alice", printed, StringComparison.Ordinal);
     }
 
-    private static Task<HubApp> StartAsync(IPresenceAuthorizer? authorizer = null, Action<IServiceCollection>? add = null) =>
+    private Task<HubApp> StartAsync(IPresenceAuthorizer? authorizer = null, Action<IServiceCollection>? add = null) =>
         HubApp.StartAsync(
+            url: ListenUrl,
             authorizer: authorizer,
             add: services =>
             {

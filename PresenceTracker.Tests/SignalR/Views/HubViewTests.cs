@@ -226,7 +226,7 @@ public sealed class HubViewTests : ViewTest
     [Fact]
     public async Task A_view_of_a_topic_whose_shard_is_down_is_rejected()
     {
-        await using var app = await HubApp.StartAsync("presence.shards = 2");
+        await using var app = await HubApp.StartInMemoryAsync("presence.shards = 2");
         await using var client = await SignalRClient.ConnectAsync(app);
         await app.BreakShardAsync(StableHash.ShardOf(Room, 2));
         await Expect.UntilAsync(() => !app.Tracker.IsReady, "the shard to stay down");

@@ -88,7 +88,7 @@ public sealed class ViewAccessTests : ViewTest
     [Fact]
     public async Task A_hub_that_overrides_Join_and_Watch_offers_only_the_equivalent_methods_that_it_also_overrides()
     {
-        await using var app = await HubApp.StartAsync(map: routes =>
+        await using var app = await HubApp.StartInMemoryAsync(map: routes =>
         {
             routes.MapHub<GuardedHub>("/guarded");
             routes.MapHub<GuardedHubWithViews>("/views");
@@ -166,7 +166,7 @@ public sealed class ViewAccessTests : ViewTest
     [Fact]
     public async Task A_hub_that_allows_extended_queries_must_allow_a_search_separately()
     {
-        await using var app = await HubApp.StartAsync(
+        await using var app = await HubApp.StartInMemoryAsync(
             configure: options => options.SortBy = "name",
             map: routes => routes.MapHub<SearchHub>("/search")
         );

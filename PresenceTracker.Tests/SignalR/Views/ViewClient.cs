@@ -35,7 +35,7 @@ internal sealed class HubViewClient(string user, HubConnection connection) : Vie
 
     public static async Task<HubViewClient> ConnectAsync(HubApp app, string user, bool usesMessagePack = false)
     {
-        var builder = new HubConnectionBuilder().WithUrl($"{app.Hub}?user={user}");
+        var builder = InMemoryServers.ConnectionBuilder().WithUrl($"{app.Hub}?user={user}");
         var client = new HubViewClient(user, (usesMessagePack ? builder.AddMessagePackProtocol() : builder).Build());
         client.Connection.On<string, object>("presence_view", (id, frame) => client[id].Add(JsonSerializer.SerializeToNode(frame)!));
         client.Connection.On<string, object>("presence_view_closed", (id, notice) =>

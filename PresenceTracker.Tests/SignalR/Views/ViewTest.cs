@@ -31,7 +31,7 @@ public abstract class ViewTest : WebServerTest
         Action<IServiceCollection>? add = null
     ) =>
         DisposeAfterTest(
-            await HubApp.StartAsync(
+            await HubApp.StartInMemoryAsync(
                 first: first,
                 add: services =>
                 {
