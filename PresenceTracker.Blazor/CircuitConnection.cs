@@ -83,8 +83,7 @@ internal sealed partial class CircuitConnection : IViewClient, IMessageSink
         return default;
     }
 
-    public ValueTask SendAsync(SharedMessage message) =>
-        SendAsync(message.Encoded(WireFormat.Hub, static (message, _) => FeedMessage.Message(message, id: 0)));
+    public ValueTask SendAsync(SharedMessage message) => SendAsync(message.EncodedWithId(FeedMessage.Message));
 
     public ValueTask ReportGapAsync(string topic)
     {

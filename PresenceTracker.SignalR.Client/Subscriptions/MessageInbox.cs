@@ -7,29 +7,31 @@ namespace PresenceTracker.SignalR.Client.Subscriptions;
 /// overlap, the new one's messages are held until the previous one has delivered all that came before them.
 /// </summary>
 /// <param name="missed">Reports a gap in a topic or, with null, in all topics.</param>
-internal sealed class MessageInbox(Action<string, JsonElement> deliver, Action<string?> missed)
+internal sealed class MessageInbox(Func<TimeSpan> now, Action<string, JsonElement> deliver, Action<string?> missed)
 {
     private const int HeldMax = 2_000;
 
     // More than can be held, so that the ID of every held duplicate is still known when it is released.
     private const int RecentIdsMax = 2 * HeldMax;
 
+    private readonly RecentContents _contents = new();
     private HashSet<string> _recentIds = [];
     private HashSet<string> _olderIds = [];
-    private (List<(string Topic, JsonElement Message)> Held, HashSet<string> Gaps)? _overlap;
+    private (List<(string Topic, JsonElement Message)> Held, HashSet<string> Gaps, TimeSpan Since)? _overlap;
 
-    public void BeginOverlap() => _overlap = ([], []);
+    public void BeginConnection()
+    {
+        if (_overlap is null)
+            _contents.ExpectRepeats(since: now(), now());
+    }
+
+    public void BeginOverlap() => _overlap = ([], [], now());
 
     public void Receive(string topic, JsonElement message)
     {
         if (_overlap is not { } overlap)
         {
             DeliverOnce(topic, message);
-        }
-        else if (IdOf(message) is null)
-        {
-            // The previous connection may or may not deliver it too.
-            overlap.Gaps.Add(topic);
         }
         else
         {
@@ -41,8 +43,8 @@ internal sealed class MessageInbox(Action<string, JsonElement> deliver, Action<s
 
     public void ReceiveFromPrevious(string topic, JsonElement message)
     {
-        if (_overlap is not null)
-            DeliverOnce(topic, message);
+        if (_overlap is { } overlap)
+            DeliverOnce(topic, message, overlap.Gaps);
     }
 
     public void OnGapInPrevious(string topic) => _overlap?.Gaps.Add(topic);
@@ -54,8 +56,9 @@ internal sealed class MessageInbox(Action<string, JsonElement> deliver, Action<s
             return;
 
         _overlap = null;
+        _contents.ExpectRepeats(overlap.Since, now());
         foreach (var (topic, message) in overlap.Held)
-            DeliverOnce(topic, message);
+            DeliverOnce(topic, message, overlap.Gaps);
         foreach (var topic in overlap.Gaps)
             missed(topic);
         if (!isFlushed)
@@ -64,14 +67,23 @@ internal sealed class MessageInbox(Action<string, JsonElement> deliver, Action<s
 
     private static string? IdOf(JsonElement message) => message.TryGetProperty("id", out var id) ? id.GetString() : null;
 
-    // A duplicate is also possible after an ordinary reconnect, if the message reaches the new node late.
-    private void DeliverOnce(string topic, JsonElement message)
+    /// <summary>A duplicate is also possible after an ordinary reconnect, if the message reaches the new node late.</summary>
+    /// <param name="gaps">Collects the gaps that are reported later.</param>
+    private void DeliverOnce(string topic, JsonElement message, HashSet<string>? gaps = null)
     {
-        if (IdOf(message) is { } id && (_olderIds.Contains(id) || !_recentIds.Add(id)))
+        var id = IdOf(message);
+        if (id is not null && (_olderIds.Contains(id) || !_recentIds.Add(id)))
             return;
 
         if (_recentIds.Count == RecentIdsMax)
             (_olderIds, _recentIds) = (_recentIds, []);
-        deliver(topic, message);
+
+        // A message that is skipped for its content may have been a new one.
+        if (_contents.TryAdd(topic, message, hasId: id is not null, now()))
+            deliver(topic, message);
+        else if (gaps is not null)
+            gaps.Add(topic);
+        else
+            missed(topic);
     }
 }

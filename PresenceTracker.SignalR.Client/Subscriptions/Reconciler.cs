@@ -19,7 +19,11 @@ internal sealed class Reconciler
     {
         (Loop, Json) = (loop, json);
         Connector = new Connector(loop, transport, identity);
-        Inbox = new MessageInbox((topic, message) => _topics.GetValueOrDefault(topic)?.OnMessage(message), OnMessagesMissed);
+        Inbox = new MessageInbox(
+            () => loop.Now,
+            (topic, message) => _topics.GetValueOrDefault(topic)?.OnMessage(message),
+            OnMessagesMissed
+        );
         Mover = new Mover(this);
         Tokens = new TokenRenewal(loop, Connector, transport);
         Keys = new KeysSubscription(this);
@@ -29,6 +33,7 @@ internal sealed class Reconciler
 
         loop.Changed += Reconcile;
         Connector.SessionEnded += Reset;
+        Connector.SessionStarted += Inbox.BeginConnection;
         Connector.SessionStarted += RetryNow;
         Connector.StoppedByServer += EndRooms;
         Tokens.Renewed += RetryNow;

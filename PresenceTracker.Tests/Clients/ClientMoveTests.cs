@@ -52,6 +52,43 @@ public sealed class ClientMoveTests
             );
 
     [Fact]
+    public void Messages_without_an_ID_are_delivered_once_and_in_order_in_a_move() =>
+        Gen.Int.ForAll(
+            seed =>
+            {
+                var user = new User(new(seed) { HasMessageIds = false });
+                _ = user.Server.AskToMoveAsync(rejectedAttempts: 0);
+                user.Tick(count: 100, each: _ => { });
+
+                Assert.Equal(Enumerable.Range(0, 100), user.Received("tick"));
+            },
+            iter: 30
+        );
+
+    [Theory]
+    [InlineData(true, true, 0, 2)]
+    [InlineData(true, false, 0, 1)]
+    [InlineData(false, true, 0, 1)]
+    [InlineData(false, false, 0, 1)]
+    [InlineData(false, false, 11, 2)]
+    public void Equal_content_just_after_a_reconnect_is_a_duplicate_unless_both_have_IDs(bool hadId, bool hasId, int seconds, int count)
+    {
+        var user = new User(new() { HasMessageIds = hadId });
+        user.Server.Publish("lobby", 1);
+        user.Server.Time.Advance(seconds: 1);
+        user.Server.DropConnection();
+        user.Server.Time.Advance(seconds: 3 + seconds);
+        user.Events.Clear();
+
+        user.Server.HasMessageIds = hasId;
+        user.Server.Publish("lobby", 1);
+        user.Server.Time.Advance(seconds: 1);
+
+        Assert.Equal(count, user.Received("tick").Count);
+        Assert.Equal(count == 1 ? ["missed"] : [], user.Events);
+    }
+
+    [Fact]
     public void Attempts_share_an_ID_and_the_place_of_the_login_until_it_is_replaced()
     {
         var user = new User(new());

@@ -11,6 +11,7 @@ export interface InboxObserver {
 export declare class MessageInbox {
     #private;
     constructor(observer: InboxObserver);
+    beginConnection(): void;
     beginOverlap(): void;
     receive(topic: string, message: TopicMessage): void;
     receiveFromPrevious(topic: string, message: TopicMessage): void;

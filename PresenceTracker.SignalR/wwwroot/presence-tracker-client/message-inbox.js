@@ -1,3 +1,4 @@
+import { RecentContents } from "./recent-contents.js";
 const HELD_MAX = 2000;
 // More than can be held, so that the ID of every held duplicate is still known when it is released.
 const RECENT_IDS_MAX = 2 * HELD_MAX;
@@ -7,22 +8,24 @@ const RECENT_IDS_MAX = 2 * HELD_MAX;
  */
 export class MessageInbox {
     #observer;
+    #contents = new RecentContents();
     #recentIds = new Set();
     #olderIds = new Set();
     #overlap;
     constructor(observer) {
         this.#observer = observer;
     }
+    beginConnection() {
+        if (!this.#overlap) {
+            this.#contents.expectRepeats(performance.now());
+        }
+    }
     beginOverlap() {
-        this.#overlap = { held: [], gaps: new Set() };
+        this.#overlap = { held: [], gaps: new Set(), since: performance.now() };
     }
     receive(topic, message) {
         if (!this.#overlap) {
             this.#deliverOnce(topic, message);
-        }
-        else if (message.id === undefined) {
-            // The previous connection may or may not deliver it too.
-            this.#overlap.gaps.add(topic);
         }
         else if (this.#overlap.held.push([topic, message]) === HELD_MAX) {
             this.endOverlap({ isFlushed: false });
@@ -30,7 +33,7 @@ export class MessageInbox {
     }
     receiveFromPrevious(topic, message) {
         if (this.#overlap) {
-            this.#deliverOnce(topic, message);
+            this.#deliverOnce(topic, message, this.#overlap.gaps);
         }
     }
     previousHasGap(topic) {
@@ -39,14 +42,18 @@ export class MessageInbox {
     /** @param isFlushed Whether the previous connection has delivered everything that was sent before the new one listened. */
     endOverlap({ isFlushed }) {
         if (this.#overlap) {
-            const { held, gaps } = this.#overlap;
+            const { held, gaps, since } = this.#overlap;
             this.#overlap = undefined;
-            held.forEach(([topic, message]) => this.#deliverOnce(topic, message));
+            this.#contents.expectRepeats(since);
+            held.forEach(([topic, message]) => this.#deliverOnce(topic, message, gaps));
             (isFlushed ? [...gaps] : [undefined]).forEach(topic => this.#observer.missed(topic));
         }
     }
-    /** A duplicate is also possible after an ordinary reconnect, if the message reaches the new node late. */
-    #deliverOnce(topic, message) {
+    /**
+     * A duplicate is also possible after an ordinary reconnect, if the message reaches the new node late.
+     * @param gaps Collects the gaps that are reported later.
+     */
+    #deliverOnce(topic, message, gaps) {
         const { id } = message;
         if (id !== undefined) {
             if (this.#recentIds.has(id) || this.#olderIds.has(id)) {
@@ -56,6 +63,15 @@ export class MessageInbox {
                 [this.#olderIds, this.#recentIds] = [this.#recentIds, new Set()];
             }
         }
-        this.#observer.deliver(topic, message);
+        // A message that is skipped for its content may have been a new one.
+        if (this.#contents.tryAdd(topic, message)) {
+            this.#observer.deliver(topic, message);
+        }
+        else if (gaps) {
+            gaps.add(topic);
+        }
+        else {
+            this.#observer.missed(topic);
+        }
     }
 }

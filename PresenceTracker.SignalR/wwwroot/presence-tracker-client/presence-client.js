@@ -183,6 +183,7 @@ export class PresenceClient extends Unproxied {
     #sessionStarted(session) {
         this.#hasConnected = true;
         this.#tokens.sessionStarted(session);
+        this.topics.inbox.beginConnection();
         this.reconciler.run();
         this.#publish(undefined);
         if (!session.ended.aborted && !this.reconciler.isRestoring) {

@@ -7,6 +7,7 @@ namespace PresenceTracker.Tests.Clients.Model;
 internal sealed class SimulatedServer(int seed = 1) : ModelServer
 {
     private readonly List<Entry> _presences = [];
+    private int _lastMessageId;
 
     public VirtualScheduler Time { get; } = new();
 
@@ -14,6 +15,9 @@ internal sealed class SimulatedServer(int seed = 1) : ModelServer
 
     /// <summary>Whether it behaves like 0.3, which has no views, and can neither renew tokens nor reject single keys.</summary>
     public bool IsLegacy { get; set; }
+
+    /// <summary>Whether published messages have an ID. Those of a node before 0.5 have none.</summary>
+    public bool HasMessageIds { get; set; } = true;
 
     public int TopicsMax { get; init; } = 100;
 
@@ -62,7 +66,7 @@ internal sealed class SimulatedServer(int seed = 1) : ModelServer
         {
             name = "tick",
             payload = number,
-            id = IsLegacy ? null : $"{number}",
+            id = IsLegacy || !HasMessageIds ? null : $"{++_lastMessageId}",
         };
         Connections.ForEach(connection => connection.Offer(topic, message));
     }

@@ -1,3 +1,4 @@
+import { RecentContents } from "./recent-contents.js";
 import type { TopicMessage } from "./types.js";
 
 const HELD_MAX = 2000;
@@ -18,24 +19,28 @@ export interface InboxObserver {
  */
 export class MessageInbox {
   readonly #observer: InboxObserver;
+  readonly #contents = new RecentContents();
   #recentIds = new Set<string>();
   #olderIds = new Set<string>();
-  #overlap: { held: [string, TopicMessage][]; gaps: Set<string> } | undefined;
+  #overlap: { held: [string, TopicMessage][]; gaps: Set<string>; since: number } | undefined;
 
   constructor(observer: InboxObserver) {
     this.#observer = observer;
   }
 
+  beginConnection(): void {
+    if (!this.#overlap) {
+      this.#contents.expectRepeats(performance.now());
+    }
+  }
+
   beginOverlap(): void {
-    this.#overlap = { held: [], gaps: new Set() };
+    this.#overlap = { held: [], gaps: new Set(), since: performance.now() };
   }
 
   receive(topic: string, message: TopicMessage): void {
     if (!this.#overlap) {
       this.#deliverOnce(topic, message);
-    } else if (message.id === undefined) {
-      // The previous connection may or may not deliver it too.
-      this.#overlap.gaps.add(topic);
     } else if (this.#overlap.held.push([topic, message]) === HELD_MAX) {
       this.endOverlap({ isFlushed: false });
     }
@@ -43,7 +48,7 @@ export class MessageInbox {
 
   receiveFromPrevious(topic: string, message: TopicMessage): void {
     if (this.#overlap) {
-      this.#deliverOnce(topic, message);
+      this.#deliverOnce(topic, message, this.#overlap.gaps);
     }
   }
 
@@ -54,15 +59,19 @@ export class MessageInbox {
   /** @param isFlushed Whether the previous connection has delivered everything that was sent before the new one listened. */
   endOverlap({ isFlushed }: { isFlushed: boolean }): void {
     if (this.#overlap) {
-      const { held, gaps } = this.#overlap;
+      const { held, gaps, since } = this.#overlap;
       this.#overlap = undefined;
-      held.forEach(([topic, message]) => this.#deliverOnce(topic, message));
+      this.#contents.expectRepeats(since);
+      held.forEach(([topic, message]) => this.#deliverOnce(topic, message, gaps));
       (isFlushed ? [...gaps] : [undefined]).forEach(topic => this.#observer.missed(topic));
     }
   }
 
-  /** A duplicate is also possible after an ordinary reconnect, if the message reaches the new node late. */
-  #deliverOnce(topic: string, message: TopicMessage): void {
+  /**
+   * A duplicate is also possible after an ordinary reconnect, if the message reaches the new node late.
+   * @param gaps Collects the gaps that are reported later.
+   */
+  #deliverOnce(topic: string, message: TopicMessage, gaps?: Set<string>): void {
     const { id } = message;
     if (id !== undefined) {
       if (this.#recentIds.has(id) || this.#olderIds.has(id)) {
@@ -74,6 +83,13 @@ export class MessageInbox {
       }
     }
 
-    this.#observer.deliver(topic, message);
+    // A message that is skipped for its content may have been a new one.
+    if (this.#contents.tryAdd(topic, message)) {
+      this.#observer.deliver(topic, message);
+    } else if (gaps) {
+      gaps.add(topic);
+    } else {
+      this.#observer.missed(topic);
+    }
   }
 }

@@ -232,6 +232,7 @@ export class PresenceClient extends Unproxied {
   #sessionStarted(session: Session): void {
     this.#hasConnected = true;
     this.#tokens.sessionStarted(session);
+    this.topics.inbox.beginConnection();
     this.reconciler.run();
     this.#publish(undefined);
     if (!session.ended.aborted && !this.reconciler.isRestoring) {

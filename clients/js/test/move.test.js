@@ -97,9 +97,34 @@ testAtEachMoment(
   (_, code) => assert.equal(code, "Forbidden"),
 );
 
-test("messages without an ID are not repeated in a move, and a gap is reported", async t => {
-  const { messages, missed } = await move(t, { hasIds: false });
-  assert.deepEqual([messages, missed], [[...new Set(messages)], ["room"]]);
+for (const lags of [[300, 0], [0, 300], [0, 3000]]) {
+  test(`messages without an ID are delivered once in a move, and a possible gap is reported: lags of ${lags}`, async t => {
+    const { messages, missed } = await move(t, { hasIds: false, lags });
+    assert.deepEqual([messages, [...new Set(missed)]], [NUMBERS, ["room"]]);
+  });
+}
+
+for (const [ids, pause, count] of [[["a", "b"], 0, 2], [["a"], 0, 1], [[undefined, "b"], 0, 1], [[], 0, 1], [[], 11_000, 2]]) {
+  test(`equal content just after a reconnect is a duplicate unless both have IDs: ${JSON.stringify({ ids, pause })}`, async t => {
+    const { join, wait, server } = setUp(t);
+    const { network, messages, room } = await join("ann");
+    server.publish("room", { name: "chat", payload: 1, id: ids[0] });
+    await wait(100);
+    network.drop();
+    await wait(2000 + pause);
+    const missed = record(room, "messagesMissed");
+    server.publish("room", { name: "chat", payload: 1, id: ids[1] });
+    await wait(100);
+    assert.deepEqual([messages.length, missed.length], [count, 2 - count]);
+  });
+}
+
+test("equal messages without an ID are all delivered on one connection", async t => {
+  const { join, wait, server } = setUp(t);
+  const { messages } = await join("ann");
+  [1, 1, 1].forEach(payload => server.publish("room", { name: "chat", payload }));
+  await wait(100);
+  assert.deepEqual(messages, [1, 1, 1]);
 });
 
 test("a message that reaches the next node late is not repeated after a reconnect", async t => {

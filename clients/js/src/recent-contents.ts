@@ -1,0 +1,58 @@
+import type { TopicMessage } from "./types.js";
+
+// Twice the time for which a node keeps messages for a silent peer.
+const REPEAT_WINDOW_MS = 10_000;
+const DELIVERED_MAX = 4000;
+
+/**
+ * Recognizes a repeat by its content, where an ID is missing. Nodes before 0.5 give none to the messages that they publish or pass on.
+ * Only a new connection can repeat a message, so contents are compared only for a short time after the connection has changed.
+ */
+export class RecentContents {
+  readonly #delivered: { key: number; at: number }[] = [];
+  #copies = new Map<number, number>();
+  #expectedUntil = 0;
+
+  /** @param since When the new connection opened, by `performance.now()`. */
+  expectRepeats(since: number): void {
+    this.#copies = new Map();
+    this.#expectedUntil = performance.now() + REPEAT_WINDOW_MS;
+    for (const { key } of this.#delivered.filter(({ at }) => at >= since - REPEAT_WINDOW_MS)) {
+      this.#copies.set(key, (this.#copies.get(key) ?? 0) + 1);
+    }
+  }
+
+  /** Returns false if an earlier connection may have delivered the message. Each earlier message rules out one at most. */
+  tryAdd(topic: string, { id, name, sender, payload }: TopicMessage): boolean {
+    const withoutId = 2 * hashOf(JSON.stringify([topic, name, sender, payload]));
+    const [withId, at] = [withoutId + 1, performance.now()];
+    if (at < this.#expectedUntil && (this.#takeCopy(withoutId) || (id === undefined && this.#takeCopy(withId)))) {
+      return false;
+    }
+
+    if (this.#delivered.push({ key: id === undefined ? withoutId : withId, at }) > DELIVERED_MAX) {
+      this.#delivered.shift();
+    }
+
+    return true;
+  }
+
+  #takeCopy(key: number): boolean {
+    const copies = this.#copies.get(key);
+    if (copies) {
+      this.#copies.set(key, copies - 1);
+    }
+
+    return Boolean(copies);
+  }
+}
+
+// FNV-1a.
+function hashOf(text: string): number {
+  let hash = 0x811c9dc5;
+  for (let index = 0; index < text.length; index++) {
+    hash = Math.imul(hash ^ text.charCodeAt(index), 0x01000193);
+  }
+
+  return hash;
+}
