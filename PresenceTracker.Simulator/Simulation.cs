@@ -68,6 +68,7 @@ internal sealed class Simulation
                 deadline,
                 new BanChecker(deadline),
                 new LastSeenChecker(deadline),
+                new HandoverChecker(),
                 new StoreChecker(),
                 new MemoryChecker(),
                 new MembershipChecker(),
@@ -147,7 +148,7 @@ internal sealed class Simulation
         {
             // A node that is still stopping has yet to be replaced.
             _cluster.Faults.StartMissing();
-            var isStopping = _cluster.Running.Any(node => node.Reporter is { IsStopping: true });
+            var isStopping = _cluster.Running.Any(node => node.IsLeaving || node.Reporter is { IsStopping: true });
             Advance(PollInterval, PollInterval);
             missing = isStopping ? "a node is still stopping" : Convergence.Missing(_cluster);
             if (missing is null)

@@ -18,6 +18,7 @@ internal sealed record SwarmOptions
     private const ulong FewFaultsEvery = 10;
     private const ulong InvisibleEvery = 3;
     private const ulong SlowLinksEvery = 4;
+    private const ulong RollingRestartEvery = 20;
 
     public required ulong Seed { get; init; }
 
@@ -90,6 +91,9 @@ internal sealed record SwarmOptions
     public bool HasTrueWallClocks =>
         ClockSkews.IsEmpty && !Faults.Any(kind => kind is FaultKind.ClockSetBack or FaultKind.ClockSetForward or FaultKind.ClockStep);
 
+    /// <summary>Whether the run is a deployment without failures, in which nothing may be lost.</summary>
+    public bool IsRollingRestart => Faults is [FaultKind.RollingRestart];
+
     public int Shards => Gossip.ShardCount;
 
     /// <summary>Returns the product's default options on a healthy LAN, without clients or faults. Every node is a seed.</summary>
@@ -126,6 +130,8 @@ internal sealed record SwarmOptions
         var prng = new Prng(seed).Fork();
         if (seed % FewFaultsEvery == 0)
             return ReportingDraws.WithClockSkews(DrawFewFaults(seed, prng));
+        if (seed % RollingRestartEvery == 3)
+            return DrawRollingRestart(seed, prng);
 
         var faults = DrawFaults(prng);
         if (seed % SlowLinksEvery == 2)
@@ -244,6 +250,23 @@ internal sealed record SwarmOptions
         };
     }
 
+    /// <summary>Has so many keys that most leave only once. A later leave would replace a last-seen time that was lost.</summary>
+    private static SwarmOptions DrawRollingRestart(ulong seed, Prng prng)
+    {
+        var options = Default(seed, nodes: prng.Between(2, 4), shards: 2);
+        return options with
+        {
+            Faults = [FaultKind.RollingRestart],
+            HasTables = true,
+            FaultPhaseDuration = TimeSpan.FromSeconds(20),
+            FaultGap = prng.Between(TimeSpan.FromMilliseconds(300), TimeSpan.FromSeconds(2)),
+            OperationsPerSecond = prng.Between(2.0, 6.0),
+            Topics = 4,
+            Keys = 1_000,
+            Membership = options.Membership with { RemovedAfter = TimeSpan.FromSeconds(30) },
+        };
+    }
+
     private static TopologyOptions DrawTopology(Prng prng) =>
         new()
         {
@@ -327,7 +350,7 @@ internal sealed record SwarmOptions
     private static ImmutableArray<FaultKind> DrawFaults(Prng prng)
     {
         // Slow links matter most together with another fault, so they are added separately.
-        var all = Array.FindAll(Enum.GetValues<FaultKind>(), kind => kind != FaultKind.SlowLink);
+        var all = Array.FindAll(Enum.GetValues<FaultKind>(), kind => kind is not (FaultKind.SlowLink or FaultKind.RollingRestart));
         if (prng.Chance(1 / 3.0))
         {
             return [prng.Pick(all)];

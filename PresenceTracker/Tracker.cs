@@ -272,15 +272,16 @@ public sealed partial class Tracker
     /// <see cref="LeaveReason.NodeLeft"/>. A presence that has a leave grace (time for its user to reconnect) is removed after that time,
     /// and any other is removed immediately.
     /// </summary>
-    /// <remarks>First waits up to 3 seconds for the other nodes to acknowledge the messages that this node has sent.</remarks>
+    /// <remarks>First waits up to 3 seconds for the other nodes to acknowledge this node's messages and last-seen times.</remarks>
     public async Task LeaveAsync(CancellationToken cancellationToken = default)
     {
         cancellationToken.ThrowIfCancellationRequested();
         if (!Interlocked.Exchange(ref _isLeaving, true) && !Stopped.IsCompleted)
         {
+            // The handlers go first, because the application can still publish messages while they run.
             var notified = Task.WhenAll(Leaving?.GetInvocationList().Cast<Func<Task>>().Select(handler => handler()) ?? []);
-            await _runtime.Messages.DrainAsync().ConfigureAwait(false);
             await notified.ConfigureAwait(false);
+            await Task.WhenAll(_runtime.Messages.DrainAsync(), _runtime.LastSeen.HandOverAsync(_supervisor)).ConfigureAwait(false);
             _supervisor.Tell(new MembershipInput.LeaveRequested(), ActorRefs.NoSender);
         }
 

@@ -27,5 +27,8 @@ public sealed record LastSeenOptions
     /// </summary>
     public TimeSpan TransferTimeout { get; init; } = TimeSpan.FromSeconds(5);
 
+    /// <summary>How long a stopping node waits for its neighbours to acknowledge its times. Default 2 s, which allows one retry.</summary>
+    public TimeSpan HandoverTimeout { get; init; } = TimeSpan.FromSeconds(2);
+
     public PageLimits Pages { get; init; } = new();
 }

@@ -9,7 +9,8 @@ namespace PresenceTracker.Protocol.LastSeen;
 /// <summary>
 /// Keeps the last sign of life of each key that has left, as a per-key maximum that merges between nodes. A node reports the leaves of its
 /// own presences, and infers those of a node that is gone or runs release 0.2. A slow or partitioned node sees all other leaves late, so a
-/// node shares the times that it observed for them only if the user's own node sends no report.
+/// node shares the times that it observed for them only if the user's own node sends no report. Before a node leaves, it reports
+/// the presences that it still has, and waits until its neighbors have its whole table.
 /// </summary>
 /// <remarks>Not thread-safe. Shards call <see cref="Record"/> and readers call <see cref="Find"/>, so callers need a lock.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -20,6 +21,9 @@ public sealed class LastSeenPart
 
     // A report and this node's own observation that are this close count as the same leave.
     private const long SameLeaveWithin = TimeSpan.TicksPerSecond;
+
+    // A stopping node reports its presences at most this long before it leaves.
+    private const long HandoverWithin = 5 * TimeSpan.TicksPerSecond;
 
     private readonly LastSeenOptions _options;
     private readonly ulong _process;
@@ -33,6 +37,10 @@ public sealed class LastSeenPart
     private bool _isFlushScheduled;
     private bool _isRotationScheduled;
     private bool _awaitsTransfer;
+    private bool _hasHandedOver;
+
+    // During the handover, the number of shards whose departures are missing.
+    private int? _awaitedShards;
 
     /// <param name="self">This node. Only its address and process id are used.</param>
     /// <param name="utcNow">Returns the wall clock in UTC ticks.</param>
@@ -139,13 +147,20 @@ public sealed class LastSeenPart
             {
                 var aliveAt = Math.Clamp(_silentNodes.SilentSince(presence.Node) ?? now, since, now);
                 var listedAt = Math.Clamp(now - presence.LeaveGrace.Ticks - _options.SilenceMax.Ticks, since, aliveAt);
-                Replace(key, listedAt, aliveAt, hasTimedOut: aliveAt < now, now);
+
+                // A node that has handed over its presences knew which connections were already lost.
+                var rank = _table[key].Rank;
+                if (reason != LeaveReason.NodeLeft || rank < since || Math.Abs(aliveAt - rank) > HandoverWithin)
+                    Replace(key, listedAt, aliveAt, hasTimedOut: aliveAt < now, now);
             }
             else if (!IsErasedTimeout(presence, reason, now))
             {
-                _unreported.Add(key, new SeenLeave(presence.Node, since, now));
+                var leave = new SeenLeave(presence.Node, since, now);
+                _unreported.Add(key, leave);
+                if (!_sync.IsLive(leave.Node))
+                    Share([(key, leave)], now);
                 if (_unreported.CurrentGenerationCount >= _options.KeysMin)
-                    Rotate(now);
+                    Share(_unreported.Rotate(), now);
             }
         }
 
@@ -179,7 +194,10 @@ public sealed class LastSeenPart
                 break;
             case RotationDue:
                 _isRotationScheduled = false;
-                Rotate(_utcNow());
+                Share(_unreported.Rotate(), _utcNow());
+                break;
+            case TableMessageReceived(_, TableMessage.LastSeenPage) when _hasHandedOver:
+                // These rows would be lost with this node. Without an acknowledgement, the sender passes them to its next neighbor.
                 break;
             case TableMessageReceived(var from, TableMessage.LastSeenPage(var page)) when _sync.Accept(from, page, context):
                 var now = _utcNow();
@@ -191,11 +209,21 @@ public sealed class LastSeenPart
                 if (!_sync.HasNeighborsTables)
                     context.Schedule(new TransferOverdue(), _options.TransferTimeout);
                 break;
-            case TransferOverdue:
+            case HandoverBegan(var shards):
+                BeginHandover(shards, context);
+                break;
+            case ShardDepartures(var leaves, var timedOut):
+                _awaitedShards--;
+                if (Record(leaves, timedOut))
+                    context.Schedule(new FlushDue(), _options.FlushInterval);
+                break;
+            case TransferOverdue or HandoverOverdue:
                 break;
             case MembershipEffect effect:
                 _silentNodes.Apply(effect, _utcNow());
                 _sync.Receive(effect, context);
+                if (effect is MembershipEffect.NodeDown or MembershipEffect.NodeRemoved)
+                    Share(_unreported.All.Where(seen => !_sync.IsLive(seen.Leave.Node)), _utcNow());
                 break;
             default:
                 _sync.Receive(message, context);
@@ -209,7 +237,28 @@ public sealed class LastSeenPart
             context.Execute(new LastSeenLoaded(IsComplete: message is not TransferOverdue));
         }
 
+        if (_awaitedShards is not null)
+            ContinueHandover(isOverdue: message is HandoverOverdue, context);
         ScheduleTimers(context);
+    }
+
+    private void BeginHandover(int shards, IPartContext context)
+    {
+        var request = new DeparturesRequested([.. _sync.LivePeers.Select(peer => peer.Incarnation.ProcessId)]);
+        _awaitedShards = request.Staying.IsEmpty ? 0 : shards;
+        for (var shard = 0; shard < _awaitedShards; shard++)
+            context.Tell(Part.Shard0 + shard, request);
+        context.Schedule(new HandoverOverdue(), _options.HandoverTimeout);
+    }
+
+    private void ContinueHandover(bool isOverdue, IPartContext context)
+    {
+        _sync.SendChanges(context);
+        if (!isOverdue && (_awaitedShards > 0 || !_sync.IsAcknowledged(_table.Rows.Version)))
+            return;
+
+        (_awaitedShards, _hasHandedOver) = (null, true);
+        context.Execute(new HandoverEnded());
     }
 
     // During an outage of the store, the backlog can hold departures that no longer fit into the table.
@@ -260,10 +309,10 @@ public sealed class LastSeenPart
         && erased.Rank <= now + SameLeaveWithin
         && erased.Rank >= now - presence.LeaveGrace.Ticks - _options.SilenceMax.Ticks;
 
-    /// <summary>Shares the times that this node observed for the oldest leaves that the users' own nodes have not reported.</summary>
-    private void Rotate(long now)
+    /// <summary>Shares the times that this node observed, unless the users' own nodes have reported these leaves.</summary>
+    private void Share(IEnumerable<(string Key, SeenLeave Leave)> leaves, long now)
     {
-        foreach (var (key, leave) in _unreported.Rotate())
+        foreach (var (key, leave) in leaves)
         {
             if (leave.At <= _table[key].LeftAt + SameLeaveWithin)
                 continue;
@@ -275,6 +324,8 @@ public sealed class LastSeenPart
     }
 
     private sealed record FlushDue;
+
+    private sealed record HandoverOverdue;
 
     private sealed record RotationDue;
 

@@ -13,6 +13,8 @@ internal sealed class UnreportedLeaves
 
     public bool IsEmpty => _young.Keys.Count + _old.Keys.Count == 0;
 
+    public IEnumerable<(string Key, SeenLeave Leave)> All => _old.All.Concat(_young.All);
+
     public void Add(string key, SeenLeave leave)
     {
         ref var entry = ref _young.Leaves.GetOrAddRef(key);
@@ -29,7 +31,7 @@ internal sealed class UnreportedLeaves
     {
         var expired = _old;
         (_old, _young) = (_young, new Generation());
-        return expired.Keys.Select(key => (key, expired.Leaves.GetOrAddRef(key)));
+        return expired.All;
     }
 
     private sealed class Generation
@@ -37,6 +39,8 @@ internal sealed class UnreportedLeaves
         public LookupTable<string, SeenLeave> Leaves { get; } = new();
 
         public List<string> Keys { get; } = [];
+
+        public IEnumerable<(string Key, SeenLeave Leave)> All => Keys.Select(key => (key, Leaves.GetOrAddRef(key)));
     }
 }
 

@@ -1,4 +1,5 @@
 using PresenceTracker.Protocol.Gossip;
+using PresenceTracker.Protocol.LastSeen;
 using PresenceTracker.Protocol.Membership;
 using PresenceTracker.Protocol.Replication;
 using PresenceTracker.Protocol.Topology;
@@ -37,6 +38,9 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
                 break;
             case ReplicationEffect.AnnounceEpoch(var epoch):
                 context.Tell(Part.Monitor, new MembershipInput.ShardEpochCompleted(epoch));
+                break;
+            case CoordinatorMessage.HandoverRequested:
+                context.Tell(Part.LastSeen, new HandoverBegan(_shards.Length));
                 break;
             case MembershipInput.LeaveRequested:
                 context.Tell(Part.Monitor, message);
@@ -157,6 +161,9 @@ public abstract record CoordinatorMessage
 
     /// <summary>A restarted shard asks for the list of live nodes.</summary>
     public sealed record LiveNodesRequested(int Shard) : CoordinatorMessage;
+
+    /// <summary>This node is about to leave. The last-seen part answers with <see cref="HandoverEnded"/>.</summary>
+    public sealed record HandoverRequested : CoordinatorMessage;
 
     /// <summary>This node has announced its graceful shutdown to every peer, and can stop.</summary>
     public sealed record LeaveSent : CoordinatorMessage;

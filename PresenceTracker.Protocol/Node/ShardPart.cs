@@ -1,4 +1,5 @@
 using PresenceTracker.Protocol.Gossip;
+using PresenceTracker.Protocol.LastSeen;
 using PresenceTracker.Protocol.Membership;
 using PresenceTracker.Protocol.Replication;
 
@@ -88,6 +89,9 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
             case ReplicationInput input:
                 Handle(input, context);
                 break;
+            case DeparturesRequested requested:
+                ReportDepartures(requested, context);
+                break;
             default:
                 throw InvariantViolationException.UnknownMessage(this, message);
         }
@@ -125,6 +129,12 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
 
     internal ShardRequest RequestOf(ReplicationEffect.Written written) => _requests.Get(written.Token);
 
+    private void ReportDepartures(DeparturesRequested requested, IPartContext context)
+    {
+        var now = context.Now;
+        context.Tell(Part.LastSeen, requested.Answer(published().Topics, id => Core!.SilenceOf(id, now)));
+    }
+
     private List<ShardRequest> TakeUnanswered()
     {
         var unanswered = _unanswered;
@@ -159,6 +169,9 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         {
             case ShardRequest request:
                 request.Fail(fault, context);
+                break;
+            case DeparturesRequested:
+                context.Tell(Part.LastSeen, new ShardDepartures([], []));
                 break;
             case GossipEffect.DeliverChanges { PushNumber: > 0 } push:
                 // Otherwise the sender would wait for the acknowledgement forever, and push nothing more.

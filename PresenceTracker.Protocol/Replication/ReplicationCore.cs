@@ -72,6 +72,9 @@ public sealed class ReplicationCore
     /// <summary>How much of a replica this core has. A simulator checks that nothing is missing.</summary>
     internal PullPosition? PositionOf(ReplicaId replica) => _set.PositionOf(replica);
 
+    /// <inheritdoc cref="SilentOwners.SilenceOf"/>
+    internal TimeSpan? SilenceOf(PresenceId id, MonotonicTime now) => _silentOwners.SilenceOf(id, now);
+
     /// <summary>Handles one input and appends its effects to <paramref name="effects"/>. The caller must execute them in order.</summary>
     /// <param name="now">Must not be earlier than in a previous call.</param>
     public void Handle(ReplicationInput input, MonotonicTime now, List<ReplicationEffect> effects)

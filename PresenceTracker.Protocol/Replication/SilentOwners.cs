@@ -15,6 +15,9 @@ internal sealed class SilentOwners
             _aliveAt[id] = aliveAt;
     }
 
+    /// <returns>Null if the owner is not known to be silent.</returns>
+    public TimeSpan? SilenceOf(PresenceId id, MonotonicTime now) => _aliveAt.TryGet(id, out var aliveAt) ? now - aliveAt : null;
+
     public void OnTracked(PresenceId id)
     {
         if (_aliveAt.Count > 0)

@@ -17,6 +17,12 @@ internal abstract class Checker
     /// <summary>The process is gone, for whatever reason.</summary>
     public virtual void Ended(SimulatedNode node) { }
 
+    /// <summary>The node begins a graceful leave.</summary>
+    public virtual void Leaving(SimulatedNode node) { }
+
+    /// <summary>A stopping node records last-seen times for presences that it still lists.</summary>
+    public virtual void HandingOver(SimulatedNode node, ImmutableArray<PresenceEvent> leaves) { }
+
     /// <summary>The node has completed a graceful leave, and is about to stop.</summary>
     public virtual void Left(SimulatedNode node) { }
 

@@ -62,6 +62,13 @@ internal sealed class LastSeenChecker(RecoveryDeadline deadline) : Checker
         }
     }
 
+    /// <summary>The stopping node lists these keys after any report so far, so it may give them a later time.</summary>
+    public override void HandingOver(SimulatedNode node, ImmutableArray<PresenceEvent> leaves)
+    {
+        foreach (var key in leaves.Select(leave => leave.Presence.Key).Where(_reported.ContainsKey))
+            _reported[key] = _reported[key] with { IsFinal = false };
+    }
+
     /// <summary>Leases still end after the last fault, so a time may be on its way. The nodes get a few seconds for each new one.</summary>
     public override void TimePassed(SimulatedCluster cluster)
     {

@@ -79,4 +79,7 @@ public enum FaultKind
 
     /// <summary>Links have so little bandwidth that messages queue up: those of one node, or those that a partition had blocked.</summary>
     SlowLink,
+
+    /// <summary>The nodes leave and restart in turn, each soon after the previous one is ready. Such a run has no other fault.</summary>
+    RollingRestart,
 }

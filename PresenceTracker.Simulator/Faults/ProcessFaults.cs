@@ -11,6 +11,7 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
     private static readonly TimeSpan SlownessMax = TimeSpan.FromSeconds(1);
 
     private readonly SortedSet<int> _permanentlyCrashed = [];
+    private int _restartedSlot;
 
     /// <returns>False if the kind is not a process fault, or cannot be applied now.</returns>
     public bool TryBegin(FaultKind kind)
@@ -63,7 +64,10 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
                 return true;
             case FaultKind.GracefulLeave:
                 Leave(node);
+                StartLater(node.Slot, kind);
                 return true;
+            case FaultKind.RollingRestart:
+                return TryAdvanceRollingRestart(running);
             case FaultKind.SharedAddress:
                 return TryShareAddress(node);
             default:
@@ -183,21 +187,29 @@ internal sealed class ProcessFaults(SimulatedCluster cluster, Prng prng, Func<bo
 
     private bool TryCrashShard(SimulatedNode node) => node.Shards.Count > 0 && prng.Pick(node.Shards).TryCrash(prng);
 
+    private bool TryAdvanceRollingRestart(List<SimulatedNode> running)
+    {
+        if (cluster.At(_restartedSlot).Count == 0)
+        {
+            Start(_restartedSlot, FaultKind.RollingRestart);
+            return true;
+        }
+
+        if (running.Count(node => node is { LastSeen.IsLoaded: true, IsLeaving: false }) < cluster.Options.Nodes)
+            return false;
+
+        _restartedSlot = (_restartedSlot + 1) % cluster.Options.Nodes;
+        Leave(cluster.At(_restartedSlot)[0]);
+        return true;
+    }
+
     private void Leave(SimulatedNode node)
     {
         cluster.Trace.Write(node, "is asked to leave");
         if (node.Reporter is { } reporter)
-            reporter.Stop(then: Request);
+            reporter.Stop(then: node.Leave);
         else
-            Request();
-        StartLater(node.Slot, FaultKind.GracefulLeave);
-
-        void Request()
-        {
-            node.Tell(Part.Coordinator, new MembershipInput.LeaveRequested());
-            if (node.Shards.Count > 0)
-                cluster.Workload.NodeLeaving(node);
-        }
+            node.Leave();
     }
 
     private bool TryShareAddress(SimulatedNode node)

@@ -99,6 +99,8 @@ internal sealed class SimulatedNode
 
     public bool IsPaused { get; private set; }
 
+    public bool IsLeaving { get; private set; }
+
     /// <summary>The effect with which the node reported that it had caught up; null until then.</summary>
     public GossipEffect.BecameSynced? Synced { get; set; }
 
@@ -187,6 +189,24 @@ internal sealed class SimulatedNode
         while (!IsPaused && IsAlive && TryTakeStalled(out var action))
         {
             action();
+        }
+    }
+
+    /// <summary>Leaves the cluster gracefully, as <c>Tracker.LeaveAsync</c> does.</summary>
+    public void Leave()
+    {
+        if (IsLeaving)
+            return;
+
+        IsLeaving = true;
+        Cluster.Check(checker => checker.Leaving(this));
+        LastSeen.HandOver(then: Announce);
+
+        void Announce()
+        {
+            Tell(Part.Coordinator, new MembershipInput.LeaveRequested());
+            if (Shards.Count > 0)
+                Cluster.Workload.NodeLeaving(this);
         }
     }
 

@@ -25,6 +25,10 @@ internal sealed class LastSeenActor(NodeRuntime runtime) : TableActor(runtime, P
 
             Runtime.LastSeen.Loaded.TrySetResult();
         }
+        else if (effect is HandoverEnded)
+        {
+            Runtime.LastSeen.HandedOver.TrySetResult();
+        }
         else
         {
             base.Execute(effect);

@@ -35,6 +35,8 @@ internal sealed class LastSeenTimes
     /// <summary>Completes when this node has the times that other nodes knew at its start, or has stopped waiting for them.</summary>
     public TaskCompletionSource Loaded { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    public TaskCompletionSource HandedOver { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
     public int KeyCount
     {
         get
@@ -153,6 +155,17 @@ internal sealed class LastSeenTimes
     {
         lock (_gate)
             return [.. _part.Shared];
+    }
+
+    /// <summary>Completes when the neighbors have all of this node's times, or when the time for that is over.</summary>
+    public async Task HandOverAsync(IActorRef supervisor)
+    {
+        supervisor.Tell(new CoordinatorMessage.HandoverRequested(), ActorRefs.NoSender);
+
+        // LastSeenPart has its own deadline, but the actor system's clock may be one that a test has stopped.
+        var timeout = _options.HandoverTimeout + _options.FlushInterval;
+        Task ended = Task.WhenAny(HandedOver.Task, _runtime.Stopped).WaitAsync(timeout, _runtime.SystemClock);
+        await ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public void Receive(object message, IPartContext context)

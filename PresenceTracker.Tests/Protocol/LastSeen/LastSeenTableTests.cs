@@ -114,6 +114,64 @@ public sealed class LastSeenTableTests
         AssertLastSeen(cluster.Nodes.Skip(1), crashedAt, toleranceSeconds: 3);
     }
 
+    [Theory]
+    [InlineData(2, 1)]
+    [InlineData(2, 3.02)]
+    [InlineData(3, 1)]
+    [InlineData(3, 2.99)]
+    [InlineData(3, 3.02)]
+    public void Time_survives_a_rolling_restart_that_begins_around_the_end_of_the_leave_grace(int nodes, double secondsAfterLoss)
+    {
+        var cluster = new TableCluster(nodes, seedNodes: nodes);
+        var annsNode = cluster.Nodes[0];
+        Write(cluster, annsNode, Track(annsNode) with { LeaveGrace = TimeSpan.FromSeconds(3) });
+        var lostAt = SimulatedTable.UtcNowOf(annsNode);
+        annsNode.Tell(Part.Shard0, new ShardRequest([new WriteOperation.Disconnect(Ann)]));
+        cluster.Pass(secondsAfterLoss);
+
+        for (var slot = 0; slot < nodes; slot++)
+            cluster.Restart(slot);
+        cluster.Pass(seconds: 40);
+
+        AssertLastSeen(cluster.Nodes, lostAt);
+    }
+
+    [Fact]
+    public void Peers_keep_the_time_that_a_stopping_node_reported_for_a_user_in_their_leave_grace()
+    {
+        var cluster = new TableCluster(nodes: 3);
+        var annsNode = cluster.Nodes[0];
+        Write(cluster, annsNode, Track(annsNode) with { LeaveGrace = TimeSpan.FromSeconds(20) });
+        var lostAt = SimulatedTable.UtcNowOf(annsNode);
+        Write(cluster, annsNode, new WriteOperation.Disconnect(Ann));
+        cluster.Pass(seconds: 15);
+
+        annsNode.Leave();
+        cluster.Pass(seconds: 70);
+
+        AssertLastSeen(cluster.Nodes.Skip(1), lostAt);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_only_node_that_knows_of_a_crashed_nodes_user_passes_their_time_on(bool hasLeftBefore)
+    {
+        var cluster = new TableCluster(nodes: 2, seedNodes: 2);
+        var annsNode = cluster.Nodes[0];
+        Write(cluster, annsNode, Track(annsNode) with { LeaveGrace = TimeSpan.FromSeconds(20) });
+        var crashedAt = SimulatedTable.UtcNowOf(annsNode);
+        if (hasLeftBefore)
+            annsNode.Tell(Part.Shard0, new ShardRequest([new WriteOperation.Untrack(Ann, RemovalCause.Untracked)]));
+        cluster.Pass(seconds: 0.05);
+
+        annsNode.End("crash");
+        cluster.Restart(slot: 0);
+        cluster.Restart(slot: 1);
+
+        AssertLastSeen(cluster.Nodes, crashedAt, toleranceSeconds: 1);
+    }
+
     [Fact]
     public async Task Times_survive_unchanged_when_the_only_old_node_stops_as_soon_as_the_new_one_is_ready()
     {

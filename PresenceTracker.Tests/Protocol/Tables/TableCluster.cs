@@ -9,9 +9,9 @@ internal sealed class TableCluster
 {
     private readonly SimulatedCluster _cluster;
 
-    public TableCluster(int nodes)
+    public TableCluster(int nodes, int seedNodes = 1)
     {
-        var options = SwarmOptions.Default(seed: 1, nodes, shards: 1) with { HasTables = true, SeedNodes = 1 };
+        var options = SwarmOptions.Default(seed: 1, nodes, shards: 1) with { HasTables = true, SeedNodes = seedNodes };
         _cluster = new SimulatedCluster(options, []);
         _cluster.Workload.Stop();
         Nodes = [.. Enumerable.Range(0, nodes).Select(_cluster.StartNode)];
@@ -32,5 +32,21 @@ internal sealed class TableCluster
         }
     }
 
+    /// <summary>Stops a node gracefully, and returns as soon as its replacement is ready.</summary>
+    public void Restart(int slot)
+    {
+        Nodes[slot].Leave();
+        PassUntil(() => !Nodes[slot].IsAlive);
+        Nodes[slot] = _cluster.StartNode(slot);
+        PassUntil(() => Nodes[slot].LastSeen.IsLoaded);
+    }
+
     public void Heal() => _cluster.Network.StopFaults();
+
+    private void PassUntil(Func<bool> isDone)
+    {
+        for (var step = 0; step < 3_000 && !isDone(); step++)
+            Pass(seconds: 0.01);
+        Assert.True(isDone());
+    }
 }
