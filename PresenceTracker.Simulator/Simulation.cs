@@ -65,6 +65,7 @@ internal sealed class Simulation
                 new ReturnChecker(),
                 new ContextChecker(),
                 new MessageChecker(),
+                new NoticeChecker(),
                 deadline,
                 new BanChecker(deadline),
                 new LastSeenChecker(deadline),

@@ -139,11 +139,13 @@ public sealed partial class Tracker
         }
     }
 
-    /// <inheritdoc cref="MessageBarrier.TryPassAsync"/>
-    internal Task<bool> TryFlushMessagesAsync() => _runtime.Messages.Barrier.TryPassAsync();
+    /// <summary>Waits until the messages in transit to and from this node have been delivered.</summary>
+    /// <returns>False if a peer is unreachable or did not reply in time.</returns>
+    internal async Task<bool> TryFlushMessagesAsync() =>
+        (await _runtime.Messages.TellAsync(answer => new DeliveryCommand.Barrier(answer)).ConfigureAwait(false)).IsEmpty;
 
-    /// <param name="handler">Called when another node's messages arrive again after a possible loss. Must not block or throw.</param>
-    internal void OnMessageGap(Action handler) => _runtime.Messages.GapEnded += handler;
+    /// <param name="handler">Gets the groups that may have missed messages of other nodes; null for all. Must not block or throw.</param>
+    internal void OnMessageGap(Action<IReadOnlySet<ulong>?> handler) => _runtime.Messages.MessagesMissed += handler;
 
     private async Task<MessageSubscription> ListenAsync(
         string topic,

@@ -24,6 +24,7 @@ internal sealed class LocalIncarnation
             TakesMessages = true,
             ReplicatesTables = true,
             StoresInvisible = true,
+            EndsStreams = true,
         };
     }
 

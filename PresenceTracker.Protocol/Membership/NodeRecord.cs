@@ -21,6 +21,9 @@ public sealed record NodeRecord(NodeId Node, ulong Refutation, ImmutableArray<Sh
     /// <summary>Whether the node stores and relays invisible presences. Nodes of release 0.3 and earlier drop them.</summary>
     public bool StoresInvisible { get; init; }
 
+    /// <summary>Whether the node marks its last frame of messages before it leaves. Nodes of release 0.5 and earlier do not.</summary>
+    public bool EndsStreams { get; init; }
+
     /// <summary>Returns the id under which the node's shard replicates its presences in its current epoch.</summary>
     public ReplicaId ReplicaOf(int shard) => new(Node, shard, EpochOf(shard).Epoch);
 

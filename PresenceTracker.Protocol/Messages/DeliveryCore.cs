@@ -3,7 +3,7 @@ namespace PresenceTracker.Protocol.Messages;
 /// <summary>
 /// Delivers messages to other nodes, at most once and in order per sender. No message is lost as long as neither node suspects the other
 /// and the link between them works. Each peer has its own queue and limit on bytes in flight, so a slow peer delays only the callers that
-/// send to it, and no other traffic on the connection.
+/// send to it, and no other traffic on the connection. A node that may have missed a message reports that to its readers.
 /// </summary>
 /// <remarks>
 /// Not thread-safe: one actor owns it. A message can be addressed to groups. Nodes report to each other which groups they have members of,
@@ -25,6 +25,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
     private readonly TokenSource _streams = new(lastStream);
     private readonly Queue<Inbox> _formerInboxes = [];
     private readonly OwnGroups _groups = new();
+    private readonly MessageBarrier _barrier = new(lastStream);
 
     // The same peers in address order, as an array, because each message iterates over all of them.
     private Peer[] _peers = [];
@@ -50,8 +51,11 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
     /// <summary>The peers that are not down, but do not respond to this node. The list is replaced, never modified.</summary>
     public IReadOnlyList<NodeId> BrokenLinks { get; private set; } = [];
 
-    /// <summary>How often a peer has resumed sending after it may have dropped messages for this node.</summary>
-    public long Gaps { get; private set; }
+    /// <summary>Whether a caller has sent a message to groups. A peer that this node meets afterwards may have missed it.</summary>
+    public bool HasPublished { get; private set; }
+
+    /// <summary>Whether a drain has completed, so that the core rejects all messages.</summary>
+    public bool HasDrained { get; private set; }
 
     private bool HasRoom => _backlogBytes <= options.BacklogBytesMax;
 
@@ -65,15 +69,21 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
         if (_searches.Count > 0)
             CompleteSearches(now, effects);
 
+        if (_barrier.IsWaiting)
+            _barrier.Advance(BarrierPeers(), now, effects);
+
         if (_drain is { } drain)
             CompleteDrainIfDone(drain.Number, isLate: now >= drain.Until, effects);
 
-        if (!_isTickScheduled && (_groups.IsWaiting || _searches.Count > 0 || _peers.Any(peer => peer.NeedsTick)))
+        if (!_isTickScheduled && (_groups.IsWaiting || _searches.Count > 0 || _barrier.IsWaiting || _peers.Any(NeedsTick)))
         {
             _isTickScheduled = true;
             effects.Add(new DeliveryEffect.ScheduleTick(options.TickInterval));
         }
     }
+
+    /// <summary>Whether the peer's last frame has yet to arrive, and still can.</summary>
+    internal bool AwaitsEndOf(NodeId node) => Find(node) is { Inbox.HasEnded: false, Queue.IsGone: false };
 
     private void Apply(DeliveryInput input, MonotonicTime now, List<DeliveryEffect> effects)
     {
@@ -97,6 +107,15 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
             case DeliveryInput.Drain(var number):
                 _drain = (number, now + options.DrainWaitMax);
                 Flush(now, effects);
+                break;
+            case DeliveryInput.Barrier(var number):
+                _barrier.Add(number, now + options.BarrierWaitMax);
+                break;
+            case DeliveryInput.BarrierReceived(var from, var round, IsReply: true):
+                _barrier.OnReply(from, round);
+                break;
+            case DeliveryInput.BarrierReceived(var from, var round, IsReply: false):
+                effects.Add(new DeliveryEffect.SendBarrier(from, round, IsReply: true));
                 break;
             case DeliveryInput.CheckLink(var node) when Find(node) is { Queue.HasFramesInFlight: false } peer:
                 peer.Queue.Add(_groups.EmptyUpdate);
@@ -122,8 +141,12 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
                 peer.Queue.Suspect(effects);
                 Pump(peer, now, effects);
                 break;
+            case DeliveryInput.PeerEnded(var node) when Find(node) is { } peer:
+                peer.Inbox.HasEnded = true;
+                OnGroupsKnown(peer, ulong.MaxValue, effects);
+                break;
             case DeliveryInput.PeerGone(var node, var mayReturn) when Find(node) is { } peer:
-                MarkGone(peer, effects);
+                OnPeerGone(peer, effects);
                 if (!mayReturn)
                     Forget(peer);
                 break;
@@ -160,6 +183,21 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
     private ulong AcknowledgedGroupsVersion() =>
         _peers.Where(peer => peer.Queue.IsResponsive).Select(peer => peer.GroupsVersion).DefaultIfEmpty(ulong.MaxValue).Min();
 
+    private bool KnowsGroups(Peer peer) => peer.GroupsVersion >= _groups.CompletedVersion;
+
+    private bool NeedsTick(Peer peer) => peer.Queue.HasFramesInFlight || peer.Inbox.OwesAck || (!peer.Queue.IsGone && !KnowsGroups(peer));
+
+    // If a join did not wait for this peer, the peer has withheld that group's messages until now.
+    private void OnGroupsKnown(Peer peer, ulong version, List<DeliveryEffect> effects)
+    {
+        if (_groups.CompletedBetween(peer.GroupsVersion, version) is { IsEmpty: false } late)
+            effects.Add(new DeliveryEffect.MessagesMissed(late));
+        peer.GroupsVersion = Math.Max(peer.GroupsVersion, version);
+    }
+
+    private List<BarrierPeer> BarrierPeers() =>
+        [.. _peers.Where(peer => !peer.Inbox.HasEnded).Select(peer => new BarrierPeer(peer.Node, peer.IsReachable, KnowsGroups(peer)))];
+
     private void CompleteSearches(MonotonicTime now, List<DeliveryEffect> effects)
     {
         var isKnown = _peers.All(peer => peer.Inbox.Groups.IsKnown || !peer.Queue.IsResponsive);
@@ -187,10 +225,11 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
         {
             if (peer.Queue.Unacknowledged is > 0 and var count)
                 effects.Add(new DeliveryEffect.Abandoned(peer.Node, count));
+            peer.Queue.End(effects);
             MarkGone(peer, effects);
         }
 
-        _drain = null;
+        (_drain, HasDrained) = (null, true);
         effects.Add(new DeliveryEffect.Accepted(number));
     }
 
@@ -206,23 +245,30 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
 
         if (_byAddress.TryGetValue(node.Address, out var former))
         {
-            MarkGone(former, effects);
+            OnPeerGone(former, effects);
             Forget(former);
         }
 
-        var inbox = _formerInboxes.FirstOrDefault(inbox => inbox.Peer == node) ?? NewInbox(node);
-        _byAddress[node.Address] = new Peer(node, new PeerQueue(node, options, _streams), inbox);
+        // A process can return from a long partition, also with a higher incarnation. It may then route by an old list of groups, whereas
+        // a new one sends everything until it has the list.
+        var earlier = _formerInboxes.LastOrDefault(inbox =>
+            inbox.Peer.Address == node.Address && inbox.Peer.Incarnation.ProcessId == node.Incarnation.ProcessId
+        );
+        var inbox = _formerInboxes.FirstOrDefault(inbox => inbox.Peer == node)
+            ?? new Inbox(node, options) { StreamCount = earlier?.StreamCount ?? 0 };
+        _byAddress[node.Address] = new Peer(node, new PeerQueue(node, options, _streams, hasGap: HasPublished), inbox)
+        {
+            GroupsVersion = earlier is null ? _groups.Version : 0,
+        };
         _peers = [.. _byAddress.Values];
         inbox.RequestIgnoredFrames(effects);
     }
 
-    // A process can return from a long partition with a higher incarnation.
-    private Inbox NewInbox(NodeId node)
+    private void OnPeerGone(Peer peer, List<DeliveryEffect> effects)
     {
-        var earlier = _formerInboxes.LastOrDefault(inbox =>
-            inbox.Peer.Address == node.Address && inbox.Peer.Incarnation.ProcessId == node.Incarnation.ProcessId
-        );
-        return new Inbox(node, options) { StreamCount = earlier?.StreamCount ?? 0 };
+        if (AwaitsEndOf(peer.Node))
+            effects.Add(new DeliveryEffect.MessagesMissed());
+        MarkGone(peer, effects);
     }
 
     // Keeps the inbox: the peer may still be alive and return, and then no message may be delivered twice.
@@ -244,12 +290,13 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
             { Groups: { } groups } => [.. _peers.Where(peer => peer.Inbox.Groups.HasAny(groups))],
             _ => _peers,
         };
-        if (peers.Any(peer => !peer.Queue.HasRoom))
+        if (HasDrained || peers.Any(peer => !peer.Queue.HasRoom))
         {
             effects.Add(new DeliveryEffect.Rejected(send.Number));
             return;
         }
 
+        HasPublished |= send.Groups is not null;
         if (send.To is { } gone && peers.Length == 0)
             effects.Add(new DeliveryEffect.ReportDropped(gone, 1));
 
@@ -306,10 +353,9 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
                 if (HasRoom)
                     _hadRoomAt = now;
 
-                var streams = peer.Inbox.StreamCount;
                 _backlogBytes += peer.Inbox.Receive(frame, effects);
-                if (streams > 0 && peer.Inbox.StreamCount > streams)
-                    Gaps++;
+                if (peer.Inbox.HasEnded)
+                    OnGroupsKnown(peer, ulong.MaxValue, effects);
                 if (peer.Inbox.IsAckDue && HasRoom)
                     peer.Inbox.Acknowledge(effects);
                 break;
@@ -317,8 +363,9 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
                 peer.Queue.Receive(received, now, effects);
                 Pump(peer, now, effects);
                 break;
-            case DeliveryMessage.GroupsKnown(var version):
-                peer.GroupsVersion = Math.Max(peer.GroupsVersion, version);
+            // A higher version is meant for an earlier process at this address.
+            case DeliveryMessage.GroupsKnown(var version) when version <= _groups.Version:
+                OnGroupsKnown(peer, version, effects);
                 break;
             case DeliveryMessage.Ask ask:
                 peer.Inbox.Answer(ask, HasRoom, effects);
@@ -345,7 +392,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
         foreach (var peer in _peers)
         {
             // The peer's acknowledgement may have been lost. An empty update makes the peer send it again.
-            if (_groups.IsWaiting && _groups.IsNewerThan(peer.GroupsVersion))
+            if (_groups.IsWaiting ? peer.GroupsVersion < _groups.Version : !KnowsGroups(peer) && !peer.Queue.HasFramesInFlight)
                 peer.Queue.Add(_groups.EmptyUpdate);
 
             // If the peer has been silent for too long, senders stop waiting for it.
@@ -370,7 +417,5 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
         public bool IsListedAsBroken { get; set; }
 
         public bool IsReachable => !Queue.IsGone && !Queue.IsLinkBroken;
-
-        public bool NeedsTick => Queue.HasFramesInFlight || Inbox.OwesAck;
     }
 }

@@ -21,7 +21,18 @@ public abstract record DeliveryEffect
     /// <summary>Answers the search with this number: these peers have members of the group.</summary>
     public sealed record Found(ulong Number, ImmutableArray<NodeId> Members) : DeliveryEffect;
 
-    /// <summary>The queue for a peer is full, so no peer gets the message with this number.</summary>
+    /// <summary>Encode this as a message, and pass it to <see cref="DeliveryInput.Send"/>, so that it follows earlier ones.</summary>
+    public sealed record SendBarrier(NodeId To, ulong Round, bool IsReply) : DeliveryEffect;
+
+    /// <summary>Answers the barrier with this number. Every other peer's earlier messages were delivered or reported as missed.</summary>
+    /// <param name="Unconfirmed">The peers that are unreachable, or did not reply in time.</param>
+    public sealed record BarrierEnded(ulong Number, ImmutableArray<NodeId> Unconfirmed) : DeliveryEffect;
+
+    /// <summary>Notify this node's readers that they may have missed messages.</summary>
+    /// <param name="Groups">The groups concerned; null for all.</param>
+    public sealed record MessagesMissed(ImmutableArray<ulong>? Groups = null) : DeliveryEffect;
+
+    /// <summary>No peer gets the message with this number, because the queue for one is full or this node has drained.</summary>
     public sealed record Rejected(ulong Number) : DeliveryEffect;
 
     /// <summary>

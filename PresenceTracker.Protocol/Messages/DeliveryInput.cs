@@ -15,6 +15,9 @@ public abstract record DeliveryInput
     /// <summary>The peer has refuted the suspicion.</summary>
     public sealed record PeerTrusted(NodeId Peer) : DeliveryInput;
 
+    /// <summary>A peer has left whose release does not mark its last frame. The core assumes that it has delivered everything.</summary>
+    public sealed record PeerEnded(NodeId Peer) : DeliveryInput;
+
     /// <summary>A peer is down or removed, or has taken a new incarnation.</summary>
     /// <param name="MayReturn">
     /// Whether the same process may come back. If not, the core keeps only the peer's stream position and groups.
@@ -59,9 +62,18 @@ public abstract record DeliveryInput
 
     /// <summary>
     /// This node is about to stop. The core answers with <see cref="DeliveryEffect.Accepted"/> and the same number once every responsive
-    /// peer has acknowledged its messages, or after <see cref="DeliveryOptions.DrainWaitMax"/>. It drops all messages after that.
+    /// peer has acknowledged its messages, or after <see cref="DeliveryOptions.DrainWaitMax"/>. It rejects all messages after that.
     /// </summary>
     public sealed record Drain(ulong Number) : DeliveryInput;
+
+    /// <summary>
+    /// Waits for the messages in transit to and from this node. The core answers with <see cref="DeliveryEffect.BarrierEnded"/> and the
+    /// same number.
+    /// </summary>
+    public sealed record Barrier(ulong Number) : DeliveryInput;
+
+    /// <summary>A delivered message was a peer's <see cref="DeliveryEffect.SendBarrier"/>.</summary>
+    public sealed record BarrierReceived(NodeId From, ulong Round, bool IsReply) : DeliveryInput;
 
     /// <summary>All messages of the batch are queued, so the core can send them together.</summary>
     public sealed record Flush : DeliveryInput;

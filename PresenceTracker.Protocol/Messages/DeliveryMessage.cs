@@ -13,7 +13,14 @@ public abstract record DeliveryMessage
     /// <summary>Messages, or parts of them, in their order.</summary>
     /// <param name="Stream">The stream number. It is above 0, and rises with each new stream of a process.</param>
     /// <param name="Sequence">The frame's number in the stream, starting at 1.</param>
-    public sealed record Frame(ulong Stream, ulong Sequence, ImmutableArray<MessagePart> Parts) : DeliveryMessage;
+    public sealed record Frame(ulong Stream, ulong Sequence, ImmutableArray<MessagePart> Parts) : DeliveryMessage
+    {
+        /// <summary>Whether the sender has dropped messages for the receiver, or has published some before it knew the receiver.</summary>
+        public bool FollowsGap { get; init; }
+
+        /// <summary>Whether the sender is stopping, and has no further message.</summary>
+        public bool IsLast { get; init; }
+    }
 
     /// <summary>
     /// Acknowledges all frames up to this number, and allows one more window of frames. A receiver that has no room repeats its previous

@@ -67,6 +67,9 @@ public sealed record DeliveryOptions
     /// </summary>
     public TimeSpan DrainWaitMax { get; init; } = TimeSpan.FromSeconds(3);
 
+    /// <summary>How long a caller waits for the peers at a barrier. Default 4 s, because a moving client waits for 5 s.</summary>
+    public TimeSpan BarrierWaitMax { get; init; } = TimeSpan.FromSeconds(4);
+
     /// <summary>
     /// How long a peer may stay silent before the core asks what it has received. Default 1 s: longer than any response takes when
     /// nothing is lost.

@@ -59,30 +59,37 @@ internal enum GroupUpdateKind : byte
 /// <summary>The groups of which this node has members, and the callers that wait until all peers know of a join.</summary>
 internal sealed class OwnGroups
 {
-    private readonly SortedSet<ulong> _groups = [];
+    private readonly SortedDictionary<ulong, ulong> _versionByGroup = [];
+    private readonly SortedSet<(ulong Version, ulong Group)> _joins = [];
     private readonly SortedDictionary<ulong, (ulong Version, MonotonicTime Until)> _waiting = [];
-    private ulong _version;
+
+    public ulong Version { get; private set; }
+
+    /// <summary>The version of the latest join whose caller no longer waits, and so expects the group's messages.</summary>
+    public ulong CompletedVersion { get; private set; }
 
     public bool IsWaiting => _waiting.Count > 0;
 
-    public GroupUpdate All => new(GroupUpdateKind.All, _version, _groups);
+    public GroupUpdate All => new(GroupUpdateKind.All, Version, _versionByGroup.Keys);
 
     /// <summary>An empty update, which makes the peer acknowledge the version.</summary>
-    public GroupUpdate EmptyUpdate => new(GroupUpdateKind.Joined, _version, []);
+    public GroupUpdate EmptyUpdate => new(GroupUpdateKind.Joined, Version, []);
 
     /// <param name="number">The number of the waiting caller.</param>
     /// <param name="until">When the caller stops waiting for a peer that does not answer.</param>
     public GroupUpdate Join(ulong number, ulong group, MonotonicTime until)
     {
-        _groups.Add(group);
-        _waiting.Add(number, (++_version, until));
-        return new GroupUpdate(GroupUpdateKind.Joined, _version, [group]);
+        _waiting.Add(number, (++Version, until));
+        if (_versionByGroup.TryAdd(group, Version))
+            _joins.Add((Version, group));
+        return new GroupUpdate(GroupUpdateKind.Joined, Version, [group]);
     }
 
     public GroupUpdate Leave(ulong group)
     {
-        _groups.Remove(group);
-        return new GroupUpdate(GroupUpdateKind.Left, ++_version, [group]);
+        if (_versionByGroup.Remove(group, out var version))
+            _joins.Remove((version, group));
+        return new GroupUpdate(GroupUpdateKind.Left, ++Version, [group]);
     }
 
     /// <param name="known">The version that all peers know.</param>
@@ -95,11 +102,17 @@ internal sealed class OwnGroups
                 return;
 
             _waiting.Remove(number);
+            CompletedVersion = version;
             effects.Add(new DeliveryEffect.Accepted(number));
         }
     }
 
-    public bool IsNewerThan(ulong known) => known < _version;
+    /// <summary>Returns the groups with a completed join whose version is above the first one, and at most the second.</summary>
+    public ImmutableArray<ulong> CompletedBetween(ulong after, ulong upTo)
+    {
+        var last = Math.Min(upTo, CompletedVersion);
+        return after < last ? [.. _joins.GetViewBetween((after + 1, 0), (last, ulong.MaxValue)).Select(join => join.Group)] : [];
+    }
 }
 
 /// <summary>

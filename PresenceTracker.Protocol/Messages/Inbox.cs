@@ -22,6 +22,9 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
     /// <summary>The number of streams that the peer's process has begun, also under earlier incarnations.</summary>
     public long StreamCount { get; set; }
 
+    /// <summary>Whether the peer is stopping, and all of its messages were delivered or reported as missed.</summary>
+    public bool HasEnded { get; set; }
+
     /// <summary>Whether the inbox owes the peer an acknowledgement.</summary>
     public bool OwesAck { get; private set; }
 
@@ -61,6 +64,11 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
         _sequence++;
         _hasRequestedResend = false;
         OwesAck = true;
+        HasEnded |= frame.IsLast;
+
+        // Nodes before 0.6 do not mark gaps, and only begin a new stream.
+        if (frame.FollowsGap || (frame.Sequence == 1 && StreamCount > 1))
+            effects.Add(new DeliveryEffect.MessagesMissed());
         return frame.Parts.Sum(part => Receive(part, effects));
     }
 

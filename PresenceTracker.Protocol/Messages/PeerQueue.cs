@@ -5,7 +5,8 @@ namespace PresenceTracker.Protocol.Messages;
 /// A stream is a numbered sequence of frames; a new one begins when the frames in flight are given up. All queues share this source of
 /// stream numbers, because a peer that returns with a higher incarnation may remember earlier streams.
 /// </param>
-internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSource streams)
+/// <param name="hasGap">Whether this node has published messages before it knew the peer.</param>
+internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSource streams, bool hasGap)
 {
     // The approximate memory overhead of a message, in addition to its content.
     private const int MessageOverheadBytes = 16;
@@ -29,6 +30,9 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
     private (ulong Stream, ulong Sequence) _drainAsked;
     private bool _isSendingGroupUpdate;
     private bool _isSuspected;
+
+    // Whether the next frame must tell the peer that it has missed messages.
+    private bool _hasGap = hasGap;
 
     public long QueuedBytes => _totalEnqueuedBytes - _totalDequeuedBytes;
 
@@ -54,6 +58,9 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
     /// </summary>
     public bool HasRoom => QueuedBytes < options.WaitingBytesMax;
 
+    // Empty frames take no room in the window, so they wait for the frames in flight.
+    private bool NeedsEmptyFrame => _hasGap && !IsGone && !HasFramesInFlight;
+
     private int CompletedInFlight => _inFlight.Sum(frame => frame.Parts.Count(part => part is { RestBytes: 0, IsGroupNews: false }));
 
     /// <returns>Whether the sender must wait. If so, <see cref="TakeAdmitted"/> returns the number later.</returns>
@@ -61,7 +68,7 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
     {
         if (IsGone || IsLinkBroken || (!IsResponsive && QueuedBytes > options.QueueBytesMax))
         {
-            effects.Add(new DeliveryEffect.ReportDropped(peer, 1));
+            ReportDropped(1, effects);
             return false;
         }
 
@@ -92,12 +99,13 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
     /// <summary>Sends frames while the window has room.</summary>
     public void Pump(MonotonicTime now, List<DeliveryEffect> effects)
     {
-        while (_queue.Count + _groupUpdates.Count > 0 && _inFlightBytes < options.WindowBytesMax)
+        while ((_queue.Count + _groupUpdates.Count > 0 || NeedsEmptyFrame) && _inFlightBytes < options.WindowBytesMax)
         {
             if (_inFlight.Count == 0)
                 _silentSince = now;
 
-            var frame = new DeliveryMessage.Frame(_stream, ++_sequence, TakeParts());
+            var frame = new DeliveryMessage.Frame(_stream, ++_sequence, TakeParts()) { FollowsGap = _hasGap };
+            _hasGap = false;
             _inFlight.Enqueue(frame);
             _inFlightBytes += SizeOf(frame);
             effects.Add(new DeliveryEffect.SendMessage(peer, frame));
@@ -175,6 +183,19 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
     }
 
     /// <summary>
+    /// Sends the last frame, unless messages are still queued. It needs no acknowledgement: a peer that does not receive it in order
+    /// reports missed messages when this node has left.
+    /// </summary>
+    public void End(List<DeliveryEffect> effects)
+    {
+        if (IsGone || _queue.Count > 0)
+            return;
+
+        var last = new DeliveryMessage.Frame(_stream, ++_sequence, []) { FollowsGap = _hasGap, IsLast = true };
+        effects.Add(new DeliveryEffect.SendMessage(peer, last));
+    }
+
+    /// <summary>
     /// Stops senders from waiting for the peer. Keeps the messages that fit into the queue, so they are not lost if the suspicion is wrong.
     /// </summary>
     public void Suspect(List<DeliveryEffect> effects)
@@ -207,6 +228,7 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
         }
 
         ReportDropped(lost, effects);
+        _hasGap |= _inFlight.Any(frame => frame.FollowsGap);
         LacksGroups = true;
         _groupUpdates.Clear();
         _inFlight.Clear();
@@ -296,7 +318,10 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
 
     private void ReportDropped(int count, List<DeliveryEffect> effects)
     {
-        if (count > 0)
-            effects.Add(new DeliveryEffect.ReportDropped(peer, count));
+        if (count == 0)
+            return;
+
+        _hasGap = true;
+        effects.Add(new DeliveryEffect.ReportDropped(peer, count));
     }
 }

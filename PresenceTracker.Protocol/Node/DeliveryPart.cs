@@ -10,8 +10,10 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
 {
     private readonly List<DeliveryEffect> _effects = [];
     private readonly SortedSet<NodeId> _reachable = [];
+    private readonly SortedSet<NodeId> _withoutLastFrame = [];
     private readonly LookupTable<NodeId, ulong> _leaving = new();
     private readonly TokenSource _tokens = new();
+    private readonly TimeSpan _lastFrameWait = options.SilenceMax;
     private bool _isFlushQueued;
 
     // Messages to a peer travel in numbered streams. This process may receive a peer's response to an earlier process at this address. Each
@@ -49,8 +51,8 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
             case MembershipEffect.NodeDown(var peer):
                 OnPeerGone(peer, mayReturn: true, context);
                 break;
-            case MembershipEffect.NodeRemoved(var peer, _):
-                RemoveAfterQueuedMessages(peer, context);
+            case MembershipEffect.NodeRemoved(var peer, var reason):
+                RemoveAfterLastMessages(peer, hasLeft: reason == LeaveReason.NodeLeft, context);
                 break;
             case RemovalDue(var peer, var token) when _leaving.TryGet(peer, out var awaited) && awaited == token:
                 OnPeerGone(peer, mayReturn: false, context);
@@ -85,6 +87,8 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
         if (!node.TakesMessages)
             return;
 
+        if (!node.EndsStreams)
+            _withoutLastFrame.Add(node.Node);
         _leaving.Remove(node.Node);
         Handle(new DeliveryInput.PeerUp(node.Node), context);
         if (_reachable.Add(node.Node))
@@ -92,17 +96,25 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
     }
 
     /// <summary>Removes the peer after the messages that are already in the mailbox, which may include its last ones.</summary>
-    private void RemoveAfterQueuedMessages(NodeId peer, IPartContext context)
+    private void RemoveAfterLastMessages(NodeId peer, bool hasLeft, IPartContext context)
     {
+        if (hasLeft && _withoutLastFrame.Contains(peer) && _reachable.Contains(peer))
+            Handle(new DeliveryInput.PeerEnded(peer), context);
         Handle(new DeliveryInput.PeerSuspected(peer), context);
         var removal = new RemovalDue(peer, _tokens.Next());
         _leaving[peer] = removal.Token;
-        context.Tell(Part.Delivery, removal);
+
+        // Gossip about a leave can overtake the peer's last frame.
+        if (hasLeft && Core.AwaitsEndOf(peer))
+            context.Schedule(removal, _lastFrameWait);
+        else
+            context.Tell(Part.Delivery, removal);
     }
 
     private void OnPeerGone(NodeId peer, bool mayReturn, IPartContext context)
     {
         _leaving.Remove(peer);
+        _withoutLastFrame.Remove(peer);
         Handle(new DeliveryInput.PeerGone(peer, mayReturn), context);
         if (_reachable.Remove(peer))
             context.Execute(new ReachabilityChanged(peer, IsReachable: false));

@@ -68,12 +68,12 @@ internal sealed partial class HubNodes : IDisposable
     public async Task DeliverAsync(Delivery delivery)
     {
         IEnumerable<string> groups = delivery.Audience == Audience.Groups ? delivery.Names : AllServersGroup;
-        await UnlessStoppedAsync(channel => channel.SendAsync(new BackplaneMessage { Delivery = delivery }.ToByteArray(), groups))
-            .ConfigureAwait(false);
+        var message = new BackplaneMessage { Delivery = delivery };
+        var isSent = await UnlessStoppedAsync(channel => channel.SendAsync(message.ToByteArray(), groups)).ConfigureAwait(false);
 
         // It does not throw, because hubs send from OnDisconnectedAsync during a shutdown.
         var tracker = _tracker.Value;
-        if (!tracker.Stopped.IsCompleted || tracker.Nodes.Count <= 1)
+        if ((isSent && !tracker.Stopped.IsCompleted) || tracker.Nodes.Count <= 1)
             return;
 
         _budget.Value.SentAfterStop();
@@ -128,14 +128,19 @@ internal sealed partial class HubNodes : IDisposable
             Background.Observe(nameof(HubNodes), open.Result.DisposeAsync().AsTask());
     }
 
-    private async Task UnlessStoppedAsync(Func<NodeChannel, Task> call)
+    /// <returns>False if the node no longer accepts the call.</returns>
+    private async Task<bool> UnlessStoppedAsync(Func<NodeChannel, Task> call)
     {
         try
         {
             var open = OpenAsync();
             await call(open.IsCompletedSuccessfully ? open.Result : await open.ConfigureAwait(false)).ConfigureAwait(false);
+            return true;
         }
-        catch (TrackerStoppedException) { }
+        catch (TrackerStoppedException)
+        {
+            return false;
+        }
     }
 
     private async Task<NodeChannel> OpenNowAsync()

@@ -22,7 +22,7 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget, PresenceH
     {
         await tracker.BansEnforced.ConfigureAwait(false);
         if (!_early.Release())
-            ReportPossibleGap();
+            ReportPossibleGap(groups: null);
     }
 
     /// <summary>Subscribes the node to the topic. The listener receives nothing until it is started, and must be ended.</summary>
@@ -50,12 +50,12 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget, PresenceH
         tracker.Background.Observe(nameof(MessageFeeds), feed.EndAsync());
     }
 
-    /// <summary>Notifies the listeners of all topics, because the node cannot know which messages it has missed.</summary>
-    public void ReportPossibleGap()
+    /// <param name="groups">The groups of the topics whose listeners to notify; null for all.</param>
+    public void ReportPossibleGap(IReadOnlySet<ulong>? groups)
     {
         Feed[] feeds;
         lock (_feeds)
-            feeds = [.. _feeds.Values];
+            feeds = [.. _feeds.Values.Where(feed => groups?.Contains(feed.Group) ?? true)];
         foreach (var feed in feeds)
         {
             foreach (var listener in feed.Listeners.All)
@@ -95,11 +95,13 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget, PresenceH
 
         public Feed(Tracker tracker, string topic, Action<Feed, TopicMessage, ulong> deliver)
         {
-            Topic = topic;
+            (Topic, Group) = (topic, LocalGroups.HashOf("", topic));
             _subscribing = tracker.HandlePublicationsAsync(topic, (message, id) => deliver(this, message, id));
         }
 
         public string Topic { get; }
+
+        public ulong Group { get; }
 
         public Task Ready => _subscribing;
 

@@ -10,8 +10,7 @@ internal sealed class MessageFlush(Outbox outbox) : OutboxSource(Overflow.Report
 
     public async Task RunAsync(Tracker tracker)
     {
-        if (!await tracker.TryFlushMessagesAsync().ConfigureAwait(false))
-            throw Unconfirmed.ToException();
+        var isConfirmed = await tracker.TryFlushMessagesAsync().ConfigureAwait(false);
 
         // An empty entry behind the queued messages. If the queue overflows meanwhile, the gap notices are queued behind the first one.
         for (var pass = 0; pass < 2 && outbox.AddPlaceholder(this) is { } marker; pass++)
@@ -19,6 +18,10 @@ internal sealed class MessageFlush(Outbox outbox) : OutboxSource(Overflow.Report
             await marker.Reached!.Task.ConfigureAwait(false);
             outbox.Fill(marker, payload: null);
         }
+
+        // The client closes the connection after an error too, so the messages of the other nodes go first.
+        if (!isConfirmed)
+            throw Unconfirmed.ToException();
     }
 
     public override ValueTask WriteAsync(SharedPayload payload) => default;

@@ -66,6 +66,17 @@ internal abstract class Checker
 
     public virtual void DeliverySent(SimulatedNode node, DeliveryMessage message) { }
 
+    /// <summary>A node's delivery part is about to handle an input or a membership change.</summary>
+    public virtual void DeliveryReceiving(SimulatedNode node, object message) { }
+
+    /// <summary>A node has accepted a caller's message to a group.</summary>
+    public virtual void MessageAccepted(SimulatedNode node, ulong group, int number) { }
+
+    /// <summary>A node notifies its readers that they may have missed messages.</summary>
+    public virtual void MessagesMissed(SimulatedNode node, DeliveryEffect.MessagesMissed notice) { }
+
+    public virtual void BarrierEnded(SimulatedNode node, DeliveryEffect.BarrierEnded barrier) { }
+
     /// <summary>An application message from another node has arrived.</summary>
     /// <param name="number">The sender's sequence number, starting at 1.</param>
     /// <param name="before">The number of the previous message received from that sender, or 0.</param>

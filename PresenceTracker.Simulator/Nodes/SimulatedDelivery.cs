@@ -9,6 +9,9 @@ namespace PresenceTracker.Simulator.Nodes;
 internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node, Part.Delivery)
 {
     private const int NumberBytes = 4;
+    private const int BarrierRequest = -1;
+    private const int BarrierReply = -2;
+    private const double BarrierShare = 0.5;
     private const double SlowShare = 0.05;
     private const int SlowBytesMax = 500;
 
@@ -20,10 +23,12 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
 
     private readonly DeliveryPart _part = new(node.Options.Delivery, node.StartedAs);
     private readonly SortedDictionary<ulong, ulong> _joining = [];
-    private readonly SortedSet<ulong> _groups = [];
+    private readonly SortedDictionary<ulong, ulong> _joinByGroup = [];
     private readonly SortedDictionary<ulong, int> _lastReceived = [];
     private readonly Prng _prng = new(node.Options.Seed ^ node.ProcessId ^ ReaderSalt);
     private ulong _lastRequest;
+    private ulong _lastRejected;
+    private (ulong Request, Action Then)? _drain;
     private int _handledBytes;
     private int _unreadBytes;
 
@@ -36,8 +41,16 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
     /// <summary>The size of the longest queue of messages that have yet to be sent to a peer.</summary>
     public long QueuedBytes => _part.Core.QueuedBytes;
 
+    public bool HasGroups => _joinByGroup.Count > 0;
+
+    // In a deployment, the load balancer sends clients only to ready nodes.
+    private bool HasCallers => !Node.Options.IsRollingRestart || Node.LastSeen.IsLoaded;
+
     /// <summary>Whether this node has members of the group, and so receives every message to the group.</summary>
-    public bool IsIn(ulong group) => _groups.Contains(group);
+    public bool IsIn(ulong group) => _joinByGroup.ContainsKey(group);
+
+    /// <summary>Identifies the join through which this node is in the group; 0 if it is not.</summary>
+    public ulong JoinOf(ulong group) => _joinByGroup.GetValueOrDefault(group);
 
     /// <summary>The number of the last message that has come from that node.</summary>
     public int LastFrom(SimulatedNode sender) => _lastReceived.GetValueOrDefault(sender.ProcessId);
@@ -45,10 +58,10 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
     /// <summary>Toggles the membership: a caller joins the group as its only member on this node, or leaves it.</summary>
     public void ToggleGroup(ulong group)
     {
-        if (_joining.ContainsValue(group))
+        if (!HasCallers || _joining.ContainsValue(group))
             return;
 
-        if (_groups.Remove(group))
+        if (_joinByGroup.Remove(group))
         {
             Tell(Name, new DeliveryInput.Leave(group));
             return;
@@ -58,11 +71,23 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
         Tell(Name, new DeliveryInput.Join(_lastRequest, group));
     }
 
+    /// <summary>Sends a message. Some senders then pass a barrier, as a client does that moves to another node.</summary>
     public void Send(ulong group, int bytes)
     {
+        if (!HasCallers)
+            return;
+
         var content = new byte[NumberBytes + bytes];
         BinaryPrimitives.WriteInt32LittleEndian(content, ++LastSent);
         Tell(Name, new DeliveryInput.Send(++_lastRequest, content, To: null, [group]));
+        if (_prng.Chance(BarrierShare))
+            Tell(Name, new DeliveryInput.Barrier(++_lastRequest));
+    }
+
+    public void Drain(Action then)
+    {
+        _drain = (++_lastRequest, then);
+        Tell(Name, new DeliveryInput.Drain(_lastRequest));
     }
 
     /// <summary>Occasionally makes this node's reader slow down or stall for a few seconds.</summary>
@@ -82,6 +107,22 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
             case DeliveryEffect.SendMessage(var to, var message):
                 Node.Cluster.Check(checker => checker.DeliverySent(Node, message));
                 Node.Cluster.Network.Send(Node, to.Address, new DeliveryEnvelope(Node, _part.Self, message));
+                break;
+            case DeliveryEffect.SendBarrier barrier:
+                Tell(Name, new DeliveryInput.Send(++_lastRequest, Encode(barrier), barrier.To));
+                break;
+            case DeliveryEffect.Deliver(var from, var content) when DecodeBarrier(from, content.Span) is { } received:
+                Tell(Name, received);
+                _handledBytes += content.Length;
+                break;
+            case DeliveryEffect.MessagesMissed missed:
+                Node.Cluster.Trace.Write(Node, "may have missed messages");
+                Node.Cluster.Coverage.Add(missed.Groups is null ? "notice for all groups" : "notice for late joins");
+                Node.Cluster.Check(checker => checker.MessagesMissed(Node, missed));
+                break;
+            case DeliveryEffect.BarrierEnded ended:
+                Node.Cluster.Coverage.Add(ended.Unconfirmed.IsEmpty ? "barrier passed" : "barrier failed");
+                Node.Cluster.Check(checker => checker.BarrierEnded(Node, ended));
                 break;
             case DeliveryEffect.Deliver(var from, var content):
                 var (number, before) = (
@@ -103,7 +144,13 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
                 break;
             case DeliveryEffect.Accepted(var request):
                 if (_joining.Remove(request, out var group))
-                    _groups.Add(group);
+                    _joinByGroup[group] = request;
+                if (_drain is { } drain && drain.Request == request)
+                    drain.Then();
+                break;
+            case DeliveryEffect.Rejected(var request):
+                _lastRejected = request;
+                Node.Cluster.Coverage.Add("delivery: Rejected");
                 break;
             case DeliveryEffect.ReportViolation(var violation, _):
                 Node.Cluster.Coverage.Add($"violation {violation}");
@@ -111,7 +158,7 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
             case DeliveryEffect.ReportDropped(_, var count):
                 Node.Cluster.Coverage.Add("messages dropped", count);
                 break;
-            case DeliveryEffect.Rejected or DeliveryEffect.Interrupted or DeliveryEffect.LinkChanged or ReachabilityChanged:
+            case DeliveryEffect.Abandoned or DeliveryEffect.Interrupted or DeliveryEffect.LinkChanged or ReachabilityChanged:
                 Node.Cluster.Coverage.Add($"delivery: {effect.GetType().Name}");
                 break;
             default:
@@ -122,12 +169,28 @@ internal sealed class SimulatedDelivery(SimulatedNode node) : SimulatedPart(node
 
     protected override void Receive(object message)
     {
+        Node.Cluster.Check(checker => checker.DeliveryReceiving(Node, message));
         _part.Receive(
             message is DeliveryEnvelope envelope ? new DeliveryInput.MessageReceived(envelope.Sender, envelope.Message) : message,
             this
         );
+        if (message is DeliveryInput.Send { Groups: [var group] } send && send.Number != _lastRejected)
+            Node.Cluster.Check(checker => checker.MessageAccepted(Node, group, BinaryPrimitives.ReadInt32LittleEndian(send.Content.Span)));
         ReportHandled();
     }
+
+    private static byte[] Encode(DeliveryEffect.SendBarrier barrier)
+    {
+        var content = new byte[NumberBytes + sizeof(ulong)];
+        BinaryPrimitives.WriteInt32LittleEndian(content, barrier.IsReply ? BarrierReply : BarrierRequest);
+        BinaryPrimitives.WriteUInt64LittleEndian(content.AsSpan(NumberBytes), barrier.Round);
+        return content;
+    }
+
+    private static DeliveryInput.BarrierReceived? DecodeBarrier(NodeId from, ReadOnlySpan<byte> content) =>
+        BinaryPrimitives.ReadInt32LittleEndian(content) is < 0 and var kind
+            ? new DeliveryInput.BarrierReceived(from, BinaryPrimitives.ReadUInt64LittleEndian(content[NumberBytes..]), kind == BarrierReply)
+            : null;
 
     private void ReadSlowly(TimeSpan remaining) => Node.Schedule(SlowStep, () =>
         {

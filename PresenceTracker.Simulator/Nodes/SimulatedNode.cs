@@ -200,10 +200,15 @@ internal sealed class SimulatedNode
 
         IsLeaving = true;
         Cluster.Check(checker => checker.Leaving(this));
+        var pending = 2;
+        Delivery.Drain(then: Announce);
         LastSeen.HandOver(then: Announce);
 
         void Announce()
         {
+            if (--pending > 0)
+                return;
+
             Tell(Part.Coordinator, new MembershipInput.LeaveRequested());
             if (Shards.Count > 0)
                 Cluster.Workload.NodeLeaving(this);

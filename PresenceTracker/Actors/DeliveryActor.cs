@@ -78,6 +78,9 @@ internal sealed class DeliveryActor : PartActor
             case DeliveryCommand.Find find:
                 Handle(new DeliveryInput.Find(RegisterCaller(find.Members), find.Group));
                 break;
+            case DeliveryCommand.Barrier barrier:
+                Handle(new DeliveryInput.Barrier(RegisterCaller(barrier.Unconfirmed)));
+                break;
             case DeliveryCommand.Drain drain:
                 AbandonHeldSends();
                 OpenGate();
@@ -150,17 +153,25 @@ internal sealed class DeliveryActor : PartActor
             case DeliveryEffect.Deliver(var from, var content):
                 Deliver(from, content);
                 break;
+            case DeliveryEffect.SendBarrier barrier:
+                // Bypasses the gate, so that a starting node does not delay the clients that move between other nodes.
+                Tell(Part.Delivery, new DeliveryInput.Send(RegisterCaller(null), BarrierCodec.Encode(barrier), barrier.To));
+                break;
             case DeliveryEffect.Accepted(var number):
-                if (_callers.Remove(number, out var accepted))
-                    accepted.TrySetResult([]);
+                Answer(number, []);
                 break;
             case DeliveryEffect.Found(var number, var members):
-                if (_callers.Remove(number, out var asker))
-                    asker.TrySetResult(members);
+                Answer(number, members);
+                break;
+            case DeliveryEffect.BarrierEnded(var number, var unconfirmed):
+                Answer(number, unconfirmed);
+                break;
+            case DeliveryEffect.MessagesMissed(var groups):
+                _exchange.ReportMissed(groups);
                 break;
             case DeliveryEffect.Rejected(var number):
                 if (_callers.Remove(number, out var refused))
-                    refused.TrySetException(MessageExchange.QueueFull());
+                    refused.TrySetException(_part.Core.HasDrained ? MessageExchange.Stopping() : MessageExchange.QueueFull());
                 break;
             case DeliveryEffect.SkipStalledReaders:
                 _handledBytes += _exchange.Channels.Values.Sum(channel => channel.ReleaseIfStalled());
@@ -198,11 +209,16 @@ internal sealed class DeliveryActor : PartActor
         }
     }
 
+    private void Answer(ulong number, ImmutableArray<NodeId> nodes)
+    {
+        if (_callers.Remove(number, out var caller))
+            caller.TrySetResult(nodes);
+    }
+
     private void OnReachabilityChanged(NodeId peer, bool isReachable)
     {
         // Publish first, because a reader may send to the node as soon as it is notified.
         _exchange.Publish(_part.Core);
-        _exchange.Barrier.OnReachabilityChanged(peer, isReachable);
         _exchange.Offer(new NodeMessage(peer, isReachable ? NodeMessageKind.Reachable : NodeMessageKind.Unreachable));
     }
 
@@ -213,10 +229,8 @@ internal sealed class DeliveryActor : PartActor
             var (message, id, channel, payload) = MessageCodec.Decode(content);
             if (message is not null)
                 _exchange.Deliver(message, id);
-            else if (channel == MessageBarrier.RequestChannel)
-                _exchange.Barrier.OnRequest(from, payload);
-            else if (channel == MessageBarrier.ReplyChannel)
-                _exchange.Barrier.OnReply(from, payload);
+            else if (channel is BarrierCodec.RequestChannel or BarrierCodec.ReplyChannel)
+                Tell(Part.Delivery, BarrierCodec.Decode(from, channel, payload.Span));
             else if (
                 _exchange.Channels.TryGetValue(channel, out var reader)
                 && reader.Offer(new NodeMessage(from, NodeMessageKind.Content, payload))

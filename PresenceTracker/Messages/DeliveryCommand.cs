@@ -35,6 +35,9 @@ internal abstract record DeliveryCommand
     /// <inheritdoc cref="Protocol.Messages.DeliveryInput.Drain"/>
     public sealed record Drain(TaskCompletionSource<ImmutableArray<NodeId>> Done) : DeliveryCommand;
 
+    /// <inheritdoc cref="Protocol.Messages.DeliveryInput.Barrier"/>
+    public sealed record Barrier(TaskCompletionSource<ImmutableArray<NodeId>> Unconfirmed) : DeliveryCommand;
+
     /// <summary>A channel was opened, and must be notified of the reachable nodes.</summary>
     public sealed record Opened(NodeChannel Channel) : DeliveryCommand;
 

@@ -14,8 +14,9 @@ internal sealed class MessageExchange
     private readonly INodeContext _node;
     private long _mailboxBytes;
     private long _queuedBytes;
-    private long _gaps;
     private volatile bool _hasPeers;
+    private volatile bool _hasPublished;
+    private volatile bool _isDraining;
     private volatile bool _hasJoined;
     private volatile IReadOnlyList<NodeId> _brokenLinks = [];
 
@@ -24,11 +25,10 @@ internal sealed class MessageExchange
         _node = node;
         Metrics = metrics;
         Groups = new LocalGroups(this);
-        Barrier = new MessageBarrier(this, node.SystemClock);
     }
 
-    /// <summary>Raised by the delivery actor when <see cref="DeliveryCore.Gaps"/> has increased.</summary>
-    public event Action? GapEnded;
+    /// <summary>Raised by the delivery actor with the groups that may have missed messages, or with null for all.</summary>
+    public event Action<IReadOnlySet<ulong>?>? MessagesMissed;
 
     public static DeliveryOptions Options { get; } = new();
 
@@ -37,8 +37,6 @@ internal sealed class MessageExchange
     public TopicReaders Readers { get; } = new();
 
     public LocalGroups Groups { get; }
-
-    public MessageBarrier Barrier { get; }
 
     public ConcurrentDictionary<string, NodeChannel> Channels { get; } = new(StringComparer.Ordinal);
 
@@ -60,21 +58,24 @@ internal sealed class MessageExchange
     /// <param name="groups">Only nodes with members of any of these get it; null for all.</param>
     public Task SendAsync(byte[] content, NodeId? to, IReadOnlyList<ulong>? groups, CancellationToken cancellationToken)
     {
+        // Even without peers, the core must learn of the first publication.
         var hasJoined = HasJoined;
-        if (hasJoined && !_hasPeers && to is null)
+        if (hasJoined && !_hasPeers && to is null && (_hasPublished || groups is null))
             return Task.CompletedTask;
         if (!hasJoined && QueuedBytes >= Options.WaitingBytesMax)
             return Task.FromException(QueueFull());
 
         var cost = content.Length + MessageOverheadBytes;
         Interlocked.Add(ref _mailboxBytes, cost);
-        if (!hasJoined || QueuedBytes > Options.QueueBytesMax)
+        if (!hasJoined || _isDraining || QueuedBytes > Options.QueueBytesMax)
         {
             return TellAsync(answer => new DeliveryCommand.Send(content, to, groups, cost, answer)).WaitAsync(cancellationToken);
         }
 
         Tell(new DeliveryCommand.Send(content, to, groups, cost, null));
-        return Task.CompletedTask;
+
+        // A drain that began just now may have overtaken the message.
+        return _isDraining ? Task.FromException(Stopping()) : Task.CompletedTask;
     }
 
     public void Tell(object command)
@@ -85,7 +86,7 @@ internal sealed class MessageExchange
     }
 
     /// <summary>Fails when the node stops, so that no caller waits for a dead actor.</summary>
-    /// <returns>The nodes that a <c>Find</c> command found; empty for other commands.</returns>
+    /// <returns>The result of a <c>Find</c> or <c>Barrier</c> command; empty for other commands.</returns>
     public async Task<ImmutableArray<NodeId>> TellAsync(Func<TaskCompletionSource<ImmutableArray<NodeId>>, object> command)
     {
         var answer = new TaskCompletionSource<ImmutableArray<NodeId>>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -99,6 +100,8 @@ internal sealed class MessageExchange
     /// <summary>Completes when the other nodes have acknowledged all accepted messages, or when the time for that is over.</summary>
     public async Task DrainAsync()
     {
+        _isDraining = true;
+
         // DeliveryCore has its own deadline, but the actor system's clock may be one that a test has stopped.
         var timeout = Options.DrainWaitMax + (2 * Options.TickInterval);
         Task drained = TellAsync(answer => new DeliveryCommand.Drain(answer)).WaitAsync(timeout, _node.SystemClock);
@@ -113,13 +116,12 @@ internal sealed class MessageExchange
     {
         Interlocked.Exchange(ref _queuedBytes, core.QueuedBytes);
         _hasPeers = core.HasPeers;
+        _hasPublished = core.HasPublished;
         _brokenLinks = core.BrokenLinks;
-        if (_gaps == core.Gaps)
-            return;
-
-        _gaps = core.Gaps;
-        GapEnded?.Invoke();
     }
+
+    /// <param name="groups">Null for all groups.</param>
+    public void ReportMissed(ImmutableArray<ulong>? groups) => MessagesMissed?.Invoke(groups?.ToHashSet());
 
     /// <summary>Delivers a message to this node's subscribers, and counts the copies dropped because of full queues.</summary>
     public void Deliver(TopicMessage message, ulong id)
@@ -137,6 +139,9 @@ internal sealed class MessageExchange
             channel.Offer(message);
         }
     }
+
+    /// <summary>Creates the exception for a send that comes after the node's last message.</summary>
+    public static TrackerStoppedException Stopping() => new("it was asked to");
 
     /// <summary>Creates the exception for a send that is rejected because too many bytes are already waiting.</summary>
     public static LimitExceededException QueueFull() =>

@@ -23,6 +23,8 @@ internal static class DeliveryCodec
                 Stream = frame.Stream,
                 Sequence = frame.Sequence,
                 Parts = { frame.Parts.Select(Encode) },
+                FollowsGap = frame.FollowsGap,
+                IsLast = frame.IsLast,
             },
             Received received => new Schema.Received
             {
@@ -59,6 +61,10 @@ internal static class DeliveryCodec
                 fields.Number(Schema.Frame.SequenceFieldNumber),
                 fields.All(Schema.Frame.PartsFieldNumber, WireLimits.MessagePartsMax, DecodePart)
             )
+            {
+                FollowsGap = fields.Flag(Schema.Frame.FollowsGapFieldNumber),
+                IsLast = fields.Flag(Schema.Frame.IsLastFieldNumber),
+            }
         );
 
     public static DeliveryEnvelope DecodeReceived(in FieldIndex fields) =>

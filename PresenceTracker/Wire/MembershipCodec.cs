@@ -61,6 +61,7 @@ internal static class MembershipCodec
             TakesMessages = record.TakesMessages,
             ReplicatesTables = record.ReplicatesTables,
             StoresInvisible = record.StoresInvisible,
+            EndsStreams = record.EndsStreams,
             Epochs =
             {
                 record.Epochs.Select(epoch => new Schema.ShardEpoch
@@ -95,6 +96,7 @@ internal static class MembershipCodec
             TakesMessages = record.Flag(Schema.NodeRecord.TakesMessagesFieldNumber),
             ReplicatesTables = record.Flag(Schema.NodeRecord.ReplicatesTablesFieldNumber),
             StoresInvisible = record.Flag(Schema.NodeRecord.StoresInvisibleFieldNumber),
+            EndsStreams = record.Flag(Schema.NodeRecord.EndsStreamsFieldNumber),
         };
     }
 

@@ -45,6 +45,7 @@ internal static class WireGen
         from takesMessages in Gen.Bool
         from replicatesTables in Gen.Bool
         from storesInvisible in Gen.Bool
+        from endsStreams in Gen.Bool
         select new NodeRecord(
             node,
             refutation,
@@ -54,6 +55,7 @@ internal static class WireGen
             TakesMessages = takesMessages,
             ReplicatesTables = replicatesTables,
             StoresInvisible = storesInvisible,
+            EndsStreams = endsStreams,
         };
 
     private static readonly Gen<MemberUpdate> Update =
@@ -238,8 +240,12 @@ internal static class WireGen
     public static readonly Gen<DeliveryEnvelope> Deliveries = Gen.Select(
         Node,
         Gen.OneOf(
-            Gen.Select(Number, Number, Part.Array[0, 12])
-                .Select((stream, sequence, parts) => (DeliveryMessage)new DeliveryMessage.Frame(stream, sequence, [.. parts])),
+            Gen.Select(Number, Number, Part.Array[0, 12], Gen.Bool, Gen.Bool)
+                .Select(
+                    (stream, sequence, parts, followsGap, isLast) =>
+                        (DeliveryMessage)
+                            new DeliveryMessage.Frame(stream, sequence, [.. parts]) { FollowsGap = followsGap, IsLast = isLast }
+                ),
             Gen.Select(Number, Number, Gen.Bool)
                 .Select((stream, sequence, missing) => (DeliveryMessage)new DeliveryMessage.Received(stream, sequence, missing)),
             Number.Select(version => (DeliveryMessage)new DeliveryMessage.GroupsKnown(version)),

@@ -82,7 +82,16 @@ internal sealed class DeliveryWorld
 
     public IEnumerable<NodeId> BrokenLinksOf(int node) => _nodes[node].Delivery.Core.BrokenLinks;
 
-    public long GapsOf(int node) => _nodes[node].Delivery.Core.Gaps;
+    /// <summary>How often a node has notified its readers that they may have missed messages.</summary>
+    public int GapsOf(int node) => _nodes[node].Gaps;
+
+    /// <returns>The number of the answer in <see cref="Found"/>, which lists the peers that did not confirm.</returns>
+    public ulong Barrier(int node)
+    {
+        var number = ++_number;
+        _nodes[node].Deliver(new DeliveryInput.Barrier(number));
+        return number;
+    }
 
     public void CheckLink(int node, int peer) => _nodes[node].Deliver(new DeliveryInput.CheckLink(Nodes[peer]));
 
@@ -106,8 +115,8 @@ internal sealed class DeliveryWorld
     }
 
     /// <summary>Notifies a node that a peer is up.</summary>
-    public void AddPeer(int node, int peer) =>
-        Tell(node, new MembershipEffect.NodeUp(new NodeRecord(Nodes[peer], 1, []) { TakesMessages = true }));
+    public void AddPeer(int node, int peer, bool endsStreams = true) =>
+        Tell(node, new MembershipEffect.NodeUp(new NodeRecord(Nodes[peer], 1, []) { TakesMessages = true, EndsStreams = endsStreams }));
 
     /// <summary>Passes a membership change to a node.</summary>
     public void Tell(int node, MembershipEffect effect) => _nodes[node].Deliver(effect);
@@ -220,6 +229,8 @@ internal sealed class DeliveryWorld
 
         public DeliveryPart Delivery { get; } = new(options, world.Nodes[index]);
 
+        public int Gaps { get; private set; }
+
         public override void Tell(Part part, object message)
         {
             Assert.Equal(Part.Delivery, part);
@@ -239,6 +250,15 @@ internal sealed class DeliveryWorld
                         _unhandled += content.Length;
                     else
                         Read(content.Length);
+                    break;
+                case DeliveryEffect.MessagesMissed:
+                    Gaps++;
+                    break;
+                case DeliveryEffect.SendBarrier:
+                    // Like nodes before 0.5, these never reply.
+                    break;
+                case DeliveryEffect.BarrierEnded(var number, var unconfirmed):
+                    world.Found.Add(number, [.. unconfirmed]);
                     break;
                 case DeliveryEffect.Interrupted:
                     world.Interrupted++;

@@ -60,14 +60,14 @@ public sealed class DrainAndBrokenLinkTests
     [InlineData(8u, 0)]
     public void A_new_incarnation_is_a_gap_only_if_its_process_has_sent_before(uint process, int gaps)
     {
-        var core = new DeliveryCore(new DeliveryOptions());
+        var (core, effects) = (new DeliveryCore(new DeliveryOptions()), new List<DeliveryEffect>());
         foreach (var peer in new NodeId[] { new("peer:1", new Incarnation(1, 7)), new("peer:1", new Incarnation(2, process)) })
         {
             core.Handle(new DeliveryInput.PeerUp(peer), default, []);
-            core.Handle(new DeliveryInput.MessageReceived(peer, new DeliveryMessage.Frame(1, 1, [])), default, []);
+            core.Handle(new DeliveryInput.MessageReceived(peer, new DeliveryMessage.Frame(1, 1, [])), default, effects);
         }
 
-        Assert.Equal(gaps, core.Gaps);
+        Assert.Equal(gaps, effects.OfType<DeliveryEffect.MessagesMissed>().Count());
     }
 
     [Fact]

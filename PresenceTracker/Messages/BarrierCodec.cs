@@ -1,0 +1,25 @@
+using System.Buffers.Binary;
+using PresenceTracker.Protocol.Messages;
+using PresenceTracker.Wire;
+
+namespace PresenceTracker.Messages;
+
+/// <summary>Encodes a barrier's requests and replies as channel messages. Nodes before 0.5 ignore these channels.</summary>
+internal static class BarrierCodec
+{
+    public const string RequestChannel = "presence:barrier";
+    public const string ReplyChannel = "presence:barrier-reply";
+
+    public static byte[] Encode(DeliveryEffect.SendBarrier barrier)
+    {
+        var round = new byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(round, barrier.Round);
+        return MessageCodec.Encode(barrier.IsReply ? ReplyChannel : RequestChannel, round);
+    }
+
+    /// <exception cref="WireFormatException">The payload is not a round number.</exception>
+    public static DeliveryInput.BarrierReceived Decode(NodeId from, string channel, ReadOnlySpan<byte> payload) =>
+        payload.Length == sizeof(ulong)
+            ? new DeliveryInput.BarrierReceived(from, BinaryPrimitives.ReadUInt64LittleEndian(payload), IsReply: channel == ReplyChannel)
+            : throw new WireFormatException("the round of a barrier does not have 8 bytes");
+}
