@@ -56,8 +56,7 @@ internal static class InMemoryServers
             defaultLogger: null
         );
 
-    /// <exception cref="WebSocketException">The server rejected the upgrade, as with a real socket.</exception>
-    public static async Task<WebSocket> ConnectAsync(
+    public static Task<WebSocket> ConnectAsync(
         Uri url,
         IEnumerable<string> protocols,
         Dictionary<string, string> headers,
@@ -72,14 +71,7 @@ internal static class InMemoryServers
             foreach (var (name, value) in headers)
                 request.Headers[name] = value;
         };
-        try
-        {
-            return await client.ConnectAsync(url, cancellationToken);
-        }
-        catch (InvalidOperationException rejected)
-        {
-            throw new WebSocketException(rejected.Message, rejected);
-        }
+        return client.ConnectAsync(url, cancellationToken);
     }
 
     private static TestServer Find(Uri url) =>

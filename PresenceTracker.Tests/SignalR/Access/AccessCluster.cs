@@ -64,9 +64,9 @@ public class ApplicationCluster : AccessCluster
 
     public override async Task InitializeAsync()
     {
-        var moderator = await HubApp.StartInMemoryAsync("presence.leave-grace = 1 h");
+        var moderator = await HubApp.StartAsync("presence.leave-grace = 1 h");
         Moderator = moderator;
-        Edge = await HubApp.StartInMemoryAsync(
+        Edge = await HubApp.StartAsync(
             "presence.leave-grace = 1 h",
             moderator,
             authorizer: Members,

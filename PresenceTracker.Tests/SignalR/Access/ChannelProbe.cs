@@ -41,7 +41,7 @@ internal sealed class ChannelProbe(bool polls, ChannelKind kind) : Probe
             {
                 _socket = await SocketClient.ConnectToAsync(new Uri($"ws://{visitor.Server.Url.Authority}{_path}"));
             }
-            catch (WebSocketException refused) when (refused.Message.Contains("401", StringComparison.Ordinal))
+            catch (WebSocketException refused) when (refused.Message.Contains("'401'", StringComparison.Ordinal))
             {
                 await RecordRejectionAsync(
                     visitor,
@@ -112,7 +112,7 @@ internal sealed class ChannelProbe(bool polls, ChannelKind kind) : Probe
         {
             await (polls ? _http.PostAsync(_path, new StringContent(frame)) : _socket!.SendAsync(frame));
         }
-        catch (Exception closed) when (closed is WebSocketException or IOException)
+        catch (WebSocketException)
         {
             return;
         }
@@ -133,7 +133,7 @@ internal sealed class ChannelProbe(bool polls, ChannelKind kind) : Probe
             await (_socket?.CloseAsync() ?? Task.CompletedTask);
         }
         catch (Exception ended)
-            when (ended is OperationCanceledException or WebSocketException or IOException or ObjectDisposedException or TimeoutException)
+            when (ended is OperationCanceledException or WebSocketException or ObjectDisposedException or TimeoutException)
         {
             // The test has ended, or the server has aborted the connection.
         }

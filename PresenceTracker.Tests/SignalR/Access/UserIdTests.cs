@@ -35,7 +35,7 @@ public sealed class UserIdTests(UserIdTests.TenantCluster cluster) : IClassFixtu
     public async Task Startup_warns_only_if_hubs_have_their_own_provider(bool hasProvider)
     {
         using var log = new RecordingLoggerProvider("PresenceTracker");
-        await using var app = await HubApp.StartInMemoryAsync(add: services =>
+        await using var app = await HubApp.StartAsync(add: services =>
         {
             services.AddSingleton<ILoggerProvider>(log);
             if (hasProvider)
