@@ -1,4 +1,5 @@
 import { onDeadline } from "./deadline.js";
+import { isOpen } from "./session.js";
 import { callTokenCallback } from "./token-source.js";
 const SOCKET_OPEN_TIMEOUT_MS = 15_000;
 const SOCKET_CONNECTING = 0;
@@ -62,9 +63,38 @@ export function interceptWaits(hub, wrapTokenCallback, getSignal) {
         options.WebSocket = new Proxy(options.WebSocket, {
             construct(Socket, args) {
                 const socket = new Socket(...args);
-                onDeadline(SOCKET_OPEN_TIMEOUT_MS, getSignal(), () => socket.readyState === SOCKET_CONNECTING && socket.close());
+                const cancel = onDeadline(SOCKET_OPEN_TIMEOUT_MS, getSignal(), () => socket.readyState === SOCKET_CONNECTING && socket.close());
+                // SignalR sets its handlers when this returns.
+                void Promise.resolve().then(() => {
+                    afterAttempt(socket, cancel);
+                    // On a stateful reconnect, the server may send first.
+                    if (!isOpen(hub)) {
+                        ignoreMessagesBeforeHandshake(socket);
+                    }
+                });
                 return socket;
             },
         });
     }
+}
+/** Calls the action when the socket has opened, or has failed to. */
+function afterAttempt(socket, action) {
+    for (const name of ["onopen", "onclose"]) {
+        const handler = socket[name];
+        socket[name] = (event) => {
+            action();
+            handler?.(event);
+        };
+    }
+}
+/**
+ * A stopping server can cancel the handshake in the packet of its upgrade. Node.js then delivers that message before SignalR has noticed
+ * the open socket, and SignalR throws an exception that nothing can catch. The attempt still fails, because the socket closes next.
+ */
+function ignoreMessagesBeforeHandshake(socket) {
+    const { onmessage, send } = socket;
+    socket.onmessage = () => { };
+    socket.send = data => {
+        Object.assign(socket, { onmessage, send }).send(data);
+    };
 }
