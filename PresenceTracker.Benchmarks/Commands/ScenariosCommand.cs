@@ -50,7 +50,7 @@ internal static class ScenariosCommand
         );
         var clients = NumberOption(
             "--clients",
-            $"The number of clients. 0 means {DeployScenario.HostClientsDefault} for deploy, and "
+            $"The number of clients. 0 means {DeployScenario.LargeClientsDefault} for deploy-large, and "
                 + $"{DeployScenario.ApplicationClientsDefault} for deploy-app.",
             0,
             "a multiple of 10 up to 18000",
@@ -60,7 +60,7 @@ internal static class ScenariosCommand
             count is >= 1 and <= 10
         );
         var host = new Option<FileInfo>("--host") { Description = "The Host's DLL for the deploy benchmark. Default: it is published." };
-        var baseline = new Option<FileInfo>("--baseline-host") { Description = "The DLL of the 0.4.0 Host, for the deploy benchmark." };
+        var baseline = new Option<FileInfo>("--baseline-host") { Description = "The DLL of the 0.5.0 Host, for the deploy benchmark." };
         var command = new Command("scenarios", "Runs the end-to-end benchmarks. The exit code is 0 if all targets are met.")
         {
             only,
@@ -87,14 +87,21 @@ internal static class ScenariosCommand
                         [
                             new ConnectionsScenario(parsed.GetValue(connections), parsed.GetValue(hold)),
                             new DeployScenario(
-                                isApplication: false,
-                                Clients(parsed) ?? DeployScenario.HostClientsDefault,
+                                DeployKind.Large,
+                                Clients(parsed) ?? DeployScenario.LargeClientsDefault,
                                 parsed.GetValue(servers),
                                 parsed.GetValue(host)?.FullName,
                                 parsed.GetValue(baseline)?.FullName
                             ),
                             new DeployScenario(
-                                isApplication: true,
+                                DeployKind.Small,
+                                DeployScenario.SmallClients,
+                                parsed.GetValue(servers),
+                                parsed.GetValue(host)?.FullName,
+                                parsed.GetValue(baseline)?.FullName
+                            ),
+                            new DeployScenario(
+                                DeployKind.Application,
                                 Clients(parsed) ?? DeployScenario.ApplicationClientsDefault,
                                 parsed.GetValue(servers)
                             ),

@@ -21,6 +21,8 @@ internal sealed class Backend
 
     public int ReportedGone => _went.Count;
 
+    public void ForgetGone() => _went.Clear();
+
     public Task StartAsync(Balancer balancer)
     {
         var builder = WebApplication.CreateSlimBuilder(["--urls", _url]);

@@ -3,7 +3,7 @@ using PresenceTracker.SignalR.Client;
 
 namespace PresenceTracker.Benchmarks.Deployments;
 
-/// <summary>The clients of a deployment. Every room has one <see cref="PresenceHubClient"/>, which reports who goes offline.</summary>
+/// <summary>The clients of a deployment. Every room has a <see cref="PresenceHubClient"/>, which reports who goes offline.</summary>
 /// <param name="watchesOurs">Whether each of those also watches the room of the next one, which cannot see its own absence.</param>
 internal sealed class Crowd(int count, bool watchesOurs, Balancer balancer, MessageLedger messages)
 {
@@ -25,6 +25,8 @@ internal sealed class Crowd(int count, bool watchesOurs, Balancer balancer, Mess
     /// <summary>The plain clients that have not arrived, plus the rooms that do not list each member exactly once.</summary>
     public int Unsettled => _plain.Count(client => !client.IsSettled) + _rooms.Count(room => !IsComplete(room));
 
+    public void ForgetOffline() => _shownOffline.Clear();
+
     /// <param name="url">Redirects to a server's hub.</param>
     public async Task ConnectAsync(string url)
     {
@@ -33,7 +35,7 @@ internal sealed class Crowd(int count, bool watchesOurs, Balancer balancer, Mess
         {
             var (group, seat) = Math.DivRem(index, RoomSize);
             var rooms = Enumerable.Range(0, RoomsPerClient).Select(n => $"room:{n}-{(group + (n * seat)) % (count / RoomSize)}").ToArray();
-            if (seat == 0)
+            if (seat == 0 || (count <= Listeners && seat % 2 == 0))
                 StartOurs(url, $"user-{index}", rooms, group);
             else
             {

@@ -36,13 +36,12 @@ internal sealed class Deployment : IAsyncDisposable
         while (replacements.Count < _plan.Replacements)
             replacements.Add(await ReplaceOldestAsync());
 
-        // The last messages and webhooks need time to arrive.
         publishing.Dispose();
         await published;
-        await Task.Delay(TimeSpan.FromSeconds(2));
-        var (offline, gone, (received, wrong, notices)) = (_crowd.ShownOffline, _backend.ReportedGone, _messages.Count());
-        Report($"{received:n0} messages received, {wrong} lost or repeated, {notices} notices");
-        return new(cpuPerJoin, replacements, offline, gone, received, wrong, notices, await KillOldestAsync());
+        var (absences, messages) = (await TakeAbsencesAsync(), _messages.Count());
+        Report($"{messages}");
+        var failover = await KillOldestAsync();
+        return new(cpuPerJoin, replacements, absences, messages, failover, _plan.TimesAbsence ? await TimeAbsenceAsync() : 0);
     }
 
     public ValueTask DisposeAsync()
@@ -81,7 +80,7 @@ internal sealed class Deployment : IAsyncDisposable
             await oldest.TerminateAsync().WaitAsync(TimeSpan.FromSeconds(35));
             await WaitForAsync("rejoins", () => _crowd.Moving);
         });
-        var result = new Replacement(seconds, await _probes.TakeLatencyAsync(), cpu[^1] / clients, cpu.Sum() / clients);
+        var result = new Replacement(seconds, await _probes.TakeLatencyAsync(), cpu.Sum() / clients);
         Report($"replaced in {seconds:f1} s: p99 {result.LatencyMs:f0} ms, {result.CpuMsPerRejoin:f2} ms of CPU time per rejoin");
         await SettleAsync();
         return result;
@@ -95,9 +94,41 @@ internal sealed class Deployment : IAsyncDisposable
         await _probes.TakeLatencyAsync();
         Running.First().Kill();
         var (seconds, _) = await MeasureAsync(SettleAsync);
-        var result = new Failover(seconds, await _probes.TakeLatencyAsync());
-        Report($"recovered from kill -9 in {seconds:f1} s: p99 {result.LatencyMs:f0} ms");
+        var result = new Failover(seconds, await _probes.TakeLatencyAsync(), await TakeAbsencesAsync());
+        Report($"recovered from kill -9 in {seconds:f1} s: p99 {result.LatencyMs:f0} ms, {result.Absences}");
         return result;
+    }
+
+    /// <summary>Kills a new Host that has only probes, which never reconnect.</summary>
+    /// <returns>The seconds until another Host no longer lists them.</returns>
+    private async Task<double> TimeAbsenceAsync()
+    {
+        var (observer, victim) = (Running.First(), await StartServerAsync());
+        await _probes.ConnectAsync(victim);
+        await UntilListedAsync(true);
+        var began = _clock.Elapsed;
+        victim.Kill();
+        await UntilListedAsync(false);
+        return (_clock.Elapsed - began).TotalSeconds;
+
+        async Task UntilListedAsync(bool isListed)
+        {
+            using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+            var (url, key) = ($"{observer.Url}/api/topics/probes:0/presences", $"{ProbeClient.KeyPrefix}{victim.Port}-");
+            while ((await _http.GetStringAsync(url, timeout.Token)).Contains(key, StringComparison.Ordinal) != isListed)
+                await Task.Delay(50, timeout.Token);
+        }
+    }
+
+    /// <summary>Counts the users who have gone offline since the last call.</summary>
+    private async Task<Absences> TakeAbsencesAsync()
+    {
+        // The last messages and webhooks need time to arrive.
+        await Task.Delay(TimeSpan.FromSeconds(2));
+        var absences = new Absences(_crowd.ShownOffline, _backend.ReportedGone);
+        _crowd.ForgetOffline();
+        _backend.ForgetGone();
+        return absences;
     }
 
     private async Task<DeployedServer> StartServerAsync()

@@ -31,19 +31,23 @@ internal sealed class DeploymentProcess() : LoadProcess(CreateCommand())
 
 /// <param name="Host">The Host's DLL; null for <see cref="DeployedApplication"/>.</param>
 /// <param name="Replacements">How many of the servers are replaced.</param>
-internal sealed record DeploymentPlan(string? Host, int Clients, int Replacements, int Servers);
+/// <param name="TimesAbsence">Whether to finally kill a Host whose clients do not return.</param>
+internal sealed record DeploymentPlan(string? Host, int Clients, int Replacements, int Servers, bool TimesAbsence);
 
-internal sealed record Replacement(double Seconds, double LatencyMs, double CpuMsPerRejoin, double ClusterCpuMsPerRejoin);
+internal sealed record Replacement(double Seconds, double LatencyMs, double CpuMsPerRejoin);
 
-internal sealed record Failover(double Seconds, double LatencyMs);
+internal sealed record Absences(int ShownOffline, int ReportedGone);
+
+internal sealed record Failover(double Seconds, double LatencyMs, Absences Absences);
+
+/// <param name="Wrong">The messages that a listener received twice, or lost without a notice.</param>
+internal sealed record MessageCounts(int Received, int Lost, int Wrong, int Notices);
 
 internal sealed record DeploymentResult(
     double CpuMsPerJoin,
     List<Replacement> Replacements,
-    int ShownOffline,
-    int ReportedGone,
-    int MessagesReceived,
-    int MessagesWrong,
-    int Notices,
-    Failover Failover
+    Absences Absences,
+    MessageCounts Messages,
+    Failover Failover,
+    double AbsenceSeconds
 );

@@ -30,13 +30,13 @@ internal sealed class MessageLedger(HttpClient http)
         _published++;
     }
 
-    /// <returns>Among others, the messages that a listener received twice, or missed without a notice.</returns>
-    public (int Received, int Wrong, int Notices) Count()
+    public MessageCounts Count()
     {
         lock (_listeners)
         {
-            return (
+            return new(
                 _listeners.Sum(listener => listener.Received.Count),
+                _listeners.Sum(listener => _published - listener.Received.Distinct().Count()),
                 _listeners.Sum(listener => CountWrong(listener.Received, listener.NoticesAt)),
                 _listeners.Sum(listener => listener.NoticesAt.Count)
             );

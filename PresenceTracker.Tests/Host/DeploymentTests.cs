@@ -9,7 +9,7 @@ public sealed class DeploymentTests(ITestOutputHelper output)
 {
     [LongFact]
     public async Task Replacing_every_Host_shows_no_user_offline_and_loses_no_message() =>
-        Assert.Equal(0, (await DeployAsync("deploy"))["users reported to the webhook as gone"]);
+        Assert.Equal(0, (await DeployAsync("deploy-large"))["users reported to the webhook as gone"]);
 
     [LongFact]
     public Task Replacing_every_server_of_an_application_with_a_slow_authorizer_shows_no_user_offline() => DeployAsync("deploy-app");
@@ -33,7 +33,8 @@ public sealed class DeploymentTests(ITestOutputHelper output)
         var lines = JsonNode.Parse(await File.ReadAllTextAsync(file))!.AsArray();
         var results = lines.ToDictionary(line => (string)line!["What"]!, line => (double)line!["Ours"]!);
         Assert.Equal(0, results["users shown offline, of 1,800"]);
-        Assert.Equal(0, results["messages missed without a notice, or received twice"]);
+        Assert.Equal(0, results["messages lost without a notice, or received twice"]);
+        Assert.Equal(0, results["kill -9: users shown offline"]);
         Assert.Equal(0, results["notices of missed messages"]);
         Assert.NotEqual(0, results["messages received"]);
         Assert.Contains("Drained ", run.Log, StringComparison.Ordinal);
