@@ -1,5 +1,5 @@
 // Many people in one room by one client, and one more who only watches and stays.
-// node crowd.mjs ours|phoenix URL ROOM COUNT: prints "listed" once the watcher lists all, and answers each line on its input by what it has seen.
+// node crowd.mjs ours|moving|phoenix URL ROOM COUNT: prints "listed" once the watcher lists all, and answers each line on its input by what it has seen.
 import { createInterface } from "node:readline";
 import { HttpTransportType, HubConnectionBuilder, LogLevel } from "@microsoft/signalr";
 import { Presence as PhoenixPresence, Socket } from "phoenix";
@@ -8,26 +8,39 @@ import { Presence, PresenceClient } from "../../clients/js/dist/index.js";
 
 const [kind, url, room, count] = process.argv.slice(2);
 const gone = [];
+const hubUrl = new URL("hubs/presence", url).href;
+
+process.on("warning", warning => {
+  if (warning.name === "MaxListenersExceededWarning") {
+    throw warning;
+  }
+});
+
+/** Joins with the key, or only watches without one. Returns a function that lists the room. */
+function enter(client, key) {
+  const presence = new Presence(client, room);
+  client.start();
+  if (key) {
+    presence.join(key);
+  } else {
+    presence.onLeave((who, current) => current.metas.length === 0 && gone.push(who));
+    presence.watch();
+  }
+
+  return () => Object.keys(presence.state);
+}
 
 const kinds = {
-  /** Answers who is in the room, for who has no key. */
   ours(key) {
     const hub = new HubConnectionBuilder()
-      .withUrl(new URL("hubs/presence", url).href, { skipNegotiation: true, transport: HttpTransportType.WebSockets })
+      .withUrl(hubUrl, { skipNegotiation: true, transport: HttpTransportType.WebSockets })
       .configureLogging(LogLevel.None)
       .build();
-    const client = new PresenceClient(hub);
-    const presence = new Presence(client, room);
-    client.start();
-    if (key) {
-      presence.join(key);
-    } else {
-      presence.onLeave((who, current) => current.metas.length === 0 && gone.push(who));
-      presence.watch();
-    }
-
-    return () => Object.keys(presence.state);
+    return enter(new PresenceClient(hub), key);
   },
+
+  // Only a client that has the URL can open a second connection.
+  moving: key => enter(new PresenceClient(hubUrl), key),
 
   phoenix(key) {
     const socket = new Socket(`${url.replace("http", "ws")}socket`, { transport: WebSocket });
