@@ -8,7 +8,6 @@ using PresenceTracker.Blazor;
 using PresenceTracker.Blazor.Client;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Client;
-using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.SignalR.Sessions;
 
@@ -38,7 +37,7 @@ public static class PresenceServerSideBlazorBuilderExtensions
             builder.Services.AddSingleton(handler, typeof(GatedConnectionHandler<>));
 
         SessionRegistry.AddTo(builder.Services);
-        DrainService.AddTo(builder.Services);
+        HubAdmission.AddTo(builder.Services);
         builder.Services.TryAddSingleton(services => new CircuitPolicy(
             new(
                 services.GetRequiredService<Tracker>(),

@@ -99,7 +99,8 @@ internal static partial class HostApplication
         ConfigurePipeline(app, settings);
 
         // Kestrel would keep listening until SignalR has closed all its connections, and clients would come back to this node.
-        app.Services.GetRequiredService<ConnectionGate>().Closing += app.Services.GetRequiredService<ListenerFactory>().StopListening;
+        var listeners = app.Services.GetRequiredService<ListenerFactory>();
+        app.Services.GetRequiredService<ConnectionGate>().Closing += () => listeners.StopListening();
         return app;
     }
 

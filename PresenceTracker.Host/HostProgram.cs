@@ -3,7 +3,6 @@ using System.Runtime.InteropServices;
 using System.Text.Json;
 using PresenceTracker.Errors;
 using PresenceTracker.Host.Tokens;
-using PresenceTracker.SignalR.Connections;
 
 namespace PresenceTracker.Host;
 
@@ -111,11 +110,8 @@ internal static class HostProgram
             }
 
             hasStarted = true;
-
-            // The shutdown timeout starts after the drain, so that a stuck request does not delay a node without clients for longer.
             await Task.Delay(Timeout.InfiniteTimeSpan, Clock, app.Lifetime.ApplicationStopping)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await app.Services.GetRequiredService<DrainService>().DrainAndCloseAsync();
             await app.StopAsync();
             return app.Services.GetRequiredService<Tracker>().HasFailed ? Failed : 0;
         }

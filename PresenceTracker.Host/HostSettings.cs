@@ -169,7 +169,7 @@ internal sealed class HostSettings
     {
         // The authentication scheme applies all of the Host's rules for tokens.
         hub.RenewTokensInPlace = true;
-        hub.DrainsBeforeHostStops = true;
+        hub.DrainTimeout = TimeSpan.FromSeconds(20);
         foreach (var property in typeof(PresenceHubOptions).GetProperties())
         {
             if (

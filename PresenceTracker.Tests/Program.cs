@@ -4,6 +4,7 @@ using PresenceTracker.Tests.Cluster.Applications;
 return args switch
 {
     ["node"] => await NodeProgram.RunAsync(),
+    [NotesProgram.Name, var seed] => await NotesProgram.RunAsync(seed),
     [AkkaProgram.Name, var options] => await AkkaProgram.RunAsync(JsonSerializer.Deserialize<AkkaProgramOptions>(options)!),
     _ => 0,
 };

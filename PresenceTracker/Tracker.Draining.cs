@@ -5,26 +5,30 @@ namespace PresenceTracker;
 // What the client endpoints need to move their connections to other nodes at shutdown.
 public sealed partial class Tracker
 {
-    /// <summary>Added to the leave grace during a drain. SignalR's automatic reconnect makes its third attempt after 12 s.</summary>
+    /// <summary>Added to the leave grace after a drain. SignalR's automatic reconnect makes its third attempt after 12 s.</summary>
     internal static readonly TimeSpan DrainGrace = TimeSpan.FromSeconds(12);
 
-    // Enough for several attempts that wait in the admission queue of an overloaded node.
-    private static readonly TimeSpan MoveGrace = TimeSpan.FromSeconds(30);
+    // A draining node lets no leave grace run out. No drain takes this long.
+    private static readonly TimeSpan UntilNodeLeaves = TimeSpan.FromDays(1);
 
     /// <summary>Starts the drain if it is needed and has not begun, and waits for it. Never fails; the token ends it early.</summary>
     internal Func<CancellationToken, Task> DrainAsync { get; set; } = _ => Task.CompletedTask;
 
-    internal DrainState DrainState { get; set; }
+    /// <summary>Whether a drain has begun. It stays true until the node has stopped.</summary>
+    internal bool IsDraining { get; set; }
 
     /// <summary>Whether the node is draining, or its host is shutting down.</summary>
-    internal bool IsShuttingDown => DrainState != DrainState.None || HostShutdown is { Started.IsCancellationRequested: true };
+    internal bool IsShuttingDown => IsDraining || HostShutdown is { Started.IsCancellationRequested: true };
 
     /// <summary>Like <see cref="IsReady"/>, but also true while the node drains.</summary>
     internal bool IsInSync => _runtime.IsReady;
 
     /// <summary>Starts the leave grace of presences whose clients are about to move.</summary>
     internal Task HoldForMoveAsync(IEnumerable<PresenceId> presences) =>
-        _shards.WriteAsync([.. presences.Select(id => new WriteOperation.Disconnect(id, ExtraGrace: MoveGrace))], CancellationToken.None);
+        _shards.WriteAsync(
+            [.. presences.Select(id => new WriteOperation.Disconnect(id, ExtraGrace: UntilNodeLeaves))],
+            CancellationToken.None
+        );
 
     /// <summary>Republishes presences with a longer leave grace, which nodes of every release apply when this node has left.</summary>
     internal Task ExtendLeaveGraceAsync(IEnumerable<PresenceId> presences) =>

@@ -16,7 +16,7 @@ public sealed partial class Tracker
     public string? WhyNotReady =>
         IsReady ? null
         : Stopped.IsCompletedSuccessfully ? $"The node has stopped: {Stopped.Result}."
-        : DrainState != DrainState.None ? "The node is stopping, and is draining its connections."
+        : IsDraining ? "The node is stopping, and is draining its connections."
         : Ready.IsCompletedSuccessfully ? "Some topics are unavailable because their shard crashed repeatedly. Restart the node."
         : IsTransportFailing ? $"The node is not connected to {Settings.Transport!.Name}. The node's log has the cause."
         : IsStoreFailing && !_runtime.Bans.Loaded.Task.IsCompleted

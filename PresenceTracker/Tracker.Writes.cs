@@ -311,15 +311,11 @@ public sealed partial class Tracker
         ArgumentNullException.ThrowIfNull(connectionId);
         Logins.OnConnectionLost(connectionId);
 
-        // The load balancer may have cut all connections, and their clients need time to rejoin.
-        if (DrainState == DrainState.Draining)
-            return _shards.ConnectionLostAsync(connectionId, silence, cancellationToken, DrainGrace);
-
         // After any drain, the node's leave covers all its presences. If they ended one by one, some nodes would see a client leave
         // before they see it rejoin on another node.
         return HostShutdown is { Started.IsCancellationRequested: true }
             ? Task.CompletedTask
-            : _shards.ConnectionLostAsync(connectionId, silence, cancellationToken);
+            : _shards.ConnectionLostAsync(connectionId, silence, cancellationToken, IsDraining ? UntilNodeLeaves : TimeSpan.Zero);
     }
 
     private Task<TrackResult> TrackAsync<TMeta>(

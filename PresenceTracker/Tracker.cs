@@ -49,7 +49,7 @@ public sealed partial class Tracker
     /// Whether <see cref="Ready"/> has completed, the node is running and not draining its connections, and all of its shards are
     /// available. A shard is the part of a node that handles a subset of the topics.
     /// </summary>
-    public bool IsReady => IsInSync && DrainState == DrainState.None;
+    public bool IsReady => IsInSync && !IsDraining;
 
     /// <summary>
     /// Completes with the reason when the tracker stops, either through <see cref="LeaveAsync"/> or because of a failure. After that,
@@ -301,9 +301,6 @@ public sealed partial class Tracker
         if (!Volatile.Read(ref _isLeaving))
             _runtime.HostClock ??= clock;
 
-        // If Akka.NET began the shutdown, its phases time out too soon for a drain.
-        if (HostShutdown is { Started.IsCancellationRequested: true })
-            await DrainAsync(CancellationToken.None).ConfigureAwait(false);
         await (HostShutdown?.CloseServerAsync() ?? Task.CompletedTask).ConfigureAwait(false);
         await LeaveAsync(CancellationToken.None).ConfigureAwait(false);
     }

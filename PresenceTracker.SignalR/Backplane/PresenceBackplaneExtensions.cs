@@ -3,7 +3,6 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using PresenceTracker;
 using PresenceTracker.SignalR.Backplane;
 using PresenceTracker.SignalR.Configuration;
-using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Hubs;
 
 namespace Microsoft.Extensions.DependencyInjection;
@@ -27,7 +26,7 @@ public static class PresenceBackplaneExtensions
         }
 
         PresenceHubOptionsSetup.AddTo(builder.Services);
-        DrainService.AddTo(builder.Services);
+        HubAdmission.AddTo(builder.Services);
         builder.Services.TryAddSingleton<BackplaneBudget>();
         builder.Services.AddSingleton(typeof(HubLifetimeManager<>), typeof(BackplaneHubLifetimeManager<>));
 

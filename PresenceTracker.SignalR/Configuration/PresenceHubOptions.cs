@@ -212,16 +212,10 @@ public sealed class PresenceHubOptions
     /// once. Default: null, for 5 s, which fits into the 10 s of <c>docker stop</c>. Set 20 s if your platform allows 30 s.
     /// </summary>
     /// <remarks>
-    /// The drain always leaves 6 s of <c>HostOptions.ShutdownTimeout</c> for the rest of the shutdown. If you set this option, a draining
-    /// node stops listening on all ports if the load balancer keeps sending it clients.
+    /// The drain comes before <c>ApplicationStopping</c> and <c>HostOptions.ShutdownTimeout</c>. If you set this option, a draining node
+    /// stops listening on all ports if the load balancer still sends it clients. A <c>TestServer</c> drains only if you set it.
     /// </remarks>
     public TimeSpan? DrainTimeout { get; set; }
-
-    /// <summary>Whether the program stops its host only after the drain, so that the shutdown timeout does not limit it.</summary>
-    internal bool DrainsBeforeHostStops { get; set; }
-
-    /// <summary>So many clients can all rejoin within the leave grace, and need no drain. Only tests change it.</summary>
-    internal int UndrainedConnectionsMax { get; set; } = 250;
 
     /// <summary>Not the application's clock, which must not hang the shutdown if it is a fake. Only tests change it.</summary>
     internal TimeProvider? DrainClock { get; set; }

@@ -5,9 +5,6 @@ namespace PresenceTracker.SignalR.Connections;
 /// <summary>Admits the connections of every endpoint, and knows those that are open. Thread-safe.</summary>
 internal sealed class ConnectionGate(IServiceProvider services)
 {
-    // So many attempts to connect to a draining node show that the load balancer ignores readiness.
-    private const int MisroutedMax = 10;
-
     private static readonly TimeSpan RoundMin = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan RoundMax = TimeSpan.FromMilliseconds(400);
     private static readonly Refusal Busy = new(PresenceErrorCode.Overloaded, "Too many clients are connecting at once. Connect again.");
@@ -16,10 +13,9 @@ internal sealed class ConnectionGate(IServiceProvider services)
     private AdmissionQueue? _admission;
     private volatile bool _isAdmitting = true;
     private volatile bool _isClosed;
-    private int _misrouted;
     private int _waitingForBans;
 
-    /// <summary>Raised once if clients keep arriving during a drain.</summary>
+    /// <summary>Raised for each client that a drain turns away.</summary>
     public event Action? Misrouted;
 
     /// <summary>Raised before the remaining connections are closed.</summary>
@@ -59,7 +55,7 @@ internal sealed class ConnectionGate(IServiceProvider services)
         if (_isAdmitting)
             return null;
 
-        if (Interlocked.Increment(ref _misrouted) == MisroutedMax && !_isClosed)
+        if (!_isClosed)
             Misrouted?.Invoke();
         return Refusal.Stopping;
     }
@@ -73,7 +69,7 @@ internal sealed class ConnectionGate(IServiceProvider services)
             _open.Add(connection);
 
         // A shutdown that began after the admission may have missed this connection.
-        if (!_isAdmitting)
+        if (_isClosed)
             connection.Close();
         return connection;
     }

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using PresenceTracker.Messages;
 using PresenceTracker.Protocol.Identity;
 
 namespace PresenceTracker.SignalR.Connections;
@@ -8,98 +7,137 @@ namespace PresenceTracker.SignalR.Connections;
 /// Moves the clients of a stopping node to the other nodes, in slices. A client's presences are held before it moves, so that those of its
 /// next connection replace them. That also shows when it has arrived.
 /// </summary>
-internal sealed partial class Drain(ConnectionGate gate, Tracker tracker, TimeSpan timeout, TimeProvider time, ILogger logger)
+/// <param name="listeners">Null if the node must keep listening.</param>
+internal sealed partial class Drain(
+    ConnectionGate gate,
+    Tracker tracker,
+    ListenerFactory? listeners,
+    TimeSpan timeout,
+    TimeProvider time,
+    ILogger logger
+)
 {
     // The nodes that are draining join this group, on the channel of the same name.
     private const string Draining = "presence:draining";
 
-    // Republishing costs as much as an update. With more presences, the other nodes extend the grace as far by themselves.
-    private const int RepublishedMax = 3_000;
-
     // How long a client that was asked to move can keep its connection, and how long any client can delay the next slices.
     private static readonly TimeSpan MoveTimeout = TimeSpan.FromSeconds(10);
 
-    // A client that takes longer may never return, and must not delay the shutdown.
-    private static readonly TimeSpan ArrivalTimeout = TimeSpan.FromSeconds(4);
+    // SignalR's automatic reconnect makes its second attempt after 2 s. A client that takes longer may never return.
+    private static readonly TimeSpan ArrivalTimeout = TimeSpan.FromSeconds(2.5);
     private static readonly TimeSpan LogInterval = TimeSpan.FromSeconds(2);
 
     private readonly long _began = time.GetTimestamp();
+    private readonly DrainPace _pace = new(gate.Count, timeout);
+    private readonly HashSet<LiveConnection> _connections = [];
+    private readonly Queue<LiveConnection> _remaining = [];
     private readonly List<Move> _moving = [];
+
+    // The result is why the drain ended early, or null if it did not.
+    private readonly TaskCompletionSource<string?> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile bool _hasClosedAny;
 
     private TimeSpan Elapsed => time.GetElapsedTime(_began);
 
     public static IEnumerable<NodeId> PeersOf(Tracker tracker) =>
         tracker.Nodes.Where(node => !node.IsSelf && node.State != NodeState.Down).Select(node => node.Node);
 
-    /// <param name="cancellationToken">Ends the drain early, without an exception.</param>
-    public async Task RunAsync(CancellationToken cancellationToken)
+    /// <param name="interrupted">Ends the drain early, without an exception.</param>
+    public async Task RunAsync(CancellationToken interrupted)
     {
-        var pace = new DrainPace(gate.Count, timeout);
         LogStarted(logger, gate.Count, Math.Round(timeout.TotalSeconds, 1));
+        using var timer = new PeriodicTimer(DrainPace.Interval, time);
+        using var interrupt = interrupted.Register(() => _ended.TrySetResult("it was interrupted"));
+        gate.Misrouted += OnMisrouted;
+        tracker.Background.Observe(nameof(Drain), EndWhenAllPeersStopAsync());
+        for (var loggedAt = TimeSpan.Zero; await NextTickAsync(timer).ConfigureAwait(false); )
+        {
+            if (Elapsed < _pace.Notice)
+                continue;
 
-        // The channel stays open until the node stops.
-        var channel = await tracker.OpenChannelAsync(Draining, CancellationToken.None).ConfigureAwait(false);
-        tracker.Background.Observe(nameof(Drain), channel.JoinAsync(Draining));
-        await Task.Delay(pace.Notice, time, cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await StepAsync().ConfigureAwait(false);
+            if (Elapsed - loggedAt >= LogInterval && !_ended.Task.IsCompleted)
+            {
+                loggedAt = Elapsed;
+                LogProgress(logger, _connections.Count - _remaining.Count - _moving.Count, _connections.Count, _moving.Count);
+            }
+        }
 
-        var remaining = new Queue<LiveConnection>(gate.StopAdmitting());
-        var total = remaining.Count;
-        if (await MoveAsync(remaining, pace, channel, cancellationToken).ConfigureAwait(false) is { } reason)
-            LogGaveUp(logger, remaining.Count + _moving.Count, total, reason);
+        QueueOpenConnections();
+        if (await _ended.Task.ConfigureAwait(false) is { } reason)
+            LogGaveUp(logger, _remaining.Count + _moving.Count, _connections.Count, reason);
         else
-            LogFinished(logger, total, Math.Round(Elapsed.TotalSeconds, 1), _moving.Count);
+            LogFinished(logger, _connections.Count, Math.Round(Elapsed.TotalSeconds, 1), _moving.Count);
 
         // This node's holds end with it, so the other nodes must wait for the clients that have not arrived.
-        var unmoved = remaining.SelectMany(connection => connection.Presences()).Where(IsHoldable).ToList();
+        var unmoved = _remaining.SelectMany(connection => connection.Presences()).Where(IsHoldable).ToList();
         var missing = _moving.SelectMany(move => move.Held).Concat(unmoved).ToList();
-        if (missing.Count <= RepublishedMax)
-            await TryWriteAsync(tracker.ExtendLeaveGraceAsync(missing)).ConfigureAwait(false);
+        await TryWriteAsync(tracker.ExtendLeaveGraceAsync(missing)).ConfigureAwait(false);
         await TryWriteAsync(tracker.HoldForMoveAsync(unmoved)).ConfigureAwait(false);
+    }
+
+    private async Task<bool> NextTickAsync(PeriodicTimer timer)
+    {
+        await Task.WhenAny(timer.WaitForNextTickAsync(CancellationToken.None).AsTask(), _ended.Task).ConfigureAwait(false);
+        return !_ended.Task.IsCompleted;
+    }
+
+    private async Task StepAsync()
+    {
+        _moving.RemoveAll(TryComplete);
+        if (_remaining.Count == 0)
+            QueueOpenConnections();
+
+        if (_remaining.Count == 0 && _moving.TrueForAll(move => IsOverdue(move) && !move.Connection.IsOpen))
+            _ended.TrySetResult(null);
+        else if (Elapsed >= timeout)
+            _ended.TrySetResult("the time ran out (option: DrainTimeout)");
+        else if (tracker.Stopped.IsCompleted)
+            _ended.TrySetResult("the tracker has stopped");
+        else
+            await StartAsync(TakeSlice()).ConfigureAwait(false);
+    }
+
+    // A connection that was admitted just before can still open later.
+    private void QueueOpenConnections()
+    {
+        foreach (var connection in gate.StopAdmitting().Where(_connections.Add).OrderBy(connection => connection.AskToMove is null))
+            _remaining.Enqueue(connection);
+    }
+
+    // The clients that can move go first, because they stay connected while the load balancer still sends them here.
+    private List<LiveConnection> TakeSlice()
+    {
+        var count = _pace.NextSlice(Elapsed, _remaining.Count, _moving.Count(move => Elapsed - move.StartedAt < MoveTimeout));
+        var mayClose = !_moving.Exists(move => move.Connection.AskToMove is not null && !IsOverdue(move));
+        List<LiveConnection> slice = [];
+        while (slice.Count < count && (mayClose || _remaining.Peek().AskToMove is not null))
+        {
+            slice.Add(_remaining.Dequeue());
+            mayClose &= slice[^1].AskToMove is null;
+        }
+
+        return slice;
+    }
+
+    private async Task StartAsync(List<LiveConnection> slice)
+    {
+        var moves = slice.ConvertAll(connection => new Move(connection, [.. connection.Presences().Where(IsHoldable)], Elapsed));
+        await TryWriteAsync(tracker.HoldForMoveAsync(moves.SelectMany(move => move.Held))).ConfigureAwait(false);
+        foreach (var connection in slice.Where(connection => connection.IsOpen))
+        {
+            _hasClosedAny |= connection.AskToMove is null;
+            (connection.AskToMove ?? connection.Close)();
+        }
+
+        _moving.AddRange(moves);
     }
 
     // The clients must move even if a shard is down or stuck.
     private async Task TryWriteAsync(Task write) =>
         await write.WaitAsync(TimeSpan.FromSeconds(1), tracker.SystemClock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    /// <returns>Why it ended early; null if it did not.</returns>
-    private async Task<string?> MoveAsync(Queue<LiveConnection> remaining, DrainPace pace, NodeChannel channel, CancellationToken aborted)
-    {
-        var (total, loggedAt) = (remaining.Count, Elapsed);
-        var draining = Task.FromResult(await channel.FindAsync(Draining, CancellationToken.None).ConfigureAwait(false));
-        using var timer = new PeriodicTimer(DrainPace.Interval, time);
-        while (remaining.Count > 0 || _moving.Exists(move => !IsOverdue(move) || move.Connection.IsOpen))
-        {
-            if (aborted.IsCancellationRequested || Elapsed >= timeout)
-                return "the time ran out (option: DrainTimeout)";
-            if (tracker.Stopped.IsCompleted)
-                return "the tracker has stopped";
-            if (draining.IsCompletedSuccessfully && !PeersOf(tracker).Except(await draining.ConfigureAwait(false)).Any())
-                return "all other nodes are stopping";
-
-            var count = pace.NextSlice(Elapsed, remaining.Count, _moving.Count(move => Elapsed - move.StartedAt < MoveTimeout));
-            await StartAsync([.. Enumerable.Range(0, count).Select(_ => remaining.Dequeue())]).ConfigureAwait(false);
-            await timer.WaitForNextTickAsync(CancellationToken.None).ConfigureAwait(false);
-            _moving.RemoveAll(TryComplete);
-            if (Elapsed - loggedAt >= LogInterval)
-            {
-                (loggedAt, draining) = (Elapsed, channel.FindAsync(Draining, CancellationToken.None));
-                LogProgress(logger, total - remaining.Count - _moving.Count, total, _moving.Count);
-            }
-        }
-
-        return null;
-    }
-
     private bool IsOverdue(Move move) => Elapsed - move.StartedAt >= ArrivalTimeout;
-
-    private async Task StartAsync(LiveConnection[] slice)
-    {
-        var moves = Array.ConvertAll(slice, connection => new Move(connection, [.. connection.Presences().Where(IsHoldable)], Elapsed));
-        await TryWriteAsync(tracker.HoldForMoveAsync(moves.SelectMany(move => move.Held))).ConfigureAwait(false);
-        foreach (var connection in slice.Where(connection => connection.IsOpen))
-            (connection.AskToMove ?? connection.Close)();
-        _moving.AddRange(moves);
-    }
 
     private bool TryComplete(Move move)
     {
@@ -114,6 +152,30 @@ internal sealed partial class Drain(ConnectionGate gate, Tracker tracker, TimeSp
     private bool IsHoldable(PresenceId id) =>
         tracker.GetAllByKey(id.Topic, id.Key).Exists(presence => presence.IsOwnedBy(id.Owner) && presence.LeaveGrace > TimeSpan.Zero);
 
+    // A load balancer without health checks tries another node only if it fails to connect. If this node must keep listening, the
+    // clients that it has disconnected can only get away when it stops.
+    private void OnMisrouted()
+    {
+        if (listeners?.StopListening() == true)
+            LogMisrouted(logger);
+        else if (_hasClosedAny && listeners is not { HasBound: true })
+            _ended.TrySetResult("the load balancer still sends clients here (option: DrainTimeout)");
+    }
+
+    private async Task EndWhenAllPeersStopAsync()
+    {
+        // The channel stays open until the node stops.
+        var channel = await tracker.OpenChannelAsync(Draining, CancellationToken.None).ConfigureAwait(false);
+        tracker.Background.Observe(nameof(Drain), channel.JoinAsync(Draining));
+        while (!_ended.Task.IsCompleted)
+        {
+            var draining = await channel.FindAsync(Draining, CancellationToken.None).ConfigureAwait(false);
+            if (!PeersOf(tracker).Except(draining).Any())
+                _ended.TrySetResult("all other nodes are stopping");
+            await Task.WhenAny(Task.Delay(DrainPace.Interval, time), _ended.Task).ConfigureAwait(false);
+        }
+    }
+
     [LoggerMessage(3290, LogLevel.Information, "Draining {Count} connections to other nodes, for up to {Seconds} s")]
     private static partial void LogStarted(ILogger logger, int count, double seconds);
 
@@ -125,6 +187,9 @@ internal sealed partial class Drain(ConnectionGate gate, Tracker tracker, TimeSp
 
     [LoggerMessage(3293, LogLevel.Warning, "Draining ended before {Remaining} of {Count} connections had moved, because {Reason}")]
     private static partial void LogGaveUp(ILogger logger, int remaining, int count, string reason);
+
+    [LoggerMessage(3294, LogLevel.Information, "Draining: the load balancer still sends clients here, so this node stops listening")]
+    private static partial void LogMisrouted(ILogger logger);
 
     /// <param name="Held">The presences that no other connection has replaced yet.</param>
     private sealed record Move(LiveConnection Connection, List<PresenceId> Held, TimeSpan StartedAt);

@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
@@ -7,7 +8,7 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Connections;
 
-/// <summary>Runs a <see cref="Drain"/> as the first step of the host's shutdown, and then closes the remaining connections.</summary>
+/// <summary>Runs a <see cref="Drain"/> before the application stops, and closes the remaining connections when it does.</summary>
 internal sealed class DrainService(
     ConnectionGate gate,
     IServiceProvider services,
@@ -20,96 +21,85 @@ internal sealed class DrainService(
     // The node needs this long to close its server, hand over its events and deliver its last messages.
     private static readonly TimeSpan LeaveTime = TimeSpan.FromSeconds(6);
 
-    // `docker stop` kills a process after 10 s, and the application's hosted services stop only after the drain. A long ShutdownTimeout
-    // does not show that there is more time: the platform ignores it, and those services may need all of it.
-    private static readonly TimeSpan ApplicationTimeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan StandaloneTimeout = TimeSpan.FromSeconds(20);
+    // `docker stop` kills a process after 10 s, and the application's hosted services stop only after the drain.
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(5);
 
     // Not disposed, because it has no timer.
-    private readonly CancellationTokenSource _aborted = new();
+    private readonly CancellationTokenSource _interrupted = new();
     private readonly Lock _lock = new();
     private Tracker? _tracker;
     private Task? _draining;
-    private bool _delaysHubs;
+
+    // The clients of a test server cannot move. By name, because this package does not depend on it.
+    private TimeSpan DrainTimeout =>
+        options.Value.DrainTimeout
+        ?? (
+            services.GetService<IServer>()?.GetType().FullName == "Microsoft.AspNetCore.TestHost.TestServer"
+                ? TimeSpan.Zero
+                : DefaultTimeout
+        );
 
     /// <summary>Adds admission and draining. Can be called repeatedly.</summary>
     public static void AddTo(IServiceCollection services)
     {
         services.TryAddSingleton<ConnectionGate>();
-        services.TryAddSingleton<DrainService>();
-        services.AddHostedService(provider => provider.GetRequiredService<DrainService>());
+        services.AddHostedService<DrainService>();
+        DrainingLifetime.AddTo(services);
         ListenerFactory.AddTo(services);
     }
 
-    /// <summary>
-    /// Call it when a hub is mapped. SignalR has then just registered the callback of <c>ApplicationStopping</c> that closes all its
-    /// connections. Callbacks run one by one, newest first, so blocking in the next one is the only way to delay it.
-    /// </summary>
-    public void DelayHubShutdown()
-    {
-        if (!Interlocked.Exchange(ref _delaysHubs, true))
-            lifetime.ApplicationStopping.UnsafeRegister(_ => DrainAndCloseAsync().GetAwaiter().GetResult(), state: null);
-    }
-
-    public async Task DrainAndCloseAsync()
-    {
-        await DrainOnceAsync().ConfigureAwait(false);
-        gate.Close();
-    }
-
-    public Task StartingAsync(CancellationToken cancellationToken)
-    {
-        lifetime.ApplicationStopping.Register(() => _ = DrainAndCloseAsync());
-        return Task.CompletedTask;
-    }
+    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StartedAsync(CancellationToken cancellationToken)
     {
         _tracker = services.GetService<Tracker>();
-        _tracker?.DrainAsync = DrainOnceAsync;
+        _tracker?.DrainAsync = StoppingAsync;
+        (lifetime as DrainingLifetime)?.DrainAsync = () => DrainOnceAsync(DrainTimeout, CancellationToken.None);
+
+        // The host skips the drain if a background service fails.
+        lifetime.ApplicationStopping.Register(() =>
+        {
+            _interrupted.Cancel();
+            gate.Close();
+        });
         return Task.CompletedTask;
     }
 
-    public Task StoppingAsync(CancellationToken cancellationToken) => DrainOnceAsync(cancellationToken);
+    /// <summary>Drains if the program has called the host's <c>StopAsync</c> directly. Its shutdown timeout is then running.</summary>
+    public Task StoppingAsync(CancellationToken cancellationToken)
+    {
+        var (wanted, shutdown) = (DrainTimeout, host.Value.ShutdownTimeout);
+        var fits = shutdown == Timeout.InfiniteTimeSpan || wanted < shutdown - LeaveTime;
+        return DrainOnceAsync(fits ? wanted : shutdown - LeaveTime, cancellationToken);
+    }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    private async Task DrainOnceAsync(CancellationToken cancellationToken = default)
+    private async Task DrainOnceAsync(TimeSpan timeout, CancellationToken cancellationToken)
     {
-        using var abort = cancellationToken.Register(_aborted.Cancel);
+        using var interrupt = cancellationToken.Register(_interrupted.Cancel);
         lock (_lock)
-            _draining ??= DrainIfNeededAsync();
+            _draining ??= DrainIfNeededAsync(timeout);
         await _draining.ConfigureAwait(false);
     }
 
-    private async Task DrainIfNeededAsync()
+    private async Task DrainIfNeededAsync(TimeSpan timeout)
     {
-        if (_tracker is not { Stopped.IsCompleted: false } tracker || gate.Count <= options.Value.UndrainedConnectionsMax)
+        if (_tracker is not { Stopped.IsCompleted: false } tracker || _interrupted.IsCancellationRequested)
+            return;
+        if (timeout <= TimeSpan.Zero || gate.Count == 0 || !Drain.PeersOf(tracker).Any())
             return;
 
-        var timeout = AvailableTime();
-        if (timeout <= TimeSpan.Zero || !Drain.PeersOf(tracker).Any())
-            return;
-
-        tracker.DrainState = DrainState.Draining;
-        var drain = Task.Run(() =>
-            new Drain(gate, tracker, timeout, options.Value.DrainClock ?? tracker.SystemClock, logger).RunAsync(_aborted.Token)
-        );
-        tracker.Background.Observe(nameof(Drain), drain);
-        await drain.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        tracker.DrainState = DrainState.Drained;
-    }
-
-    private TimeSpan AvailableTime()
-    {
-        if (options.Value.DrainsBeforeHostStops)
-            return options.Value.DrainTimeout ?? StandaloneTimeout;
-
-        var (wanted, shutdown) = (options.Value.DrainTimeout ?? ApplicationTimeout, host.Value.ShutdownTimeout);
-        return shutdown == Timeout.InfiniteTimeSpan || wanted < shutdown - LeaveTime ? wanted : shutdown - LeaveTime;
+        // An application that has not configured a drain may serve its own routes for a while after SIGTERM.
+        var listeners = options.Value.DrainTimeout is null ? null : services.GetService<ListenerFactory>();
+        var drain = new Drain(gate, tracker, listeners, timeout, options.Value.DrainClock ?? tracker.SystemClock, logger);
+        tracker.IsDraining = true;
+        var running = Task.Run(() => drain.RunAsync(_interrupted.Token), CancellationToken.None);
+        tracker.Background.Observe(nameof(Drain), running);
+        await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

@@ -5,7 +5,6 @@ using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
-using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Connections;
 
@@ -13,29 +12,15 @@ namespace PresenceTracker.SignalR.Connections;
 /// Kestrel's socket transport, which can stop listening while its connections stay open. A load balancer without health checks, such as
 /// nginx, tries another node only if it fails to connect.
 /// </summary>
-internal sealed partial class ListenerFactory : IConnectionListenerFactory, IConnectionListenerFactorySelector
+internal sealed class ListenerFactory(IOptions<SocketTransportOptions> options, ILoggerFactory loggers)
+    : IConnectionListenerFactory,
+        IConnectionListenerFactorySelector
 {
-    private readonly SocketTransportFactory _sockets;
+    private readonly SocketTransportFactory _sockets = new(options, loggers);
     private readonly ConcurrentQueue<IConnectionListener> _listeners = new();
 
-    public ListenerFactory(
-        IOptions<SocketTransportOptions> options,
-        IOptions<PresenceHubOptions> hub,
-        ILoggerFactory loggers,
-        ConnectionGate gate
-    )
-    {
-        _sockets = new(options, loggers);
-        gate.Misrouted += () =>
-        {
-            // An application that has not configured a drain may serve its own routes for a while after SIGTERM.
-            if (hub.Value is { DrainsBeforeHostStops: false, DrainTimeout: null })
-                return;
-
-            LogMisrouted(loggers.CreateLogger<Drain>());
-            StopListening();
-        };
-    }
+    /// <summary>False if the server is not Kestrel, or uses another transport.</summary>
+    public bool HasBound { get; private set; }
 
     /// <summary>Replaces Kestrel's default transport, but not one that the application has chosen.</summary>
     public static void AddTo(IServiceCollection services)
@@ -65,15 +50,16 @@ internal sealed partial class ListenerFactory : IConnectionListenerFactory, ICon
     {
         var listener = await _sockets.BindAsync(endpoint, cancellationToken).ConfigureAwait(false);
         _listeners.Enqueue(listener);
+        HasBound = true;
         return new YieldingListener(listener);
     }
 
-    public void StopListening()
+    /// <returns>Whether it was still listening.</returns>
+    public bool StopListening()
     {
-        while (_listeners.TryDequeue(out var listener))
+        var wasListening = false;
+        for (; _listeners.TryDequeue(out var listener); wasListening = true)
             _ = listener.UnbindAsync().AsTask();
+        return wasListening;
     }
-
-    [LoggerMessage(3294, LogLevel.Information, "Draining: the load balancer still sends clients here, so this node stops listening")]
-    private static partial void LogMisrouted(ILogger logger);
 }

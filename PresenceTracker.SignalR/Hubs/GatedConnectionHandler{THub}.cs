@@ -7,7 +7,7 @@ using PresenceTracker.SignalR.Connections;
 
 namespace PresenceTracker.SignalR.Hubs;
 
-/// <summary>Passes hub connections through the <see cref="ConnectionGate"/>, and attaches a <see cref="ClientActivity"/>.</summary>
+/// <summary>Registers hub connections with the <see cref="ConnectionGate"/>, and attaches a <see cref="ClientActivity"/>.</summary>
 internal class GatedConnectionHandler<THub>(
     HubLifetimeManager<THub> lifetimeManager,
     IServiceProvider services,
@@ -30,16 +30,17 @@ internal class GatedConnectionHandler<THub>(
     where THub : Hub
 {
     private readonly ConnectionGate _gate = OnHubMapped(services);
-    private readonly bool _servesPresence =
-        typeof(THub).IsAssignableTo(typeof(PresenceHub))
-        || services.GetService<IServiceProviderIsService>()?.IsService(typeof(UserTrackingFilter<THub>)) == true;
+    private readonly bool _servesPresence = ServesPresence(services);
     private bool? _usesAzure;
     private TimeProvider? _time;
 
-    /// <summary>A connection that is not admitted is closed before the handshake, which makes its client back off.</summary>
     public override async Task OnConnectedAsync(ConnectionContext connection)
     {
-        if (await _gate.AdmitAsync(connection.ConnectionClosed, needsBans: _servesPresence).ConfigureAwait(false) is not null)
+        // Closing a connection before its handshake makes its client back off.
+        if (
+            !HubAdmission.HasAdmitted(connection)
+            && await _gate.AdmitAsync(connection.ConnectionClosed, needsBans: _servesPresence).ConfigureAwait(false) is not null
+        )
             return;
 
         // Azure SignalR Service chooses the server for a client, and has a graceful shutdown of its own.
@@ -51,9 +52,13 @@ internal class GatedConnectionHandler<THub>(
         await base.OnConnectedAsync(connection).ConfigureAwait(false);
     }
 
+    private static bool ServesPresence(IServiceProvider services) =>
+        typeof(THub).IsAssignableTo(typeof(PresenceHub))
+        || services.GetService<IServiceProviderIsService>()?.IsService(typeof(UserTrackingFilter<THub>)) == true;
+
     private static ConnectionGate OnHubMapped(IServiceProvider services)
     {
-        services.GetRequiredService<DrainService>().DelayHubShutdown();
+        services.GetRequiredService<HubAdmission>().Add(typeof(THub), needsBans: ServesPresence(services));
         return services.GetRequiredService<ConnectionGate>();
     }
 }

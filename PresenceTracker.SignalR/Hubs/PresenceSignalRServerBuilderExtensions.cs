@@ -1,7 +1,6 @@
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using PresenceTracker;
-using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.SignalR.Hubs.Calls;
 
@@ -28,7 +27,7 @@ public static class PresenceSignalRServerBuilderExtensions
         AzureSignalRGuards.AddTo(builder.Services);
         PresenceCallFilter.AddTo(builder.Services);
         SessionRegistry.AddTo(builder.Services);
-        DrainService.AddTo(builder.Services);
+        HubAdmission.AddTo(builder.Services);
         PresenceUserIdProvider.AddTo(builder.Services);
         builder.Services.TryAddSingleton<AuthorizerNotice>();
         builder.Services.AddHostedService<ClientTimeoutNotice>();

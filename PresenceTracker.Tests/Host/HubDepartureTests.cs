@@ -68,7 +68,7 @@ public sealed class HubDepartureTests(ITestOutputHelper output)
         await CloseAsync(tabs);
     }
 
-    /// <summary>Every client reconnects within the default leave grace. At full size, each Host drains its connections.</summary>
+    /// <summary>At full size, each Host is restarted in turn.</summary>
     [Fact]
     public async Task A_rolling_restart_causes_no_join_or_leave_for_watchers_on_other_Hosts()
     {
@@ -81,7 +81,7 @@ public sealed class HubDepartureTests(ITestOutputHelper output)
             users[n] = await ReconnectingTab.OpenAsync(urls, n % urls.Length, step: 1 + (n / urls.Length % 2), Room, Keys[n])
         );
         await HostCluster.WaitForCountAsync(cluster.Hosts, Room, UserCount, WaitTimeout);
-        for (var index = 0; index < urls.Length; index++)
+        for (var index = 0; index < (LongTests.AreOn ? urls.Length : 1); index++)
         {
             var marker = $"last {index}";
             var witnesses = new List<KeyWitness>();

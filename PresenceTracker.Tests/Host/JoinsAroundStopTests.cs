@@ -4,7 +4,7 @@ namespace PresenceTracker.Tests.Host;
 
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
-public sealed class JoinsAroundStopTests(ITestOutputHelper output)
+public sealed class JoinsAroundStopTests
 {
     private const int Clients = 100;
     private const int RoomsPerClient = 10;
@@ -12,9 +12,10 @@ public sealed class JoinsAroundStopTests(ITestOutputHelper output)
     private static readonly TimeSpan ListedTimeout = TimeSpan.FromSeconds(60);
 
     [Fact]
-    public async Task A_thousand_joins_in_the_second_around_a_SIGTERM_are_all_listed_on_the_other_Hosts()
+    public async Task A_thousand_joins_in_the_second_around_a_SIGTERM_are_all_listed_on_the_other_Host()
     {
-        await using var cluster = await HostCluster.StartAsync(3);
+        // With this timeout, the first connections move while the joins still go on.
+        await using var cluster = await HostCluster.StartAsync(2, "--hub-drain-timeout", "2s");
         await using var balancer = new Balancer(cluster.Hosts.Select(host => host.Url));
         var joins = new List<Task>();
         var clients = new List<PresenceHubClient>();
@@ -22,7 +23,6 @@ public sealed class JoinsAroundStopTests(ITestOutputHelper output)
         // Half of the clients connect in advance, and the others right after the SIGTERM.
         for (var n = 0; n < Clients / 2; n++)
             await ConnectAsync();
-        var began = Stopwatch.GetTimestamp();
         using var pace = new PeriodicTimer(TimeSpan.FromSeconds(1) / Clients);
         for (var n = 0; n < Clients; n++)
         {
@@ -36,23 +36,10 @@ public sealed class JoinsAroundStopTests(ITestOutputHelper output)
             await pace.WaitForNextTickAsync();
         }
 
-        var joinPeriod = Stopwatch.GetElapsedTime(began);
-        var listed = await Eventually.HoldsAsync($"{Clients} keys in each room", ListedTimeout, async () =>
-        {
-            var counts = await Task.WhenAll(
-                cluster
-                    .Hosts.Skip(1)
-                    .SelectMany(host => Enumerable.Range(0, RoomsPerClient).Select(room => host.CountAsync($"room:{room}")))
-            );
-            return counts.All(count => count.Keys == Clients) ? null : string.Join(", ", counts);
-        });
-
+        await cluster.Hosts[0].AssertCleanExitAsync();
         await Task.WhenAll(joins).WaitAsync(ListedTimeout);
-        Figures.Print(
-            output,
-            $"{joins.Count} joins in the {joinPeriod.TotalSeconds:F1} s around a SIGTERM: all were listed on the other Hosts "
-                + $"{listed.TotalSeconds:F1} s later"
-        );
+        for (var room = 0; room < RoomsPerClient; room++)
+            await HostCluster.WaitForCountAsync([cluster.Hosts[1]], $"room:{room}", Clients, ListedTimeout);
         await Task.WhenAll(clients.Select(client => client.DisposeAsync().AsTask()));
 
         async Task ConnectAsync()

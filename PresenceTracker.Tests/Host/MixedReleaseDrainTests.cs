@@ -2,7 +2,7 @@ using PresenceTracker.SignalR.Client;
 
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>A rollback with enough clients for a drain, which <see cref="UpgradeTests"/> does not have.</summary>
+/// <summary>A rollback with enough clients for many slices, which <see cref="UpgradeTests"/> does not have.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class MixedReleaseDrainTests

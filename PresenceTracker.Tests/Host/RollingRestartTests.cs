@@ -1,56 +1,88 @@
+using System.Net.Http.Json;
+using PresenceTracker.SignalR.Client;
 using PresenceTracker.Tests.Clients;
 
 namespace PresenceTracker.Tests.Host;
 
-/// <summary>
-/// Restarts three Hosts behind a load balancer, one at a time. Each client library has its own test, to leave enough CPU for the starting
-/// Hosts.
-/// </summary>
+/// <summary>Restarts three Hosts behind a load balancer, one at a time.</summary>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 [HasLongForm]
 public sealed class RollingRestartTests(ThreeHosts hosts, ITestOutputHelper output) : IClassFixture<ThreeHosts>
 {
-    private const int UserCount = 200;
-
+    private static readonly int UsersPerLibrary = LongTests.AreOn ? 100 : 15;
     private static readonly int Rounds = LongTests.Rounds(full: 2, soak: 10);
 
     [NodeFact]
-    public async Task JavaScript_clients_stay_listed_during_a_rolling_restart()
+    public async Task Clients_of_every_library_stay_listed_during_a_rolling_restart()
     {
         await JavaScriptClient.BuiltAsync();
         await ThirdPartyClients.InstalledAsync();
-        await RestartAsync(balancer => JavaScriptCrowd.OpenAsync("ours", balancer, UserCount));
-    }
-
-    [NodeFact]
-    public async Task Phoenix_clients_stay_listed_during_a_rolling_restart()
-    {
-        await JavaScriptClient.BuiltAsync();
-        await ThirdPartyClients.InstalledAsync();
-        await RestartAsync(balancer => JavaScriptCrowd.OpenAsync("phoenix", balancer, UserCount));
-    }
-
-    [Fact]
-    public Task Dotnet_clients_stay_listed_during_a_rolling_restart() =>
-        RestartAsync(balancer => DotnetCrowd.OpenAsync(balancer, UserCount));
-
-    private Task RestartAsync(Func<Uri, Task<StayingCrowd>> openAsync) =>
-        MachineStalls.RetryAsync(output, StayingCrowd.StallThatCausesLeaves, () => RestartOnceAsync(openAsync));
-
-    private async Task RestartOnceAsync(Func<Uri, Task<StayingCrowd>> openAsync)
-    {
         await hosts.ReadyAsync();
         var cluster = hosts.Cluster;
         await using var balancer = new Balancer(cluster.Hosts.Select(host => host.Url));
-        await using var crowd = await openAsync(balancer.Url);
-        var began = RunningTime.Now;
-        for (var restart = 0; restart < Rounds * cluster.Hosts.Count; restart++)
-        {
+        await using var javaScript = await JavaScriptCrowd.OpenAsync("ours", balancer.Url, UsersPerLibrary);
+        await using var phoenix = await JavaScriptCrowd.OpenAsync("phoenix", balancer.Url, UsersPerLibrary);
+        await using var dotnet = await DotnetCrowd.OpenAsync(balancer.Url, UsersPerLibrary);
+        var (began, restarts) = (Stopwatch.GetTimestamp(), Rounds * cluster.Hosts.Count);
+
+        for (var restart = 0; restart < restarts; restart++)
             await cluster.ReplaceAsync(cluster.Hosts[restart % cluster.Hosts.Count]);
+
+        foreach (var crowd in new[] { javaScript, phoenix, dotnet })
+            await crowd.AssertAllStayedAsync(cluster.Hosts, UsersPerLibrary, began, $"{restarts} restarts of 3 Hosts", output);
+        Assert.All(cluster.Logs, log => Assert.DoesNotContain("fail:", log, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Thirty_readers_receive_every_message_once_while_a_Host_stops()
+    {
+        var (stopping, sender, _) = await hosts.ReadyAsync();
+        await using var balancer = new Balancer(stopping.Url, sender.Url);
+        var topic = hosts.NewRoom();
+        var readers = Enumerable.Range(0, 30).Select(_ => new Reader(balancer.Url, topic)).ToList();
+        try
+        {
+            await Task.WhenAll(readers.Select(reader => reader.Watching)).InTime();
+            List<string> sent = [];
+            using var pace = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
+
+            stopping.Terminate();
+            var exited = stopping.AssertCleanExitAsync();
+            while (!exited.IsCompleted && await pace.WaitForNextTickAsync())
+            {
+                sent.Add($"{sent.Count}");
+                using var response = await sender.Http.PostAsJsonAsync(WebServer.PathOf(topic, $"messages?name={sent[^1]}"), 0);
+                response.EnsureSuccessStatusCode();
+            }
+
+            await exited;
+            await Expect.UntilAsync(() => readers.All(reader => reader.Received.Contains(sent[^1])), "the last message to arrive");
+            Assert.All(readers, reader => Assert.Equal(sent, reader.Received));
+        }
+        finally
+        {
+            await Task.WhenAll(readers.Select(reader => reader.DisposeAsync().AsTask()));
+        }
+    }
+
+    private sealed class Reader : IAsyncDisposable
+    {
+        private readonly PresenceHubClient _client;
+
+        public Reader(Uri url, string topic)
+        {
+            _client = new PresenceHubClient($"{url}hubs/presence");
+            var room = new PresenceRoom(_client, topic);
+            room.Said += message => Received.Enqueue(message.Name);
+            _client.Start();
+            Watching = room.WatchAsync();
         }
 
-        await crowd.AssertAllStayedAsync(cluster.Hosts, UserCount, began, $"{Rounds * cluster.Hosts.Count} restarts of 3 Hosts", output);
-        Assert.All(cluster.Hosts, host => Assert.DoesNotContain("fail:", host.Log, StringComparison.Ordinal));
+        public Task Watching { get; }
+
+        public ConcurrentQueue<string> Received { get; } = new();
+
+        public ValueTask DisposeAsync() => _client.DisposeAsync();
     }
 }

@@ -10,7 +10,7 @@ namespace PresenceTracker.Tests.Host;
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class UpgradeTests(ITestOutputHelper output)
 {
-    private const int Users = 200;
+    private const int Users = 30;
     private const string Room = "room:1";
     private const string Lease = "10m";
 

@@ -5,8 +5,8 @@ using Microsoft.Extensions.Logging;
 namespace PresenceTracker.Hosting;
 
 /// <summary>
-/// Logs SIGTERM and Ctrl+C, and lets the host drain its connections before Akka.NET's handler stops the actor system. .NET calls signal
-/// handlers one by one, newest first, so create this after the actor system.
+/// Logs SIGTERM and Ctrl+C, and stops the application, which first drains its connections, before Akka.NET's handler stops the actor
+/// system. .NET calls signal handlers one by one, newest first, so create this after the actor system.
 /// </summary>
 internal sealed partial class ShutdownSignals : IDisposable
 {
@@ -27,11 +27,14 @@ internal sealed partial class ShutdownSignals : IDisposable
         {
             if (!Interlocked.Exchange(ref _hasLogged, true))
                 LogSignal(logger, node.Tracker.Self.Address, context.Signal);
+
+            // Supervisors repeat and forward SIGTERM, but another Ctrl+C comes from a user who does not want to wait.
+            if (context.Signal == PosixSignal.SIGINT && node.Tracker.IsDraining)
+                _ = node.Tracker.DrainAsync(new CancellationToken(canceled: true));
             if (stopsOnSignal)
             {
                 context.Cancel = true;
                 lifetime.StopApplication();
-                node.Tracker.DrainAsync(CancellationToken.None).GetAwaiter().GetResult();
             }
         }
     }

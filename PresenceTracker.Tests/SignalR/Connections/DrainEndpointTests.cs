@@ -35,7 +35,12 @@ public sealed class DrainEndpointTests : WebServerTest
         var lifetime = stopping.Services.GetRequiredService<IHostApplicationLifetime>();
         var stopped = Task.Factory.StartNew(lifetime.StopApplication, TaskCreationOptions.LongRunning);
         Assert.StartsWith("Draining 6 connections", (await _log.NextAsync()).Text, StringComparison.Ordinal);
-        await _time.AdvanceAsync(seconds: 1);
+        await _time.AdvanceAsync(seconds: 2);
+        Assert.Equal("Draining: 0 of 6 connections are done, and 1 are moving", (await _log.NextAsync()).Text);
+
+        // The others are closed when the client that can move is overdue.
+        await _time.AdvanceAsync(seconds: 3);
+        Assert.Equal("Draining: 0 of 6 connections are done, and 6 are moving", (await _log.NextAsync()).Text);
         await othersClosed();
         await Expect.UntilAsync(() => gate.Count == 1, "only the client that can move to stay connected");
 
@@ -101,7 +106,7 @@ public sealed class DrainEndpointTests : WebServerTest
                 {
                     (options.ConnectionsPerKeyMax, options.ConnectionsPerKeyPolicy) = (1, policy);
                     if (first is not null)
-                        (options.UndrainedConnectionsMax, options.DrainClock, options.DrainTimeout) = (0, _time, TimeSpan.FromSeconds(10));
+                        (options.DrainClock, options.DrainTimeout) = (_time, TimeSpan.FromSeconds(20));
                 }
             )
         );

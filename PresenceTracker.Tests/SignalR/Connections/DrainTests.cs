@@ -25,7 +25,7 @@ public sealed class DrainTests : IAsyncLifetime
             "presence.leave-grace = 1 ms",
             _staying,
             add: services => services.AddSingleton<ILoggerProvider>(_log),
-            configure: options => (options.UndrainedConnectionsMax, options.DrainClock) = (0, _time)
+            configure: options => options.DrainClock = _time
         );
     }
 
@@ -54,7 +54,6 @@ public sealed class DrainTests : IAsyncLifetime
         while (await socket.ReadAsync() is not null) { }
         await socket.CloseAsync();
         Assert.Null(await stream.NextAsync());
-        await Assert.ThrowsAsync<WebSocketException>(() => SocketClient.ConnectAsync(_stopping.Url));
         await using var moved = await SignalRClient.ConnectAsync(_staying);
         Assert.DoesNotContain(false, _stopping.Tracker.IsOnline(["ann", "bob", "eve"]).Values);
         Assert.False(stopped.IsCompleted);
@@ -71,39 +70,30 @@ public sealed class DrainTests : IAsyncLifetime
     [InlineData(20, 2, 10, "1 clients have not reconnected")]
     [InlineData(20, 18, 2, "the time ran out")]
     [InlineData(null, 1, 4, "the time ran out")]
-    public async Task Client_that_can_move_keeps_its_connection_for_a_while_and_stays_listed_after_the_drain(
-        int? timeout,
-        int firstSliceAt,
-        int seconds,
-        string reason
-    )
+    public async Task Client_that_can_move_keeps_its_connection_for_a_while(int? timeout, int firstSliceAt, int seconds, string reason)
     {
         if (timeout is not null)
             _stopping.Services.GetRequiredService<IOptions<PresenceHubOptions>>().Value.DrainTimeout = TimeSpan.FromSeconds(timeout.Value);
-        using var client = await RawHubSocket.ConnectAsync(new Uri($"{_stopping.Hub}?presence_move=true"));
-        await client.InvokeAsync("Join", Room, "ann", null);
-        await ReadUntilAsync(client, "presence_state");
+        using var client = await ConnectMovingAsync();
         var stopped = await BeginAsync();
 
         await _time.AdvanceAsync(firstSliceAt);
         await ReadUntilAsync(client, "presence_move");
         await client.InvokeAsync("Watch", "room:2");
         await ReadUntilAsync(client, "presence_state");
+        Assert.True(_stopping.Tracker.IsOnline("ann"));
         await _time.AdvanceAsync(seconds);
 
         await Expect.UntilAsync(() => Gate.IsClosed, "the drain to end");
         client.Dispose();
         await stopped.InTime();
         AssertLogged(reason);
-        await _stopping.StopAsync().InTime();
-        await Expect.UntilAsync(() => _staying.Tracker.Nodes.Count == 1, "the node to leave");
-        Assert.Equal(12, Assert.Single(_staying.Tracker.List(Room)).LeaveGrace.Seconds);
     }
 
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task Only_a_node_with_a_drain_timeout_stops_listening_if_the_load_balancer_keeps_sending_clients(bool hasTimeout)
+    public async Task Node_stops_listening_or_ends_its_drain_if_the_load_balancer_sends_a_client_back(bool hasTimeout)
     {
         if (hasTimeout)
             _stopping.Services.GetRequiredService<IOptions<PresenceHubOptions>>().Value.DrainTimeout = TimeSpan.FromSeconds(5);
@@ -113,14 +103,35 @@ public sealed class DrainTests : IAsyncLifetime
         await _time.AdvanceAsync(seconds: 2);
         await hub.CloseErrorAsync();
 
-        for (var attempt = 0; attempt < 10; attempt++)
-            await Assert.ThrowsAsync<WebSocketException>(() => SocketClient.ConnectAsync(_stopping.Url));
+        await Assert.ThrowsAsync<WebSocketException>(() => SocketClient.ConnectAsync(_stopping.Url));
 
         using var late = new TcpClient();
         var failure = await Record.ExceptionAsync(() => late.ConnectAsync(_stopping.Url.Host, _stopping.Url.Port));
-        await _time.AdvanceAsync(seconds: 20);
+        if (hasTimeout)
+            await _time.AdvanceAsync(seconds: 3);
         await stopped.InTime();
         Assert.Equal(hasTimeout ? typeof(SocketException) : null, failure?.GetType());
+        AssertLogged(hasTimeout ? "Drained " : "because the load balancer still sends clients here");
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Application_is_not_stopping_until_its_clients_have_moved(bool stopsHost)
+    {
+        var lifetime = _stopping.Services.GetRequiredService<IHostApplicationLifetime>();
+        using var client = await ConnectMovingAsync();
+        var stopped = await BeginAsync(stopsHost ? () => _stopping.StopAsync().GetAwaiter().GetResult() : null);
+        await _time.AdvanceAsync(seconds: 1);
+        await ReadUntilAsync(client, "presence_move");
+
+        Assert.False(lifetime.ApplicationStopping.IsCancellationRequested);
+
+        client.Dispose();
+        await Expect.UntilAsync(() => Gate.Count == 0, "the connection to close");
+        await _time.AdvanceAsync(seconds: 3);
+        await stopped.InTime();
+        Assert.True(lifetime.ApplicationStopping.IsCancellationRequested);
     }
 
     [Fact]
@@ -129,17 +140,16 @@ public sealed class DrainTests : IAsyncLifetime
         await using var hub = await SignalRClient.ConnectAsync(_stopping);
         await using var channel = await _staying.Tracker.OpenChannelAsync("presence:draining");
         await channel.JoinAsync(channel.Name).InTime();
-        var stopped = await BeginAsync();
 
-        await _time.AdvanceAsync(seconds: 2);
+        await (await BeginAsync()).InTime();
 
-        await stopped.InTime();
         AssertLogged("all other nodes are stopping");
     }
 
     [Fact]
     public async Task Stopping_callback_of_the_application_still_reaches_hub_clients()
     {
+        _staying.Services.GetRequiredService<IOptions<PresenceHubOptions>>().Value.DrainTimeout = TimeSpan.Zero;
         var clients = _staying.Services.GetRequiredService<IHubContext<PresenceHub>>().Clients;
         var lifetime = _staying.Services.GetRequiredService<IHostApplicationLifetime>();
         using var received = new ManualResetEventSlim();
@@ -172,8 +182,36 @@ public sealed class DrainTests : IAsyncLifetime
 
         await _stopping.StopAsync().InTime();
 
-        Assert.Equal(DrainState.None, _stopping.Tracker.DrainState);
+        Assert.Empty(_log.Entries);
         Assert.True(Gate.IsClosed);
+    }
+
+    [Fact]
+    public async Task Node_without_clients_does_not_drain()
+    {
+        await _stopping.StopAsync().InTime();
+
+        Assert.Empty(_log.Entries);
+    }
+
+    [Fact]
+    public async Task Connection_that_was_negotiated_before_the_first_slice_is_served_and_then_moved()
+    {
+        using var first = await ConnectMovingAsync();
+        using var negotiation = await _stopping.Http.PostAsync("/hubs/presence/negotiate", content: null);
+        var id = JsonNode.Parse(await negotiation.Content.ReadAsStringAsync())!["connectionId"];
+        var stopped = await BeginAsync();
+        await _time.AdvanceAsync(seconds: 1);
+        await ReadUntilAsync(first, "presence_move");
+
+        using var late = await ConnectMovingAsync($"&id={id}");
+        await _time.AdvanceAsync(seconds: 1);
+
+        await ReadUntilAsync(late, "presence_move");
+        await _time.AdvanceAsync(seconds: 3);
+        await Expect.UntilAsync(() => Gate.IsClosed, "the drain to end");
+        Array.ForEach([first, late], client => client.Dispose());
+        await stopped.InTime();
     }
 
     [Fact]
@@ -206,11 +244,20 @@ public sealed class DrainTests : IAsyncLifetime
 
     private void AssertLogged(string text) => Assert.Contains(_log.Entries, entry => entry.Text.Contains(text, StringComparison.Ordinal));
 
+    private async Task<RawHubSocket> ConnectMovingAsync(string query = "")
+    {
+        var client = await RawHubSocket.ConnectAsync(new Uri($"{_stopping.Hub}?presence_move=true{query}"));
+        await client.InvokeAsync("Join", Room, "ann", null);
+        await ReadUntilAsync(client, "presence_state");
+        return client;
+    }
+
+    /// <param name="stop">Null to call <c>StopApplication</c>.</param>
     /// <returns>A task that completes after the drain.</returns>
-    private async Task<Task> BeginAsync()
+    private async Task<Task> BeginAsync(Action? stop = null)
     {
         var lifetime = _stopping.Services.GetRequiredService<IHostApplicationLifetime>();
-        var stopped = Task.Factory.StartNew(lifetime.StopApplication, TaskCreationOptions.LongRunning);
+        var stopped = Task.Factory.StartNew(stop ?? lifetime.StopApplication, TaskCreationOptions.LongRunning);
         Assert.StartsWith("Draining ", (await _log.NextAsync()).Text, StringComparison.Ordinal);
         return stopped;
     }
