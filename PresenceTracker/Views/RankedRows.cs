@@ -24,43 +24,62 @@ internal static class RankedRows
         return node;
     }
 
-    public static IEnumerable<WordRow> Read(SortedRows<WordRow> root, RowRange range, Func<WordRow, bool> predicate)
+    public static IEnumerable<WordRow> Read(SortedRows<WordRow> root, RowRange range, WordMatcher matcher)
     {
         var queue = new PriorityQueue<Cursor, IndexRow>();
-        EnqueueNext(root, start: 0, rank: 0);
+        Enter(root, start: 0);
         while (queue.TryDequeue(out var cursor, out _))
         {
-            var (node, start, rank) = cursor;
+            var (node, start, rank, remaining) = cursor;
             var item = node.Ranking![rank];
             if (node.IsLeaf)
                 yield return node.Rows[item];
             else
-                EnqueueNext(node.Children[item], start + node.RowsBefore(item), rank: 0);
-            EnqueueNext(node, start, rank + 1);
+                Enter(node.Children[item], start + node.RowsBefore(item));
+            EnqueueNext(node, start, rank + 1, remaining);
         }
 
-        void EnqueueNext(SortedRows<WordRow> node, int start, int rank)
+        void Enter(SortedRows<WordRow> node, int start)
         {
-            for (; rank < node.Ranking!.Length; rank++)
+            var (from, to) = (Math.Clamp(range.Start - start, 0, node.Count), Math.Clamp(range.End - start, 0, node.Count));
+            EnqueueNext(node, start, rank: 0, node.IsLeaf ? matcher.Screen(node.Rows[from..to]) << from : ChildrenIn(node, from, to));
+        }
+
+        void EnqueueNext(SortedRows<WordRow> node, int start, int rank, uint remaining)
+        {
+            for (; remaining != 0; rank++)
             {
-                var item = node.Ranking[rank];
-                var isWanted = node.IsLeaf
-                    ? Overlaps(start + item, length: 1) && predicate(node.Rows[item])
-                    : Overlaps(start + node.RowsBefore(item), node.Children[item].Count);
-                if (isWanted)
+                var item = node.Ranking![rank];
+                if ((remaining & (1u << item)) == 0)
+                    continue;
+
+                remaining &= ~(1u << item);
+                if (!node.IsLeaf || matcher.IsMatch(node.Rows[item]))
                 {
-                    queue.Enqueue(new(node, start, rank), FirstOf(node, item));
+                    queue.Enqueue(new(node, start, rank, remaining), FirstOf(node, item));
                     return;
                 }
             }
         }
+    }
 
-        bool Overlaps(int start, int length) => start < range.End && start + length > range.Start;
+    /// <returns>One bit for each child that has rows between two positions of the node.</returns>
+    private static uint ChildrenIn(SortedRows<WordRow> node, int from, int to)
+    {
+        var children = 0u;
+        for (var (child, start) = (0, 0); start < to; start += node.Children[child++].Count)
+        {
+            if (start + node.Children[child].Count > from)
+                children |= 1u << child;
+        }
+
+        return children;
     }
 
     private static IndexRow FirstOf(SortedRows<WordRow> node, int item) =>
         node.IsLeaf ? node.Rows[item].PageRow : FirstOf(node.Children[item], node.Children[item].Ranking![0]);
 
     /// <param name="Start">The position of the node's first row in the tree.</param>
-    private readonly record struct Cursor(SortedRows<WordRow> Node, int Start, int Rank);
+    /// <param name="Remaining">One bit for each later item that may have a match. A node has at most 32 items.</param>
+    private readonly record struct Cursor(SortedRows<WordRow> Node, int Start, int Rank, uint Remaining);
 }

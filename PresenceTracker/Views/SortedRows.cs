@@ -7,6 +7,7 @@ namespace PresenceTracker.Views;
 internal sealed class SortedRows<TRow>
     where TRow : struct, IComparable<TRow>
 {
+    // RankedRows has one bit of a uint for each item of a node.
     private const int WidthMax = 32;
 
     // A leaf has only rows, and a branch has only children. Nodes are removed when they are empty, and never merged.

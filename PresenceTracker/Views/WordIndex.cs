@@ -43,8 +43,8 @@ internal sealed class WordIndex : ITopicIndex<WordIndex>
 
     public WordRow RowAt(int position) => _rows.RowsIn(new(position, position + 1)).First();
 
-    /// <summary>Returns the rows of a range that pass a test, lazily and in the order of pages.</summary>
-    public IEnumerable<WordRow> Read(RowRange range, Func<WordRow, bool> predicate) => RankedRows.Read(_rows, range, predicate);
+    /// <summary>Returns the rows of a range that match, lazily and in the order of pages.</summary>
+    public IEnumerable<WordRow> Read(RowRange range, WordMatcher matcher) => RankedRows.Read(_rows, range, matcher);
 
     /// <summary>Adds the totals to the matches of a page.</summary>
     public SearchResult ResultOf(string? group, PageMatches matches)

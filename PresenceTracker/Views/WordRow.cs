@@ -18,7 +18,8 @@ internal readonly struct WordRow : ISortedRow<WordRow>
     private readonly ushort _recordStart;
     private readonly ushort _wordStart;
 
-    // A Bloom filter of the beginnings of the key's words and group. It rejects most candidates without a cache miss for their record.
+    // A Bloom filter of the beginnings of the key's group and other words. It rejects most candidates without a cache miss for their
+    // record. All candidates share the beginning of their own word, so its bits would let all of them pass for some searches.
     private readonly uint _signature;
 
     private WordRow(string key, byte[] block, int recordStart, int wordStart, uint signature = 0) =>
@@ -51,24 +52,30 @@ internal readonly struct WordRow : ISortedRow<WordRow>
     public static void AddRows(List<WordRow> rows, string key, byte[] block, int recordStart)
     {
         var record = new WordRow(key, block, recordStart, wordStart: 0);
-        var (firstWord, signature) = (record.After(record.GroupStart), SignatureOf(record.FieldAt(record.GroupStart).Span));
+        var firstWord = record.After(record.GroupStart);
+        var (allBits, sharedBits) = (SignatureOf(record.FieldAt(record.GroupStart).Span), 0u);
         for (var word = firstWord; !record.FieldAt(word).IsEmpty; word = record.After(word))
-            signature |= SignatureOf(record.FieldAt(word).Span);
+        {
+            var bits = SignatureOf(record.FieldAt(word).Span);
+            (allBits, sharedBits) = (allBits | bits, sharedBits | (allBits & bits));
+        }
+
         for (var word = firstWord; !record.FieldAt(word).IsEmpty; word = record.After(word))
-            rows.Add(new(key, block, recordStart, word, signature));
+            rows.Add(new(key, block, recordStart, word, (allBits & ~SignatureOf(record.FieldAt(word).Span)) | sharedBits));
     }
 
     /// <summary>Returns a row that sorts before all real rows with this word.</summary>
     public static WordRow Before(byte[] word) => new("", Encode([], group: null, [word]), recordStart: 0, wordStart: 2 * sizeof(ushort));
 
-    /// <summary>Returns a test of whether a row's key matches the whole filter.</summary>
-    public static Func<WordRow, bool> PredicateOf(PageFilter filter)
-    {
-        var group = filter.Group is null ? null : Encoding.UTF8.GetBytes(filter.Group);
-        var required = filter.Search!.Aggregate(SignatureOf(group), (signature, word) => signature | SignatureOf(word));
-        return row =>
-            (row._signature & required) == required && row.IsIn(group) && row.HasAll(filter.Search!) && row.HasAny(filter.Prefixes);
-    }
+    /// <summary>Returns the bits that a matching row has in its signature, if the row's own word starts with a given beginning.</summary>
+    public static uint RequiredBits(byte[]? group, byte[][] search, byte[] beginning) =>
+        search
+            .Where(word => !word.AsSpan().StartsWith(beginning) && !beginning.AsSpan().StartsWith(word))
+            .Aggregate(SignatureOf(group), (bits, word) => bits | SignatureOf(word));
+
+    public bool HasBits(uint required) => (_signature & required) == required;
+
+    public bool Matches(byte[]? group, byte[][] search, byte[][]? prefixes) => IsIn(group) && HasAll(search) && HasAny(prefixes);
 
     public int CompareTo(WordRow other) =>
         SortBytes.SequenceCompareTo(other.SortBytes) is not 0 and var order ? order : PageRow.CompareTo(other.PageRow);

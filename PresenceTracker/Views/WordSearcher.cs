@@ -23,12 +23,12 @@ internal sealed class WordSearcher(WordIndex index, HiddenWordIndexes hiddenInde
         return new(own, filter.Group is null ? own : Update(known.OfAllGroups, changes, filter with { Group = null }, hidden));
     }
 
-    private static RowRange RarestRange(WordIndex rows, PageFilter filter) =>
-        filter.Search!.Select(rows.RangeOf).MinBy(range => range.Length);
+    private static WordRange RarestRange(WordIndex rows, PageFilter filter) =>
+        filter.Search!.Select(word => new WordRange(word, rows.RangeOf(word))).MinBy(range => range.Rows.Length);
 
     private WordMatches Update(WordMatches known, WordIndex[] changes, PageFilter filter, HiddenKeys hidden)
     {
-        if (changes.Any(changed => Read(changed, RarestRange(changed, filter), filter, hidden).Any()))
+        if (changes.Any(changed => Read(changed, RarestRange(changed, filter), filter, hidden, keysMax: 1).Length > 0))
             return Find(filter, hidden);
 
         var (candidates, cutOff) = CandidatesOf(filter, hidden);
@@ -38,9 +38,9 @@ internal sealed class WordSearcher(WordIndex index, HiddenWordIndexes hiddenInde
             return Find(filter, hidden);
 
         // Keys that do not match still move the end of the candidates. That matters only if it has passed a match.
-        var previousEnd = index.PositionOf(before.FirstSkipped);
-        var passed = new RowRange(Math.Min(previousEnd, candidates.End), Math.Max(previousEnd, candidates.End));
-        return Read(index, passed, filter, hidden).Any() ? Find(filter, hidden) : known with { CutOff = cutOff };
+        var (previousEnd, end) = (index.PositionOf(before.FirstSkipped), candidates.Rows.End);
+        var passed = candidates with { Rows = new(Math.Min(previousEnd, end), Math.Max(previousEnd, end)) };
+        return Read(index, passed, filter, hidden, keysMax: 1).Length > 0 ? Find(filter, hidden) : known with { CutOff = cutOff };
     }
 
     private WordMatches Find(PageFilter filter, HiddenKeys hidden)
@@ -49,41 +49,37 @@ internal sealed class WordSearcher(WordIndex index, HiddenWordIndexes hiddenInde
             return found;
 
         var (candidates, cutOff) = CandidatesOf(filter, hidden);
-        WordRow[] rows = [.. Read(index, candidates, filter, hidden).DistinctBy(row => row.Key).Take(MatchesMax + 1)];
+        var rows = Read(index, candidates, filter, hidden, MatchesMax + 1);
         found = rows.Length > MatchesMax ? new(rows[..MatchesMax], HasMore: true, cutOff) : new(rows, cutOff is not null, cutOff);
         _found.Add((filter, hidden), found);
         return found;
     }
 
-    private IEnumerable<WordRow> Read(WordIndex rows, RowRange range, PageFilter filter, HiddenKeys hidden)
+    private WordRow[] Read(WordIndex rows, WordRange range, PageFilter filter, HiddenKeys hidden, int keysMax)
     {
-        if (range.Length == 0)
+        if (range.Rows.Length == 0)
             return [];
 
-        var isMatch = WordRow.PredicateOf(filter);
-        return rows.Read(range, IsVisibleMatch);
-
-        bool IsVisibleMatch(WordRow row)
-        {
-            ExaminedRows++;
-            return isMatch(row) && (hidden.IsEmpty || !hidden.Contains(row.Key));
-        }
+        var matcher = new WordMatcher(filter, hidden, range.Word);
+        WordRow[] matches = [.. rows.Read(range.Rows, matcher).DistinctBy(row => row.Key).Take(keysMax)];
+        ExaminedRows += matcher.ExaminedRows;
+        return matches;
     }
 
     // The candidates are the rows of the rarest word. If that word is the whole filter, each is a match, and the first ones are enough.
-    private (RowRange Candidates, CutOff? CutOff) CandidatesOf(PageFilter filter, HiddenKeys hidden)
+    private (WordRange Candidates, CutOff? CutOff) CandidatesOf(PageFilter filter, HiddenKeys hidden)
     {
-        var all = RarestRange(index, filter);
-        if (all.Length <= CandidatesMax || filter is { Search.Length: 1, Group: null, Prefixes: null })
-            return (all, null);
+        var candidates = RarestRange(index, filter);
+        if (candidates.Rows.Length <= CandidatesMax || filter is { Search.Length: 1, Group: null, Prefixes: null })
+            return (candidates, null);
 
         // Hidden keys must neither choose the word nor use up the limit, because the result would reveal them.
         var hiddenIndex = hiddenIndexes.Get(hidden, index);
         var rarest = filter.Search!.MinBy(word => index.RangeOf(word).Length - hiddenIndex.RangeOf(word).Length)!;
-        all = index.RangeOf(rarest);
+        var all = index.RangeOf(rarest);
         var hiddenRows = hiddenIndex.RangeOf(rarest);
         if (all.Length - hiddenRows.Length <= CandidatesMax)
-            return (all, null);
+            return (new(rarest, all), null);
 
         // A binary search for the number of hidden rows that precede the last visible candidate.
         var (low, high) = (0, hiddenRows.Length);
@@ -95,8 +91,11 @@ internal sealed class WordSearcher(WordIndex index, HiddenWordIndexes hiddenInde
         }
 
         var end = all.Start + CandidatesMax + low;
-        return (all with { End = end }, new CutOff(rarest, index.RowAt(end)));
+        return (new(rarest, all with { End = end }), new CutOff(rarest, index.RowAt(end)));
     }
+
+    /// <param name="Rows">Rows whose word starts with <paramref name="Word"/>.</param>
+    private readonly record struct WordRange(byte[] Word, RowRange Rows);
 }
 
 /// <summary>The matches of a page's filter, and those of the same filter without its group, which the group counts need.</summary>

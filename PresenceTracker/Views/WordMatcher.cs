@@ -1,0 +1,43 @@
+using System.Numerics;
+using System.Text;
+
+namespace PresenceTracker.Views;
+
+/// <summary>Tests whether rows belong to visible keys that match a filter. Not thread-safe.</summary>
+internal sealed class WordMatcher
+{
+    private readonly PageFilter _filter;
+    private readonly HiddenKeys _hidden;
+    private readonly byte[]? _group;
+    private readonly uint _requiredBits;
+
+    /// <param name="beginning">The word of the search with which the word of every tested row starts.</param>
+    public WordMatcher(PageFilter filter, HiddenKeys hidden, byte[] beginning)
+    {
+        (_filter, _hidden, _group) = (filter, hidden, filter.Group is null ? null : Encoding.UTF8.GetBytes(filter.Group));
+        _requiredBits = WordRow.RequiredBits(_group, filter.Search!, beginning);
+    }
+
+    public long ExaminedRows { get; private set; }
+
+    /// <summary>Reads only the signatures, and in memory order, so that the CPU's cache misses overlap.</summary>
+    /// <param name="rows">At most 32.</param>
+    /// <returns>One bit for each row that can match.</returns>
+    public uint Screen(ReadOnlySpan<WordRow> rows)
+    {
+        if (_requiredBits == 0)
+            return (uint)((1UL << rows.Length) - 1);
+
+        var passed = 0u;
+        for (var index = 0; index < rows.Length; index++)
+            passed |= (rows[index].HasBits(_requiredBits) ? 1u : 0u) << index;
+        ExaminedRows += rows.Length - BitOperations.PopCount(passed);
+        return passed;
+    }
+
+    public bool IsMatch(WordRow row)
+    {
+        ExaminedRows++;
+        return row.Matches(_group, _filter.Search!, _filter.Prefixes) && (_hidden.IsEmpty || !_hidden.Contains(row.Key));
+    }
+}
