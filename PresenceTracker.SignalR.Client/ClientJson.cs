@@ -85,8 +85,20 @@ internal sealed class ClientJson
     private static JsonTypeInfo<T> TypeInfoOf<T>(JsonSerializerOptions options) => (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
 
     // Serializing as object writes the type discriminator of a polymorphic base type.
-    private static JsonElement Write(object value, JsonSerializerOptions options) =>
-        JsonSerializer.SerializeToElement(value, TypeInfoOf<object>(options));
+    private static JsonElement Write(object value, JsonSerializerOptions options)
+    {
+        try
+        {
+            return JsonSerializer.SerializeToElement(value, TypeInfoOf<object>(options));
+        }
+        catch (Exception error)
+            when ((error as JsonException)?.InnerException is InvalidOperationException || error is InvalidOperationException)
+        {
+            // Parsed JSON may have an unpaired surrogate. This is only the second attempt, because extension data does not support
+            // a custom converter for JsonObject.
+            return JsonSerializer.SerializeToElement(value, TypeInfoOf<object>(WellFormedText.ForParsedJson(options)));
+        }
+    }
 
     private static JsonSerializerOptions WithResolver(JsonSerializerOptions options)
     {
@@ -98,7 +110,6 @@ internal sealed class ClientJson
         var copy = new JsonSerializerOptions(options)
         {
             TypeInfoResolver = JsonTypeInfoResolver.Combine(resolver, WireJsonContext.Default),
-            Converters = { new WellFormedText.JsonElementConverter() },
         };
         copy.MakeReadOnly();
         return copy;

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
 
@@ -17,20 +18,70 @@ internal static class WellFormedText
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant
     );
 
+    private static readonly JsonConverter[] Converters =
+    [
+        new Converter<JsonElement>((writer, json, _) => Write(writer, json)),
+        new Converter<JsonDocument>((writer, json, _) => Write(writer, json.RootElement)),
+        new Converter<JsonNode>(Write),
+    ];
+
     public static string Of(string text) => text.Any(char.IsSurrogate) ? Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)) : text;
 
-    public static JsonElement Of(JsonElement json)
+    /// <summary>Returns a copy of the options that repairs parsed JSON. It is only for writing.</summary>
+    public static JsonSerializerOptions ForParsedJson(JsonSerializerOptions options)
     {
-        var raw = json.GetRawText();
-        var replaced = Escape.Replace(raw, escape => escape.Groups["unpaired"].Success ? @"\uFFFD" : escape.Value);
-        return replaced == raw ? json : JsonElement.Parse(replaced);
+        var copy = new JsonSerializerOptions(options);
+        Array.ForEach(Converters, copy.Converters.Add);
+        copy.MakeReadOnly();
+        return copy;
     }
 
-    public sealed class JsonElementConverter : JsonConverter<JsonElement>
+    private static void Write(Utf8JsonWriter writer, JsonElement json)
     {
-        public override JsonElement Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-            JsonElement.ParseValue(ref reader);
+        var replaced = Escape.Replace(json.GetRawText(), escape => escape.Groups["unpaired"].Success ? @"\uFFFD" : escape.Value);
+        JsonElement.Parse(replaced).WriteTo(writer);
+    }
 
-        public override void Write(Utf8JsonWriter writer, JsonElement value, JsonSerializerOptions options) => Of(value).WriteTo(writer);
+    // A JsonObject does not expose its raw text, and cannot be enumerated if the name of a member has an unpaired surrogate.
+    private static void Write(Utf8JsonWriter writer, JsonNode? node, JsonSerializerOptions options)
+    {
+        switch (node)
+        {
+            case null:
+                writer.WriteNullValue();
+                break;
+            case JsonObject members:
+                writer.WriteStartObject();
+                foreach (var (name, value) in members)
+                {
+                    writer.WritePropertyName(name);
+                    Write(writer, value, options);
+                }
+
+                writer.WriteEndObject();
+                break;
+            case JsonArray items:
+                writer.WriteStartArray();
+                foreach (var item in items)
+                    Write(writer, item, options);
+                writer.WriteEndArray();
+                break;
+            case JsonValue value when value.TryGetValue(out JsonElement parsed):
+                Write(writer, parsed);
+                break;
+            default:
+                node.WriteTo(writer, options);
+                break;
+        }
+    }
+
+    private sealed class Converter<T>(Action<Utf8JsonWriter, T, JsonSerializerOptions> write) : JsonConverter<T>
+    {
+        public override bool CanConvert(Type typeToConvert) => typeof(T).IsAssignableFrom(typeToConvert);
+
+        public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            throw new NotSupportedException("These options are only for writing.");
+
+        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) => write(writer, value, options);
     }
 }

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using System.Threading.Channels;
 using PresenceTracker.SignalR.Client;
@@ -71,6 +72,34 @@ public sealed class ClientJsonTests : WebServerTest
         var message = await messages.ReadAsync().AsTask().InTime();
         Assert.Equal(Replaced, message.Name);
         Assert.Equal(expected, message.As<Dictionary<string, string>[]>()![0]);
+    }
+
+    [Theory]
+    [InlineData(nameof(JsonNode))]
+    [InlineData(nameof(JsonDocument))]
+    [InlineData("member")]
+    public async Task Half_of_an_emoji_in_a_parsed_node_or_document_is_sent_as_the_replacement_character(string form)
+    {
+        const string Cut = """{"name":"Ann \ud83d","tags":["\ude00","\ud83d\ude00",null,1.50]}""";
+        var expected = JsonElement.Parse("""{"name":"Ann \ufffd","tags":["\ufffd","\ud83d\ude00",null,1.50]}""");
+        var app = DisposeAfterTest(await HubApp.StartAsync());
+        var client = DisposeAfterTest(new PresenceHubClient(new HubConnectionBuilder().WithUrl(app.Hub).Build()));
+        var room = new PresenceRoom(client, Room);
+        var messages = MessagesOf(room);
+        using var document = JsonDocument.Parse(Cut);
+        object json = form switch
+        {
+            nameof(JsonNode) => JsonNode.Parse(Cut)!,
+            nameof(JsonDocument) => document,
+            _ => new { Name = JsonNode.Parse(Cut)!["name"], Tags = JsonNode.Parse(Cut)!["tags"]!.AsArray() },
+        };
+        client.Start();
+
+        await room.JoinAsync("ann", json).InTime();
+        await room.SendAsync("profile", json).InTime();
+
+        Assert.True(JsonElement.DeepEquals(expected, app.Tracker.GetByKey(Room, "ann")[0].Meta.As<JsonElement>()));
+        Assert.True(JsonElement.DeepEquals(expected, (await messages.ReadAsync().AsTask().InTime()).Payload));
     }
 
     [Fact]
