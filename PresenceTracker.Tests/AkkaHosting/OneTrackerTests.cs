@@ -89,6 +89,23 @@ public sealed class OneTrackerTests
     }
 
     [Fact]
+    public async Task Redis_is_rejected_with_the_cause_if_the_tracker_runs_in_the_actor_system()
+    {
+        using var host = BuildHost(WithIntegration, after: services => services.AddPresenceTracker(options =>
+            {
+                options.Transport = new RedisTransport("redis://:Hunter2@127.0.0.1:1");
+                options.Token = "sixteen bytes and more";
+            }));
+
+        var rejected = await Assert.ThrowsAsync<PresenceConfigurationException>(() => host.StartAsync());
+
+        Assert.Equal("PresenceTrackerOptions.Transport", Assert.Single(rejected.Faults).Key);
+        Assert.Contains("can use Redis only in an actor system of its own", rejected.Message, StringComparison.Ordinal);
+        Assert.Contains("Remove .WithPresenceTracker()", rejected.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("Hunter2", rejected.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_separate_node_starts_if_the_actor_system_has_no_tracker()
     {
         using var host = BuildHost(_ => { }, after: services => services.AddPresenceTracker(options => options.NodePort = 0));

@@ -199,6 +199,20 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
     // The options only apply to an actor system that we create. Reject them instead of silently ignoring them.
     private static void CheckNoOptionsSet(PresenceTrackerOptions options, ActorSystem system)
     {
+        // This option has no equivalent in an application's system, and the remedy makes all other options apply.
+        if (options.Transport is { Name: var server })
+        {
+            throw new PresenceConfigurationException([
+                new ConfigurationFault(
+                    $"{nameof(PresenceTrackerOptions)}.{nameof(options.Transport)}",
+                    server,
+                    $"no value, because the tracker runs in the actor system {system.Name}, and can use {server} only in an actor system "
+                        + "of its own. Remove .WithPresenceTracker() from AddAkka(...), or the tracker from akka.extensions, so that it "
+                        + "starts its own system. Otherwise, remove this option and connect the nodes with Akka.Remote"
+                ),
+            ]);
+        }
+
         var defaults = new PresenceTrackerOptions();
         var set = typeof(PresenceTrackerOptions)
             .GetProperties()
