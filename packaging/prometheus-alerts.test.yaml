@@ -130,3 +130,19 @@ tests:
             exp_annotations:
               summary: The store of a:4053 is failing or too slow
               description: New bans and last-seen times may not survive a restart, and older times may be reported as unknown. The log of the node has the cause.
+  - interval: 15s
+    input_series:
+      - { series: 'presence_redis_connected{node="a:1"}', values: "1 0x11 1x10" }
+      - { series: 'presence_redis_connected{node="b:1"}', values: "1 0 0 1x20" }
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: PresenceRedisDisconnected
+      - eval_time: 2m
+        alertname: PresenceRedisDisconnected
+        exp_alerts:
+          - exp_labels: { severity: page, node: "a:1" }
+            exp_annotations:
+              summary: a:1 has not been connected to Redis for one minute
+              description: The node cannot reach other nodes, and lists only its own users. The log of the node has the cause.
+      - eval_time: 4m
+        alertname: PresenceRedisDisconnected

@@ -40,6 +40,14 @@ groups:
         annotations:
           summary: "{{ $labels.node }} reaches fewer nodes than Prometheus does"
           description: The cluster is split, and servers list different users. Check the network between them, and that all have the same seeds, token and TLS settings.
+      - alert: PresenceRedisDisconnected
+        # A restart or a failover of Redis is shorter, and goes unnoticed by users. Only nodes that connect through Redis have this metric.
+        expr: min by (node) (presence_redis_connected) == 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.node }} has not been connected to Redis for one minute"
+          description: The node cannot reach other nodes, and lists only its own users. The log of the node has the cause.
       - alert: PresenceShardDown
         # A shard stays down until the process restarts, which also resets the counter.
         expr: sum by (node) (presence_shards_down_total) > 0
