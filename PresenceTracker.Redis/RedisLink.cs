@@ -162,6 +162,9 @@ internal sealed partial class RedisLink : INodeLink
 
             lock (_lock)
             {
+                // In a failover, the nodes move at different times. Reporting an outage keeps their users listed meanwhile.
+                (_ownSilentTicks, _sharedSilentTicks) = (LostAfterTicks, LostAfterTicks);
+                UpdateState();
                 if (_connectedTicks < DiscoveredAfterTicks)
                     _discoveredAfterTicks = DiscoveredAfterOutageTicks;
             }
@@ -169,11 +172,11 @@ internal sealed partial class RedisLink : INodeLink
     }
 
     /// <summary>
-    /// Ends when Redis has been silent for too long. A new session then resolves the host and asks Sentinel for the primary again.
+    /// Ends when Redis has been silent for too long, or Sentinel has promoted another server. A new session resolves the host again.
     /// </summary>
     private async Task RunSessionAsync(bool isRetry)
     {
-        var (connection, owned) = await _source.ConnectAsync(isRetry, _time).ConfigureAwait(false);
+        var (connection, owned, sentinel) = await _source.ConnectAsync(isRetry, _time).ConfigureAwait(false);
         using var session = new RedisSession(connection, owned, _clusterName, _host, message => OnMessage(message, isShared: true));
         await session.SubscribeAsync(message => OnMessage(message, isShared: false)).ConfigureAwait(false);
         try
@@ -189,6 +192,12 @@ internal sealed partial class RedisLink : INodeLink
                 {
                     // The reply also confirms all earlier frames.
                     await session.PublishAsync(RedisSession.AllNodes, Frame.Encode(FrameKind.Leave, _host)).ConfigureAwait(false);
+                    return;
+                }
+
+                if (sentinel?.PollForFailover() == true)
+                {
+                    LogFailover(_log, _source.Servers);
                     return;
                 }
             }
@@ -264,6 +273,10 @@ internal sealed partial class RedisLink : INodeLink
     {
         lock (_lock)
         {
+            // The last announcements of a session can arrive after its end.
+            if (_session is null)
+                return;
+
             (isShared ? ref _sharedSilentTicks : ref _ownSilentTicks) = 0;
             UpdateState();
         }
@@ -301,4 +314,7 @@ internal sealed partial class RedisLink : INodeLink
 
     [LoggerMessage(1302, LogLevel.Warning, "Failed to connect to Redis at {Servers}, and will retry: {Error}")]
     private static partial void LogConnectFailed(ILogger logger, string servers, string error);
+
+    [LoggerMessage(1303, LogLevel.Information, "Sentinel at {Servers} has promoted another Redis server. This node reconnects to it.")]
+    private static partial void LogFailover(ILogger logger, string servers);
 }

@@ -19,7 +19,7 @@ internal sealed class RedisSession : IDisposable
     private readonly string _prefix;
     private readonly string _self;
     private readonly Action<RedisChannel, RedisValue> _onShared;
-    private IServer? _clusterServer;
+    private IServer? _server;
 
     /// <param name="owned">The connections to close with the session. Empty if the application owns the connection.</param>
     /// <param name="onShared">Receives the messages of the shared channel, in any order.</param>
@@ -47,15 +47,15 @@ internal sealed class RedisSession : IDisposable
         queue.OnMessage(message => onOwn(message.Message));
         await _subscriber.SubscribeAsync(ChannelOf(AllNodes), _onShared, OnPrimary).ConfigureAwait(false);
 
-        // Since 2.9, StackExchange.Redis spreads messages over the servers of a Redis Cluster, which reorders them.
-        var endPoint = _subscriber.SubscribedEndpoint(ChannelOf(_self));
-        if (endPoint is not null && _connection.GetServer(endPoint) is { ServerType: ServerType.Cluster } server)
-            _clusterServer = server;
+        // Since 2.9, StackExchange.Redis spreads messages over the servers of a Redis Cluster, which reorders them. In a failover, any
+        // version can publish on the new primary while the subscriptions are still on the previous one.
+        if (_subscriber.SubscribedEndpoint(ChannelOf(_self)) is { } endPoint)
+            _server = _connection.GetServer(endPoint);
     }
 
     /// <param name="node">The host of the receiver, or <see cref="AllNodes"/>.</param>
     public Task PublishAsync(string node, byte[] message, CommandFlags flags = CommandFlags.None) =>
-        _clusterServer is { } server
+        _server is ({ IsReplica: false } or { ServerType: ServerType.Cluster }) and var server
             ? server.ExecuteAsync("PUBLISH", [ChannelOf(node), (RedisValue)message], flags)
             : _subscriber.PublishAsync(ChannelOf(node), message, flags | OnPrimary);
 

@@ -17,6 +17,9 @@ internal sealed class RedisSource
         options.AbortOnConnectFail = true;
         options.ConnectRetry = 1;
 
+        // Frames pass through the thread pool anyway, and waking the library's own threads too costs a tenth more CPU time.
+        options.SocketManager = SocketManager.ThreadPool;
+
         // These would need access to a key and to another channel.
         options.TieBreaker = "";
         options.ConfigurationChannel = "";
@@ -29,11 +32,14 @@ internal sealed class RedisSource
     /// <summary>The configured hosts and ports, for the log.</summary>
     public string Servers { get; }
 
-    /// <returns>The connection to use, and those that the caller must close.</returns>
-    public async Task<(IConnectionMultiplexer Connection, IConnectionMultiplexer[] Owned)> ConnectAsync(bool isRetry, TimeProvider time)
+    /// <returns>The connection to use, those that the caller must close, and the Sentinel that has chosen the server.</returns>
+    public async Task<(IConnectionMultiplexer Connection, IConnectionMultiplexer[] Owned, RedisSentinel? Sentinel)> ConnectAsync(
+        bool isRetry,
+        TimeProvider time
+    )
     {
         if (_options is null)
-            return (_connection!, []);
+            return (_connection!, [], null);
 
         // StackExchange.Redis waits for its whole timeout even if the port is closed, and does not report the socket's error.
         if (isRetry && _options.Tunnel is null)
@@ -41,19 +47,19 @@ internal sealed class RedisSource
         if (_options.ServiceName is null)
         {
             var connection = await ConnectionMultiplexer.ConnectAsync(_options.Clone()).ConfigureAwait(false);
-            return (connection, [connection]);
+            return (connection, [connection], null);
         }
 
-        // In two steps, because ConnectAsync leaves its connection to Sentinel open if the primary is down.
-        var sentinel = await ConnectionMultiplexer.SentinelConnectAsync(_options.Clone()).ConfigureAwait(false);
+        var sentinels = await ConnectionMultiplexer.SentinelConnectAsync(_options.Clone()).ConfigureAwait(false);
         try
         {
-            var primary = sentinel.GetSentinelMasterConnection(_options.Clone());
-            return (primary, [primary, sentinel]);
+            var sentinel = await RedisSentinel.QueryAsync(sentinels, _options.ServiceName).ConfigureAwait(false);
+            var primary = await ConnectionMultiplexer.ConnectAsync(OnlyFor(sentinel.Primary, _options)).ConfigureAwait(false);
+            return (primary, [primary, sentinels], sentinel);
         }
         catch
         {
-            await sentinel.DisposeAsync().ConfigureAwait(false);
+            await sentinels.DisposeAsync().ConfigureAwait(false);
             throw;
         }
     }
@@ -74,6 +80,18 @@ internal sealed class RedisSource
 
         // A server repeats the arguments of a command that it does not know.
         return _options?.Password is { Length: > 0 } password ? message.Replace(password, "(hidden)", StringComparison.Ordinal) : message;
+    }
+
+    private static ConfigurationOptions OnlyFor(EndPoint primary, ConfigurationOptions sentinels)
+    {
+        var options = sentinels.Clone();
+        options.ServiceName = null;
+        options.EndPoints.Clear();
+        options.EndPoints.Add(primary);
+
+        // Sentinel usually names an IP address, which a certificate does not have.
+        options.SslHost = sentinels.SslHost;
+        return options;
     }
 
     /// <summary>Completes when one of the servers accepts a connection. Otherwise throws the error of the first.</summary>

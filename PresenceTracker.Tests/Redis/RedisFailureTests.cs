@@ -12,6 +12,9 @@ public sealed class RedisFailureTests : WebServerTest
     // Without the hold, a silent node is marked down after about five seconds.
     private static readonly TimeSpan Outage = TimeSpan.FromSeconds(LongTests.AreOn ? 20 : 8);
 
+    // Longer than a node keeps silent peers after it has reconnected.
+    private static readonly TimeSpan TwoPrimaries = TimeSpan.FromSeconds(15);
+
     private static readonly string[] Users = ["ann", "bob", "cyd"];
 
     private RedisNode[] _nodes = [];
@@ -90,9 +93,7 @@ public sealed class RedisFailureTests : WebServerTest
     [LongFact]
     public async Task No_user_is_shown_offline_during_a_planned_or_an_unplanned_Sentinel_failover()
     {
-        var first = DisposeAfterTest(await RedisServer.StartAsync("repl-diskless-sync-delay 0"));
-        var second = DisposeAfterTest(await RedisServer.StartAsync($"repl-diskless-sync-delay 0\nreplicaof {first.Host} {first.Port}"));
-        await second.Process.PrintsAsync("Finished with success");
+        var (first, second) = await StartPrimaryAndReplicaAsync();
         var sentinel = DisposeAfterTest(await RedisServer.StartSentinelAsync(first));
         await StartNodesAsync([.. Users.Select(_ => $"{sentinel.Host}:{sentinel.Port},serviceName=main")]);
 
@@ -111,6 +112,47 @@ public sealed class RedisFailureTests : WebServerTest
             );
             await second.Process.KillAsync();
             await first.Process.PrintsAsync("MASTER MODE enabled");
+        });
+    }
+
+    [LongFact]
+    public async Task Nodes_follow_Sentinel_while_the_previous_primary_still_accepts_messages()
+    {
+        var (first, _) = await StartPrimaryAndReplicaAsync();
+        var sentinel = DisposeAfterTest(await RedisServer.StartSentinelAsync(first));
+        var connectionString = $"{sentinel.Host}:{sentinel.Port},serviceName=main";
+        await StartNodesAsync(connectionString, connectionString, connectionString);
+
+        // Sentinel demotes the previous primary about ten seconds after a planned failover. Here it never can.
+        await first.RunAsync("ACL", "SETUSER", "default", "-slaveof", "-replicaof");
+        await AssertNoLeavesAsync(async () =>
+        {
+            await sentinel.RunAsync("SENTINEL", "FAILOVER", "main");
+            await sentinel.Process.PrintsAsync("switch-master");
+            await Task.Delay(TwoPrimaries);
+        });
+
+        Assert.Equal("", await first.RunAsync("PUBSUB", "CHANNELS", "presence:*"));
+        await RedisNode.AllListAsync([DisposeAfterTest(new RedisNode(connectionString))], [.. _nodes[0].Tracker.List(RedisNode.Room).Keys]);
+    }
+
+    [LongFact]
+    public async Task Nodes_stay_on_one_server_when_their_connections_find_a_second_primary()
+    {
+        var (first, second) = await StartPrimaryAndReplicaAsync();
+
+        // Of two primaries, StackExchange.Redis prefers the first in its list. With Sentinel, that order depends on when a node started.
+        var (one, other) = ($"{first.Host}:{first.Port}", $"{second.Host}:{second.Port}");
+        await StartNodesAsync($"{one},{other}", $"{one},{other}", $"{other},{one}");
+
+        await AssertNoLeavesAsync(async () =>
+        {
+            await second.RunAsync("REPLICAOF", "NO", "ONE");
+
+            // Like Sentinel, close the connections, so that the clients ask for the server's role again.
+            await second.RunAsync("CLIENT", "KILL", "TYPE", "normal");
+            await Task.Delay(TwoPrimaries);
+            Assert.All(_nodes, node => Assert.Equal(Users, node.Tracker.List(RedisNode.Room).Keys.Order()));
         });
     }
 
@@ -137,6 +179,15 @@ public sealed class RedisFailureTests : WebServerTest
         var redis = DisposeAfterTest(await RedisServer.StartAsync());
         await StartNodesAsync(redis.Url, redis.Url, redis.Url);
         return redis;
+    }
+
+    private async Task<(RedisServer Primary, RedisServer Replica)> StartPrimaryAndReplicaAsync()
+    {
+        const string SyncAtOnce = "repl-diskless-sync-delay 0";
+        var primary = DisposeAfterTest(await RedisServer.StartAsync(SyncAtOnce));
+        var replica = DisposeAfterTest(await RedisServer.StartAsync($"{SyncAtOnce}\nreplicaof {primary.Host} {primary.Port}"));
+        await replica.Process.PrintsAsync("Finished with success");
+        return (primary, replica);
     }
 
     private async Task StartNodesAsync(params string[] connectionStrings)
