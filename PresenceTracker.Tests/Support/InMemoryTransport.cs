@@ -35,10 +35,23 @@ public sealed class InMemoryTransport : Akka.Remote.Transport.Transport
         _address = new Address(SchemeIdentifier, system.Name, Host, Interlocked.Increment(ref _lastPort));
     }
 
+    /// <summary>Whether the frames that this node writes are silently dropped.</summary>
+    public bool LosesFrames { get; set; }
+
     public static InMemoryTransport Of(Tracker tracker) => Listening[tracker.Self.Address];
 
     /// <summary>Fails new connections between the two nodes, and holds the frames of open ones, as TCP does during a partition.</summary>
     public void Partition(InMemoryTransport other) => _unreachable[other] = other._unreachable[this] = true;
+
+    /// <summary>Closes the connections between the two nodes, so that both notice at once.</summary>
+    public void Disconnect(InMemoryTransport other)
+    {
+        foreach (var end in _ends.Keys.Where(end => end.RemoteAddress == other._address))
+        {
+            end.Close();
+            end.Peer.Close();
+        }
+    }
 
     public void Heal(InMemoryTransport other)
     {
@@ -109,7 +122,7 @@ public sealed class InMemoryTransport : Akka.Remote.Transport.Transport
         public override bool Write(ByteString payload)
         {
             // The sender may reuse its buffer.
-            if (!_isClosed)
+            if (!_isClosed && !_local.LosesFrames)
                 Peer.Receive(new InboundPayload(ByteString.CopyFrom(payload.Span)));
             return !_isClosed;
         }

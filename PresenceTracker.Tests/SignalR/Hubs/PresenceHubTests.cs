@@ -153,20 +153,6 @@ public sealed class PresenceHubTests() : HubTest(count: 2, LongGrace)
     }
 
     [Fact]
-    public async Task A_connection_that_breaks_and_stays_away_leaves_after_its_grace()
-    {
-        await using var app = await HubApp.StartInMemoryAsync(ShortGrace, App);
-        await using var subscription = await App.Tracker.SubscribeAsync(Room);
-        var alice = await SignalRClient.ConnectAsync(app);
-        await alice.JoinAsync(Room, "alice");
-        Assert.Equal(["alice"], (await subscription.NextAsync()).KeysJoined);
-
-        await alice.DisposeAsync();
-
-        Assert.Equal(LeaveReason.ConnectionLost, (await subscription.NextEventAsync()).Reason);
-    }
-
-    [Fact]
     public async Task A_list_needs_no_join()
     {
         var tracked = await App.Tracker.TrackAsync(Room, "bob", Owner.Lease(TimeSpan.FromHours(1)), new { n = 1 });

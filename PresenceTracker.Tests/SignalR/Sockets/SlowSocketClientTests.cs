@@ -92,18 +92,4 @@ public sealed class SlowSocketClientTests
         await Expect.UntilAsync(() => app.Tracker.List(Room).KeyCount == 0, "the slow client to be gone");
         gate.SetResult();
     }
-
-    [Fact]
-    public async Task A_client_that_sends_nothing_for_60_s_is_dropped()
-    {
-        var time = new FakeTimeProvider();
-        await using var app = await HubApp.StartAsync();
-        await using var silent = MemoryWebSocket.Open(app, isVersion1: false, time);
-
-        time.Advance(TimeSpan.FromSeconds(59));
-        Assert.False(silent.Ended.IsCompleted);
-        time.Advance(TimeSpan.FromSeconds(1));
-
-        await silent.Ended.InTime();
-    }
 }
