@@ -11,13 +11,10 @@ internal static class Suite
     /// <summary>Tests that start processes, need Linux, other programs or an idle machine, or take a long time.</summary>
     public const string Integration = "Integration";
 
-    /// <summary>Random tests that run a small sample in the default suite and a larger one in the integration suite.</summary>
-    public const string Both = "Both";
-
     private static readonly bool IsDefaultRunning = Environment.GetEnvironmentVariable("TEST_SUITE") == "Default";
 
-    /// <summary>The number of random cases for a test in <see cref="Both"/> suites. The default suite runs the first fifth.</summary>
-    public static int SampleSize(int full) => IsDefaultRunning ? full / 5 : full;
+    /// <summary>The number of random cases for a test with <see cref="HasLongFormAttribute"/>. Its short form runs a fifth.</summary>
+    public static int SampleSize(int full) => LongTests.AreOn ? full : full / 5;
 
     /// <summary>Fails a test of the default suite that does something only integration tests may do.</summary>
     public static void RequireIntegration(string action) =>

@@ -5,7 +5,7 @@ using static Microsoft.Playwright.Assertions;
 namespace PresenceTracker.Tests.Browser;
 
 /// <summary>The Blazor Server sample in a real browser, with each server in its own process.</summary>
-[Collection(UserProgramCollection.Name)]
+[Collection(PageCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>, IAsyncLifetime
 {

@@ -2,7 +2,7 @@ using Microsoft.Playwright;
 
 namespace PresenceTracker.Tests.Browser;
 
-/// <summary>One headless Chromium for all tests of a class. It starts when the first page is requested.</summary>
+/// <summary>The pages of a test class. All classes share one headless Chromium, which starts when the first page is requested.</summary>
 public class Chromium : IAsyncLifetime
 {
     internal const string PathVariable = "PRESENCE_CHROMIUM";
@@ -10,8 +10,11 @@ public class Chromium : IAsyncLifetime
     // Generous, because other tests run in parallel.
     private const float TimeoutMs = 20_000;
 
-    private IPlaywright? _playwright;
-    private IBrowser? _browser;
+    // The driver closes the browsers when the test process exits.
+    private static readonly Lazy<Task<IPlaywright>> Driver = new(Playwright.CreateAsync);
+    private static readonly ConcurrentDictionary<string, Lazy<Task<IBrowser>>> Browsers = new();
+
+    private readonly ConcurrentQueue<IBrowserContext> _contexts = new();
 
     internal static string Path { get; } = Environment.GetEnvironmentVariable(PathVariable) ?? "/usr/bin/chromium";
 
@@ -26,37 +29,35 @@ public class Chromium : IAsyncLifetime
         return Task.CompletedTask;
     }
 
-    public async Task DisposeAsync()
-    {
-        if (_browser is not null)
-        {
-            await _browser.DisposeAsync();
-        }
-
-        _playwright?.Dispose();
-    }
+    public Task DisposeAsync() => ClosePagesAsync();
 
     /// <summary>Closes all pages. Left open, they would keep polling, reconnecting and painting during later tests.</summary>
-    internal Task ClosePagesAsync() => Task.WhenAll((_browser?.Contexts ?? []).ToArray().Select(context => context.CloseAsync()));
+    internal async Task ClosePagesAsync()
+    {
+        while (_contexts.TryDequeue(out var context))
+            await context.CloseAsync();
+    }
 
     /// <summary>Opens a page in a new browser context, which shares no cookies or storage with other pages.</summary>
     internal async Task<IPage> NewPageAsync(BrowserNewContextOptions? options = null)
     {
-        _playwright ??= await Playwright.CreateAsync();
+        var browser = await Browsers.GetOrAdd(Executable, executable => new(() => LaunchAsync(executable))).Value;
+        var context = await browser.NewContextAsync(options);
+        _contexts.Enqueue(context);
+        return await context.NewPageAsync();
+    }
 
-        // Chromium's sandbox does not run as root, which is the usual user in containers. Only this repository's pages are opened.
-        // Playwright disables the back/forward cache by default, but real browsers have it.
-        _browser ??= await _playwright.Chromium.LaunchAsync(
+    // Chromium's sandbox does not run as root, which is the usual user in containers. Only this repository's pages are opened.
+    // Playwright disables the back/forward cache by default, but real browsers have it.
+    private static async Task<IBrowser> LaunchAsync(string executable) =>
+        await (await Driver.Value).Chromium.LaunchAsync(
             new()
             {
-                ExecutablePath = Executable,
+                ExecutablePath = executable,
                 Args = ["--no-sandbox"],
                 IgnoreDefaultArgs = ["--disable-back-forward-cache"],
             }
         );
-        var context = await _browser.NewContextAsync(options);
-        return await context.NewPageAsync();
-    }
 }
 
 /// <summary>The full browser, for tests of the back/forward cache.</summary>

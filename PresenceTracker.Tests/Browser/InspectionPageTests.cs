@@ -6,7 +6,7 @@ using static Microsoft.Playwright.Assertions;
 namespace PresenceTracker.Tests.Browser;
 
 [Trait(Suite.Name, Suite.Integration)]
-[Collection(UserProgramCollection.Name)]
+[Collection(PageCollection.Name)]
 public sealed class InspectionPageTests(Chromium chromium) : InspectionTest, IClassFixture<Chromium>
 {
     private const string Markup = "<img src=x><b>bold</b>";

@@ -6,7 +6,7 @@ using static PresenceTracker.Tests.Browser.PresencePage;
 namespace PresenceTracker.Tests.Browser;
 
 /// <summary>The Host's home page and admin page in a real browser.</summary>
-[Collection(UserProgramCollection.Name)]
+[Collection(PageCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed partial class PageTests(Chromium chromium, SharedHostProcess shared)
     : IClassFixture<Chromium>,

@@ -7,7 +7,7 @@ namespace PresenceTracker.Tests.Browser;
 /// Events count metas. "bob joins: 1 and 1" means that bob had one meta and one more joined. "bob leaves: 0 without 1" means that none
 /// remain after one left. "sync" is a call of <c>onSync</c>.
 /// </remarks>
-[Collection(UserProgramCollection.Name)]
+[Collection(PageCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class PhoenixPageTests(Chromium chromium) : IClassFixture<Chromium>
 {

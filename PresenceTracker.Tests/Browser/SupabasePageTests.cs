@@ -1,7 +1,7 @@
 namespace PresenceTracker.Tests.Browser;
 
 /// <summary>Unmodified supabase-js in a real browser, with a Host's URL passed to <c>createClient</c>.</summary>
-[Collection(UserProgramCollection.Name)]
+[Collection(PageCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class SupabasePageTests(Chromium chromium) : IClassFixture<Chromium>
 {

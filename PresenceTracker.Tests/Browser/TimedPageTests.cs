@@ -5,7 +5,7 @@ using static PresenceTracker.Tests.Browser.PresencePage;
 namespace PresenceTracker.Tests.Browser;
 
 /// <summary>Tests of the Host's page that depend on timing: its responsiveness, and how soon a user leaves.</summary>
-[Collection(ProcessCollection.Name)]
+[Collection(TimeoutCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class TimedPageTests(FullChromium chromium, ITestOutputHelper output) : IClassFixture<FullChromium>
 {
@@ -23,7 +23,6 @@ public sealed class TimedPageTests(FullChromium chromium, ITestOutputHelper outp
         await Expect(page.Locator("#people-note")).ToHaveTextAsync("Showing the first 200 of 10,000 users.");
         await Expect(page.Locator("#people > li")).ToHaveCountAsync(200);
 
-        var began = RunningTime.Now;
         var frames = page.EvaluateAsync<double>(
             """
             () => new Promise(resolve => {
@@ -39,7 +38,7 @@ public sealed class TimedPageTests(FullChromium chromium, ITestOutputHelper outp
             """
         );
         await PostAsync(node.Http, Enumerable.Range(0, 10_000), "second");
-        var longest = await frames - RunningTime.LongestStall(began).TotalMilliseconds;
+        var longest = await frames;
         Figures.Print(output, $"while 10,000 users updated, the longest frame of the page took {longest:F0} ms");
 
         await page.GetByLabel("Find in this room").FillAsync("user-9999");

@@ -6,76 +6,35 @@ using PresenceTracker.Tests.Library.Diagnostics;
 namespace PresenceTracker.Tests.Browser;
 
 /// <summary>
-/// A Node.js backend that issues tokens, two Hosts, a browser for each JavaScript client, and the .NET client. Runs alone: its tokens last
-/// two seconds, which a connection attempt on a busy machine can exceed.
+/// A Node.js backend that issues tokens, two Hosts, a browser for each JavaScript client, and the .NET client. The tokens last a few
+/// seconds, which a connection attempt on a busy machine can exceed.
 /// </summary>
 [Trait(Suite.Name, Suite.Integration)]
-[Collection(ProcessCollection.Name)]
-public sealed class TokenRenewalTests(Chromium chromium, ITestOutputHelper output) : IClassFixture<Chromium>
+[Collection(TimeoutCollection.Name)]
+public sealed class TokenRenewalTests(Chromium chromium) : IClassFixture<Chromium>
 {
     private const string Topic = "realtime:room";
-    private const string ShortTokenSeconds = "2";
+    private const string ShortTokenSeconds = "4";
     private const string LongTokenSeconds = "600";
 
     private static readonly string[] Everyone = ["dotnet", "ours", "phoenix", "supabase"];
 
     [BrowserAndNpmFact]
-    public Task Users_get_only_their_rooms_and_names_and_stay_listed_through_renewals_a_key_rotation_and_an_issuer_outage() =>
-        MachineStalls.RetryAsync(output, TimeSpan.FromSeconds(1), RunAsync);
-
-    private static async Task CheckAccessAsync(User user)
-    {
-        await user.JoinAsync("own", $"realtime:own-{user.Id}", user.Id, LongTokenSeconds);
-        await user.JoinAsync("foreign", "realtime:own-dotnet", user.Id, LongTokenSeconds);
-        await user.JoinAsync("impostor", Topic, "dotnet", LongTokenSeconds);
-
-        await user.ListsAsync("own", [user.Id]);
-        await user.ReportsAsync("foreign", "Forbidden");
-        await user.ListsAsync("foreign", []);
-
-        // supabase-js does not report why a track call was rejected.
-        await user.ReportsAsync("impostor", user.Id == "supabase" ? "track rejected" : "Forbidden");
-    }
-
-    /// <summary>The notices that only our client understands.</summary>
-    private static async Task CheckNoticesAsync(User user, Tracker tracker)
-    {
-        const string Own = "realtime:own-ours";
-        using var metrics = new MeterProbe(tracker.Self.Address);
-        await MessageBurst.UntilDroppedAsync(tracker, Own, metrics);
-        await user.ReportsAsync("own", "missed");
-
-        // Only watches, because the connection of a user who is present would be closed instead.
-        await user.JoinAsync("watcher", Topic, key: "", LongTokenSeconds);
-        await user.ReportsAsync("watcher", "joined");
-        await tracker.BanAsync("ours", TimeSpan.FromHours(1), "spam", Topic);
-        await user.ReportsAsync("watcher", "Banned");
-        string[] events = [.. await user.EventsAsync("own"), .. await user.EventsAsync("watcher")];
-        Assert.DoesNotContain(events, reported => reported.StartsWith("closed", StringComparison.Ordinal));
-    }
-
-    /// <returns>The keys that lost their last presence, even for a moment.</returns>
-    private static async Task<List<string>> LeavesAsync(Subscription subscription, CancellationToken end)
-    {
-        List<string> left = [];
-        try
-        {
-            await foreach (var diff in subscription.Diffs(end))
-                left.AddRange(diff.KeysLeft);
-        }
-        catch (OperationCanceledException) when (end.IsCancellationRequested)
-        {
-            // The test is over.
-        }
-
-        return left;
-    }
-
-    private async Task RunAsync()
+    public async Task Users_get_only_their_rooms_and_names_and_stay_listed_through_renewals_a_key_rotation_and_an_issuer_outage()
     {
         await using var program = new ConsoleProcess("node", Path.Combine(ThirdPartyClients.Folder, "token-backend.mjs"));
         var issuer = (await program.PrintsAsync("^issuer (.*)$")).Groups[1].Value;
-        string[] options = ["--jwt-issuer", issuer, "--jwt-audience", "presence", "--hub-connection-queue-bytes-max", "65536"];
+        string[] options =
+        [
+            "--jwt-issuer",
+            issuer,
+            "--jwt-audience",
+            "presence",
+            "--hub-connection-queue-bytes-max",
+            "65536",
+            "--leave-grace",
+            "8s",
+        ];
         await using var first = await HostNode.StartAsync(options);
         await using var second = await HostNode.StartAsync([.. options, "--seeds", first.Tracker.Self.Address]);
         await using var ours = await OpenAsync(first, "ours", "@microsoft/signalr/dist/browser/signalr.min.js");
@@ -127,6 +86,54 @@ public sealed class TokenRenewalTests(Chromium chromium, ITestOutputHelper outpu
         // All tokens have the same lifetime, and these two clients rejoin at each expiry.
         Task WaitForTokenExpiriesAsync(int times) =>
             Task.WhenAll(phoenix.RejoinsAsync("room", times), supabase.RejoinsAsync("room", times));
+    }
+
+    private static async Task CheckAccessAsync(User user)
+    {
+        await user.JoinAsync("own", $"realtime:own-{user.Id}", user.Id, LongTokenSeconds);
+        await user.JoinAsync("foreign", "realtime:own-dotnet", user.Id, LongTokenSeconds);
+        await user.JoinAsync("impostor", Topic, "dotnet", LongTokenSeconds);
+
+        await user.ListsAsync("own", [user.Id]);
+        await user.ReportsAsync("foreign", "Forbidden");
+        await user.ListsAsync("foreign", []);
+
+        // supabase-js does not report why a track call was rejected.
+        await user.ReportsAsync("impostor", user.Id == "supabase" ? "track rejected" : "Forbidden");
+    }
+
+    /// <summary>The notices that only our client understands.</summary>
+    private static async Task CheckNoticesAsync(User user, Tracker tracker)
+    {
+        const string Own = "realtime:own-ours";
+        using var metrics = new MeterProbe(tracker.Self.Address);
+        await MessageBurst.UntilDroppedAsync(tracker, Own, metrics);
+        await user.ReportsAsync("own", "missed");
+
+        // Only watches, because the connection of a user who is present would be closed instead.
+        await user.JoinAsync("watcher", Topic, key: "", LongTokenSeconds);
+        await user.ReportsAsync("watcher", "joined");
+        await tracker.BanAsync("ours", TimeSpan.FromHours(1), "spam", Topic);
+        await user.ReportsAsync("watcher", "Banned");
+        string[] events = [.. await user.EventsAsync("own"), .. await user.EventsAsync("watcher")];
+        Assert.DoesNotContain(events, reported => reported.StartsWith("closed", StringComparison.Ordinal));
+    }
+
+    /// <returns>The keys that lost their last presence, even for a moment.</returns>
+    private static async Task<List<string>> LeavesAsync(Subscription subscription, CancellationToken end)
+    {
+        List<string> left = [];
+        try
+        {
+            await foreach (var diff in subscription.Diffs(end))
+                left.AddRange(diff.KeysLeft);
+        }
+        catch (OperationCanceledException) when (end.IsCancellationRequested)
+        {
+            // The test is over.
+        }
+
+        return left;
     }
 
     /// <summary>A page of <c>token-page.js</c>. Each of its connections has a name.</summary>

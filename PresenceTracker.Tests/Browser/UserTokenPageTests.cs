@@ -5,7 +5,7 @@ using static Microsoft.Playwright.Assertions;
 namespace PresenceTracker.Tests.Browser;
 
 [Trait(Suite.Name, Suite.Integration)]
-[Collection(UserProgramCollection.Name)]
+[Collection(PageCollection.Name)]
 public sealed class UserTokenPageTests(Chromium chromium) : IClassFixture<Chromium>
 {
     [BrowserFact]

@@ -67,9 +67,8 @@ public sealed class ClientTokenTests : WebServerTest
     public async Task Rooms_messages_friends_and_token_expiry_work_with_a_Host_of_0_3()
     {
         using var release = HostFolder.OfRelease("0.3.0");
-        var options = new HostProcessOptions(FreePorts.Take(), FreePorts.Take(), [], ["--jwt-secret", TestJwts.Secret]);
-        await using var host = HostProcess.Launch(options with { Program = release.Program });
-        await host.ReadyAsync();
+        var options = new HostProcessOptions("--jwt-secret", TestJwts.Secret);
+        await using var host = await HostProcess.StartAsync(options with { Program = release.Program });
         var expired = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var client = new PresenceHubClient($"{host.Hub}", () => Token(expired.Task.IsCompleted ? 600 : 4));
         client.Disconnected += error =>

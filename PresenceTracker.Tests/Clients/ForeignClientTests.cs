@@ -15,7 +15,7 @@ public sealed class ForeignClientTests(ITestOutputHelper output)
     [NodeFact]
     public Task Phoenix_clients_have_the_same_list_as_the_server() => RunScriptAsync("phoenix.mjs");
 
-    [NodeFact]
+    [LongFact]
     public Task Supabase_realtime_js_clients_have_the_same_list_as_the_server() => RunScriptAsync("supabase.mjs", "@supabase/realtime-js");
 
     [NodeFact]

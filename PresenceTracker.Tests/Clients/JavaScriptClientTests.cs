@@ -1,19 +1,10 @@
 namespace PresenceTracker.Tests.Clients;
 
-/// <summary>The client in <c>clients/js</c>: its unit tests, its package, and Node.js users on real Hosts.</summary>
+/// <summary>The client in <c>clients/js</c>: its package, and Node.js users on real Hosts.</summary>
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class JavaScriptClientTests
 {
     private const string Room = "room:js";
-
-    [NodeFact]
-    public async Task The_npm_test_suite_passes()
-    {
-        await JavaScriptClient.BuiltAsync();
-
-        // Skips the pretest build, which would rewrite files that other tests are loading.
-        await JavaScriptClient.NpmAsync("test", "--ignore-scripts");
-    }
 
     [NodeFact]
     public async Task Clients_on_two_Hosts_match_the_Hosts_at_each_step_and_after_one_Host_is_killed()

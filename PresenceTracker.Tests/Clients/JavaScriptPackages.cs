@@ -27,7 +27,7 @@ internal static class JavaScriptClient
         var wanted = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(Folder, "package.json")))!["devDependencies"]!.AsObject();
         if (!wanted.All(package => Directory.Exists(Path.Combine(Folder, "node_modules", package.Key))))
         {
-            await NpmAsync("ci");
+            await NpmAsync("ci", "--ignore-scripts");
         }
 
         await NpmAsync("run", "build");

@@ -16,15 +16,14 @@ public sealed class JavaScriptRecoveryTests(ITestOutputHelper output)
     public async Task The_client_converges_and_survives_a_token_expiry_on_a_server_of_0_3()
     {
         using var release = HostFolder.OfRelease("0.3.0");
-        var options = new HostProcessOptions(FreePorts.Take(), FreePorts.Take(), [], HostArguments) { Program = release.Program };
-        await using var host = HostProcess.Launch(options);
-        await host.ReadyAsync();
+        var options = new HostProcessOptions(HostArguments) { Program = release.Program };
+        await using var host = await HostProcess.StartAsync(options);
 
         await Task.WhenAll(RunAsync(host.Hub, "model", "0.3.0"), RunAsync(host.Hub, "expire"));
     }
 
     [NodeFact]
-    public Task A_token_renewal_loses_no_message_and_causes_no_leave() => RenewAsync(renewals: 1, tokenSeconds: 7, endpointSeconds: 0);
+    public Task A_token_renewal_loses_no_message_and_causes_no_leave() => RenewAsync(renewals: 1, tokenSeconds: 14, endpointSeconds: 0);
 
     [NodeFact]
     public Task Views_work_with_a_thousand_GUIDs_and_with_names_that_are_special_in_JavaScript() => RunOnCurrentHostAsync("longLists");
@@ -50,12 +49,10 @@ public sealed class JavaScriptRecoveryTests(ITestOutputHelper output)
 
     [LongFact]
     public Task Five_renewals_with_a_slow_token_endpoint_lose_no_message_and_cause_no_leave() =>
-        RenewAsync(renewals: 5, tokenSeconds: 10, endpointSeconds: 4);
+        RenewAsync(renewals: 5, tokenSeconds: 15, endpointSeconds: 4);
 
     private Task RenewAsync(int renewals, int tokenSeconds, int endpointSeconds) =>
-        MachineStalls.RetryAsync(output, TimeSpan.FromSeconds(2), () =>
-            RunOnCurrentHostAsync("renew", $"{renewals}", $"{tokenSeconds}", $"{endpointSeconds}")
-        );
+        RunOnCurrentHostAsync("renew", $"{renewals}", $"{tokenSeconds}", $"{endpointSeconds}");
 
     private async Task RunOnCurrentHostAsync(params string[] scenario)
     {

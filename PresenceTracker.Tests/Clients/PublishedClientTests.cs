@@ -70,7 +70,7 @@ public sealed class PublishedClientTests
         partial class GameJson : JsonSerializerContext { }
         """;
 
-    [Fact]
+    [LongFact]
     public Task A_trimmed_client_runs() => PublishAndRunAsync("PublishTrimmed");
 
     [LongFact]

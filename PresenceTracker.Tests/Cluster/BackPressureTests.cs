@@ -28,11 +28,11 @@ public sealed class BackPressureTests(ITestOutputHelper output)
         reader.Pause();
         var peak = await PeakAsync(writer, PausedFor);
         var churned = await writer.AskAsync(it => it.StopChurn());
-        var resumedAt = RunningTime.Now;
+        var resumedAt = Stopwatch.GetTimestamp();
         reader.Resume();
         await cluster.WaitForEqualListsAsync(Topics, TimeSpan.FromSeconds(30));
 
-        var took = RunningTime.Between(resumedAt);
+        var took = Stopwatch.GetElapsedTime(resumedAt);
         Figures.Print(
             output,
             $"back-pressure: {churned.Changes / churned.Took.TotalSeconds:F0} changes/s, peer stopped for {PausedFor.TotalSeconds} s: "

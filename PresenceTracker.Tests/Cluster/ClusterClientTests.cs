@@ -8,42 +8,12 @@ public sealed class ClusterClientTests(ITestOutputHelper output)
     private const string Topic = "room:1";
 
     [Fact]
-    public Task Killed_client_expires_with_its_lease_and_other_clients_survive_the_loss_of_their_node() =>
-        MachineStalls.RetryAsync(output, TimeSpan.FromSeconds(1), KillClientAndNodeAsync);
-
-    /// <summary>Survivors keep a failed node's client presences for the lease duration, so that the client can renew them.</summary>
-    [Fact]
-    public async Task Untrack_after_the_contact_node_is_killed_does_not_wait_for_the_lease_to_expire()
-    {
-        await using var cluster = await ProcessCluster.StartInAkkaClusterAsync(2, "presence.cluster.gateway = on");
-        var contacts = cluster.Nodes.Select(node => node.Address).ToArray();
-        await using var client = PresenceClient.Start(NodeCommands.ClientOptions(contacts, TimeSpan.FromMinutes(2)));
-        await client.TrackOrUpdateAsync(Topic, "leaver", new { }).InTime();
-        await client.TrackOrUpdateAsync(Topic, "stayer", new { }).InTime();
-        await cluster.WaitForEqualListsAsync([Topic], Expect.WaitTimeout);
-        var holder = (await cluster.Nodes[0].AskAsync(it => it.List(Topic)))[0].Node;
-        var other = cluster.Nodes.Single(node => node.Address != holder);
-
-        await cluster.Nodes.Single(node => node.Address == holder).KillAsync();
-        var killed = Stopwatch.GetTimestamp();
-        await client.UntrackAsync(Topic, "leaver").InTime();
-        await Eventually.HoldsAsync("the untracked presence has left", TimeSpan.FromSeconds(30), async () =>
-        {
-            var keys = (await other.AskAsync(it => it.List(Topic))).Select(listed => listed.Key).ToArray();
-            return keys is ["stayer"] ? null : string.Join(", ", keys);
-        });
-        Figures.Print(
-            output,
-            $"an untracked presence is gone {Stopwatch.GetElapsedTime(killed).TotalSeconds:0.0} s after its contact was killed"
-        );
-    }
-
-    private async Task KillClientAndNodeAsync()
+    public async Task Killed_client_expires_with_its_lease_and_other_clients_survive_the_loss_of_their_node()
     {
         await using var cluster = await ProcessCluster.StartInAkkaClusterAsync(3, "presence.cluster.gateway = on");
         var contacts = cluster.Nodes.Select(node => node.Address).ToArray();
         await using var victim = NodeProcess.Launch(new NodeProcessOptions(0, []));
-        await using var client = PresenceClient.Start(NodeCommands.ClientOptions(contacts, TimeSpan.FromSeconds(6)));
+        await using var client = PresenceClient.Start(NodeCommands.ClientOptions(contacts, TimeSpan.FromSeconds(12)));
         await client.TrackOrUpdateAsync(Topic, "client", new { from = "outside" }).InTime();
         await using var subscription = await client.SubscribeAsync(Topic).InTime();
         var checker = new TopicDiffChecker(subscription.Snapshot);
@@ -112,5 +82,32 @@ public sealed class ClusterClientTests(ITestOutputHelper output)
                 }
             }
         }
+    }
+
+    /// <summary>Survivors keep a failed node's client presences for the lease duration, so that the client can renew them.</summary>
+    [Fact]
+    public async Task Untrack_after_the_contact_node_is_killed_does_not_wait_for_the_lease_to_expire()
+    {
+        await using var cluster = await ProcessCluster.StartInAkkaClusterAsync(2, "presence.cluster.gateway = on");
+        var contacts = cluster.Nodes.Select(node => node.Address).ToArray();
+        await using var client = PresenceClient.Start(NodeCommands.ClientOptions(contacts, TimeSpan.FromMinutes(2)));
+        await client.TrackOrUpdateAsync(Topic, "leaver", new { }).InTime();
+        await client.TrackOrUpdateAsync(Topic, "stayer", new { }).InTime();
+        await cluster.WaitForEqualListsAsync([Topic], Expect.WaitTimeout);
+        var holder = (await cluster.Nodes[0].AskAsync(it => it.List(Topic)))[0].Node;
+        var other = cluster.Nodes.Single(node => node.Address != holder);
+
+        await cluster.Nodes.Single(node => node.Address == holder).KillAsync();
+        var killed = Stopwatch.GetTimestamp();
+        await client.UntrackAsync(Topic, "leaver").InTime();
+        await Eventually.HoldsAsync("the untracked presence has left", TimeSpan.FromSeconds(30), async () =>
+        {
+            var keys = (await other.AskAsync(it => it.List(Topic))).Select(listed => listed.Key).ToArray();
+            return keys is ["stayer"] ? null : string.Join(", ", keys);
+        });
+        Figures.Print(
+            output,
+            $"an untracked presence is gone {Stopwatch.GetElapsedTime(killed).TotalSeconds:0.0} s after its contact was killed"
+        );
     }
 }

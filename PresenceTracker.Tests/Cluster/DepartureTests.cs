@@ -1,17 +1,15 @@
 namespace PresenceTracker.Tests.Cluster;
 
 /// <summary>One of three processes is killed, restarted or stopped gracefully.</summary>
-[Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class DepartureTests(ITestOutputHelper output)
 {
     private const string Topic = "room:1";
-    private static readonly int Kills = LongTests.Rounds(full: 3, soak: 30);
+    private static readonly int Kills = LongTests.IsSoak ? 30 : 3;
     private static readonly string[] Users = ["alice", "bob", "carol"];
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
-    [Fact]
-    [HasLongForm]
+    [LongFact]
     public async Task Presences_of_a_killed_process_leave_with_NodeDown()
     {
         var times = new List<TimeSpan>();
@@ -63,13 +61,13 @@ public sealed class DepartureTests(ITestOutputHelper output)
     public async Task Presences_leave_with_NodeLeft_after_SIGTERM()
     {
         await using var cluster = await StartAsync();
-        var askedAt = RunningTime.Now;
+        var askedAt = Stopwatch.GetTimestamp();
         cluster.Nodes[0].Terminate();
 
         var gone = await WaitForLeavesAsync([cluster.Nodes[1], cluster.Nodes[2]]);
 
         Assert.All(gone, seen => Assert.Equal("NodeLeft", seen.Reason));
-        var took = RunningTime.Between(askedAt, gone.Max(seen => seen.At));
+        var took = Stopwatch.GetElapsedTime(askedAt, gone.Max(seen => seen.At));
         Figures.Print(output, $"SIGTERM: gone after {took.TotalMilliseconds:F0} ms");
         await cluster.Nodes[0].AssertCleanExitAsync();
         await ProcessCluster.AssertDiffsMatchListsAsync(cluster.Nodes.Skip(1));
@@ -79,12 +77,12 @@ public sealed class DepartureTests(ITestOutputHelper output)
     private static async Task<TimeSpan> KillAsync()
     {
         await using var cluster = await StartAsync();
-        var killedAt = RunningTime.Now;
+        var killedAt = Stopwatch.GetTimestamp();
         await cluster.Nodes[0].KillAsync();
         var gone = await WaitForLeavesAsync(cluster.Nodes.Skip(1));
         Assert.All(gone, seen => Assert.Equal("NodeDown", seen.Reason));
         await ProcessCluster.AssertDiffsMatchListsAsync(cluster.Nodes.Skip(1));
-        return RunningTime.Between(killedAt, gone.Max(seen => seen.At));
+        return Stopwatch.GetElapsedTime(killedAt, gone.Max(seen => seen.At));
     }
 
     /// <summary>Starts three processes, tracks the users on the first, and waits until the others have reported the joins.</summary>

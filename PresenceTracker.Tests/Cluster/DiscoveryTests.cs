@@ -3,7 +3,6 @@ using PresenceTracker.Discovery;
 namespace PresenceTracker.Tests.Cluster;
 
 /// <summary>Forms clusters with each discovery method, using several actor systems in one process.</summary>
-[Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
 {
@@ -98,7 +97,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
         await Task.WhenAll(_nodes.Select(node => node.Tracker.TrackAsync(Room, node.Tracker.Self.Address, Owner.Connection("c1"))))
             .InTime();
         await Task.WhenAll(_nodes.Select(node => node.Tracker.Ready)).InTime();
-        Assert.All(_nodes, node => Assert.Equal(2, node.Tracker.Nodes.Count));
+        await Expect.UntilAsync(() => _nodes.All(node => node.Tracker.Nodes.Count == 2), "two clusters of two nodes");
 
         // Give the left cluster the address of one node of the right cluster.
         await File.AppendAllTextAsync(PathOf("left"), $"\n{Address(ports[3])}");

@@ -6,7 +6,6 @@ using Akka.Remote.Transport.DotNetty;
 namespace PresenceTracker.Tests.Cluster;
 
 /// <summary>Unauthorized clients and nodes repeatedly connect to a running cluster that uses TLS and a token.</summary>
-[Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class IntruderTests(ITestOutputHelper output) : IAsyncLifetime
 {
@@ -119,11 +118,11 @@ public sealed class IntruderTests(ITestOutputHelper output) : IAsyncLifetime
         var attempts = 0;
         try
         {
-            while (await pace.WaitForNextTickAsync(_stop.Token))
+            do
             {
                 var target = targets[attempts % targets.Length].Split(':');
                 using var client = new TcpClient();
-                await client.ConnectAsync(target[0], int.Parse(target[1], System.Globalization.CultureInfo.InvariantCulture), _stop.Token);
+                await client.ConnectAsync(target[0], int.Parse(target[1], System.Globalization.CultureInfo.InvariantCulture));
                 attempts++;
                 try
                 {
@@ -133,7 +132,7 @@ public sealed class IntruderTests(ITestOutputHelper output) : IAsyncLifetime
                 {
                     // The node is expected to reject the connection.
                 }
-            }
+            } while (await pace.WaitForNextTickAsync(_stop.Token));
         }
         catch (OperationCanceledException)
         {

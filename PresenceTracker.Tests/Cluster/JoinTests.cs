@@ -24,7 +24,7 @@ public sealed class JoinTests(ITestOutputHelper output)
         Assert.Equal(Presences, all.Presences);
 
         var others = cluster.Nodes.ToArray();
-        var joiner = cluster.Launch(new NodeProcessOptions(FreePorts.Take(), [others[0].Address]));
+        var joiner = cluster.Launch(new NodeProcessOptions(Port: 0, [others[0].Address]));
 
         // Time only the reads during the synchronization, which starts when a node knows 3 nodes. Other reads would dilute the result.
         var began = await Task.WhenAll(others.Select(node => node.AskAsync(it => it.StartReading(Topics[0], 3))));

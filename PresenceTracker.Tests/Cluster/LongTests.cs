@@ -14,6 +14,8 @@ internal static class LongTests
 
     public static bool IsSoak => Mode == "soak";
 
+    public static string? SkipReason => AreOn ? null : "Set PRESENCE_LONG_TESTS=1 to run this test.";
+
     /// <summary>How often to repeat a scenario. Its reduced version runs once.</summary>
     public static int Rounds(int full, int soak) =>
         IsSoak ? soak
@@ -21,12 +23,20 @@ internal static class LongTests
         : 1;
 }
 
-/// <summary>An integration test that runs only at full size. It is reported as skipped unless <see cref="LongTests"/> are on.</summary>
+/// <summary>A test that only <c>.ci/long</c> runs. If a filter selects it while <see cref="LongTests"/> are off, it is skipped.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 [TraitDiscoverer(LongTraitDiscoverer.TypeName, LongTraitDiscoverer.AssemblyName)]
 internal sealed class LongFactAttribute : FactAttribute, ITraitAttribute
 {
-    public LongFactAttribute() => Skip = LongTests.AreOn ? null : "Set PRESENCE_LONG_TESTS=1 to run this test.";
+    public LongFactAttribute() => Skip = LongTests.SkipReason;
+}
+
+/// <inheritdoc cref="LongFactAttribute"/>
+[AttributeUsage(AttributeTargets.Method)]
+[TraitDiscoverer(LongTraitDiscoverer.TypeName, LongTraitDiscoverer.AssemblyName)]
+internal sealed class LongTheoryAttribute : TheoryAttribute, ITraitAttribute
+{
+    public LongTheoryAttribute() => Skip = LongTests.SkipReason;
 }
 
 /// <summary>Marks a test, or all tests of a class, that <c>.ci/run</c> runs at a reduced size and <c>.ci/long</c> at full size.</summary>
@@ -34,11 +44,14 @@ internal sealed class LongFactAttribute : FactAttribute, ITraitAttribute
 [TraitDiscoverer(LongTraitDiscoverer.TypeName, LongTraitDiscoverer.AssemblyName)]
 internal sealed class HasLongFormAttribute : Attribute, ITraitAttribute;
 
-/// <summary>Adds the trait by which <c>.ci/long</c> selects its tests.</summary>
+/// <summary>Adds the traits by which <c>.ci/long</c> selects its tests, and the two suites exclude those without a short form.</summary>
 public sealed class LongTraitDiscoverer : ITraitDiscoverer
 {
     internal const string TypeName = "PresenceTracker.Tests.Cluster." + nameof(LongTraitDiscoverer);
     internal const string AssemblyName = "PresenceTracker.Tests";
 
-    public IEnumerable<KeyValuePair<string, string>> GetTraits(IAttributeInfo traitAttribute) => [new("Length", "Long")];
+    public IEnumerable<KeyValuePair<string, string>> GetTraits(IAttributeInfo traitAttribute) =>
+        traitAttribute is IReflectionAttributeInfo { Attribute: HasLongFormAttribute }
+            ? [new("Length", "Long")]
+            : [new("Length", "Long"), new(Suite.Name, "Long")];
 }

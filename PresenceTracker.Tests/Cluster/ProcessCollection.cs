@@ -1,4 +1,3 @@
-using PresenceTracker.Tests.Clients;
 using PresenceTracker.Tests.Cluster.Applications;
 using PresenceTracker.Tests.Library.Wire;
 using PresenceTracker.Tests.SignalR.Sockets;
@@ -8,11 +7,44 @@ using PresenceTracker.Tests.Simulator;
 
 namespace PresenceTracker.Tests.Cluster;
 
-/// <summary>Tests that measure time. They run alone, so that the load of other tests does not affect them.</summary>
+/// <summary>Tests that need both cores, or that measure the heap of the test process. They run last, one at a time.</summary>
 [CollectionDefinition(Name, DisableParallelization = true)]
 public sealed class ProcessCollection
 {
     public const string Name = "processes";
+}
+
+/// <summary>
+/// Tests that mostly wait, but that a busy machine would fail because a real timeout of the product expires. They run one at a time, beside
+/// only <see cref="RestartCollection"/>.
+/// </summary>
+[CollectionDefinition(Name)]
+public sealed class TimeoutCollection
+{
+    public const string Name = "timeouts";
+}
+
+/// <summary>Like <see cref="TimeoutCollection"/>, for tests that restart Hosts while clients must stay listed.</summary>
+[CollectionDefinition(Name)]
+public sealed class RestartCollection
+{
+    public const string Name = "restarts";
+}
+
+/// <summary>
+/// Tests that only wait for <see cref="ConsoleProcess.ExecuteWhenIdleAsync"/>. They use the CPU time that the collections above leave.
+/// </summary>
+[CollectionDefinition(Name)]
+public sealed class BackgroundCollection
+{
+    public const string Name = "background";
+}
+
+/// <summary>Tests that start both servers and a browser. They run one at a time, but in parallel with other collections.</summary>
+[CollectionDefinition(Name)]
+public sealed class PageCollection
+{
+    public const string Name = "pages";
 }
 
 /// <summary>
@@ -33,8 +65,9 @@ public sealed class LongestFirst : ITestCollectionOrderer
     // A class without a collection attribute has a collection of its own, whose name ends with the name of the class.
     private static readonly string[] Slowest =
     [
-        SlowProcessCollection.Name,
         UserProgramCollection.Name,
+        SlowProcessCollection.Name,
+        PageCollection.Name,
         nameof(AkkaApplicationTests),
         nameof(QuietLogTests),
         nameof(SwarmTests),
@@ -42,7 +75,6 @@ public sealed class LongestFirst : ITestCollectionOrderer
         nameof(NodePortTests),
         nameof(SlowSocketClientTests),
         nameof(ClientsTests),
-        nameof(JavaScriptClientTests),
     ];
 
     public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections) =>

@@ -3,7 +3,6 @@ using PresenceTracker.Tests.Cluster.Network;
 namespace PresenceTracker.Tests.Cluster;
 
 /// <summary>One of three processes is partitioned from the others while both sides keep writing. The partition then heals.</summary>
-[Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class ProcessPartitionTests(ITestOutputHelper output)
 {
@@ -15,91 +14,64 @@ public sealed class ProcessPartitionTests(ITestOutputHelper output)
     private static readonly string[] Topics = [.. Enumerable.Range(0, 16).Select(topic => $"room:{topic}")];
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(60);
 
-    [Fact]
-    public Task Nodes_converge_after_a_partition_of_any_length_and_kind_heals() =>
-        PartitionAndHealAsync(Enum.GetValues<PartitionLength>(), Enum.GetValues<PartitionKind>(), inAkkaCluster: false);
-
-    [LongFact]
-    public Task Akka_Cluster_members_converge_after_a_partition_if_none_is_downed() =>
-        PartitionAndHealAsync(Enum.GetValues<PartitionLength>(), Enum.GetValues<PartitionKind>(), inAkkaCluster: true);
-
-    /// <summary>
-    /// Partitions of the same length run concurrently to save time, but heal one at a time because healing is timed. Different lengths run
-    /// separately, because failure detection and removal would add CPU load to the measurement.
-    /// </summary>
-    private async Task PartitionAndHealAsync(PartitionLength[] lengths, PartitionKind[] kinds, bool inAkkaCluster)
-    {
-        foreach (var length in lengths)
-        {
-            var started = kinds.Select(kind => StartPartitionAsync(length, kind, inAkkaCluster)).ToArray();
-            try
+    // The short form has the two extremes: a brief partition that resets connections, and a silent one that lasts until nodes are purged.
+    public static TheoryData<PartitionLength, PartitionKind, bool> Partitions =>
+        LongTests.AreOn
+            ? AllPartitions()
+            : new()
             {
-                foreach (var partition in await Task.WhenAll(started))
-                {
-                    await Eventually.HoldsAsync(partition.Name, WaitTimeout, () =>
-                        UnmetConditionAsync(partition.Cluster, partition.Length)
-                    );
-                    await HealAsync(partition);
-                    Assert.Equal(partition.Incarnations, await IncarnationsAsync(partition.Cluster));
-                }
-            }
-            finally
-            {
-                await Task.WhenAll(
-                    started
-                        .Where(partition => partition.IsCompletedSuccessfully)
-                        .Select(async partition => await (await partition).Cluster.DisposeAsync())
-                );
-            }
-        }
-    }
+                { PartitionLength.UntilChanged, PartitionKind.Reset, false },
+                { PartitionLength.UntilRemoved, PartitionKind.Blackhole, false },
+            };
 
-    private async Task<ClusterPartition> StartPartitionAsync(PartitionLength length, PartitionKind kind, bool inAkkaCluster)
+    [Theory]
+    [HasLongForm]
+    [MemberData(nameof(Partitions))]
+    public async Task Nodes_converge_after_a_partition_heals(PartitionLength length, PartitionKind kind, bool inAkkaCluster)
     {
         var name = $"{kind}, {length}{(inAkkaCluster ? ", Akka.Cluster" : "")}";
         var network = new ProxyNetwork();
-        var cluster = await StartAsync(length, network, inAkkaCluster);
-        try
-        {
-            var incarnations = await IncarnationsAsync(cluster);
-            IsolateFirstNode(network, cluster, kind);
-            await ChangeBothSidesAsync(cluster, name);
-            return new ClusterPartition(name, length, cluster, network, incarnations);
-        }
-        catch
-        {
-            await cluster.DisposeAsync();
-            throw;
-        }
-    }
-
-    private static async Task<ProcessCluster> StartAsync(PartitionLength length, ProxyNetwork network, bool inAkkaCluster)
-    {
         var hocon = $"{SmallLog}\npresence.removed-after = {(length == PartitionLength.UntilRemoved ? "10 s" : "20 m")}";
-        var cluster = await (
+        await using var cluster = await (
             inAkkaCluster ? ProcessCluster.StartInAkkaClusterAsync(3, hocon, network) : ProcessCluster.StartAsync(3, hocon, network)
         );
         await Task.WhenAll(cluster.Nodes.Select(node => node.AskAsync(it => it.Subscribe(Topics))));
         await Task.WhenAll(cluster.Nodes.Select((node, index) => node.AskAsync(it => it.TrackMany(Topics, $"before-{index}", 300))));
         await cluster.WaitForEqualListsAsync(Topics, WaitTimeout);
-        return cluster;
-    }
+        var incarnations = await IncarnationsAsync(cluster);
 
-    private async Task HealAsync(ClusterPartition partition)
-    {
-        var cluster = partition.Cluster;
+        IsolateFirstNode(network, cluster, kind);
+        await ChangeBothSidesAsync(cluster, name);
+        await Eventually.HoldsAsync(name, WaitTimeout, () => UnmetConditionAsync(cluster, length));
         var digests = await Task.WhenAll(cluster.Nodes.Select(node => node.AskAsync(it => it.Digest(Topics))));
         Assert.NotEqual(digests[0], digests[1]);
-        Assert.Contains(await cluster.Nodes[1].AskAsync(it => it.Nodes()), node =>
-            node.Address == cluster.Nodes[2].Address && node.State == nameof(NodeState.Up)
+        await Eventually.HoldsAsync("the other two nodes to see each other", WaitTimeout, async () =>
+            (await cluster.Nodes[1].AskAsync(it => it.Nodes())).Single(node => node.Address == cluster.Nodes[2].Address)
+                is { State: not nameof(NodeState.Up) } seen
+                ? $"{seen}"
+                : null
         );
-        var healedAt = RunningTime.Now;
-        partition.Network.Heal();
-        await cluster.WaitForEqualListsAsync(Topics, WaitTimeout);
+        network.Heal();
 
-        var took = RunningTime.Between(healedAt);
-        Figures.Print(output, $"partition ({partition.Name}): all lists equal {took.TotalSeconds:F2} s after the heal");
+        var took = await cluster.WaitForEqualListsAsync(Topics, WaitTimeout);
+        Figures.Print(output, $"partition ({name}): all lists equal {took.TotalSeconds:F2} s after the heal");
         await ProcessCluster.AssertDiffsMatchListsAsync(cluster.Nodes);
+        Assert.Equal(incarnations, await IncarnationsAsync(cluster));
+    }
+
+    private static TheoryData<PartitionLength, PartitionKind, bool> AllPartitions()
+    {
+        TheoryData<PartitionLength, PartitionKind, bool> all = [];
+        foreach (var length in Enum.GetValues<PartitionLength>())
+        {
+            foreach (var kind in Enum.GetValues<PartitionKind>())
+            {
+                all.Add(length, kind, false);
+                all.Add(length, kind, true);
+            }
+        }
+
+        return all;
     }
 
     private static void IsolateFirstNode(ProxyNetwork network, ProcessCluster cluster, PartitionKind kind)

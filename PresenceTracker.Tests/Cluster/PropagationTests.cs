@@ -1,7 +1,6 @@
 namespace PresenceTracker.Tests.Cluster;
 
 /// <summary>Measures how quickly a change on one of three processes reaches the others.</summary>
-[Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class PropagationTests(ITestOutputHelper output)
 {
@@ -11,7 +10,7 @@ public sealed class PropagationTests(ITestOutputHelper output)
     // The first changes are not timed, because they include JIT compilation.
     private const int WarmUp = 20;
 
-    [Theory]
+    [LongTheory]
     [InlineData("")]
     [InlineData("presence.gossip.push-enabled = off")]
     public Task Every_change_reaches_the_other_processes(string hocon) => PropagateAsync(hocon);

@@ -3,7 +3,6 @@ using PresenceTracker.Tests.Clients;
 namespace PresenceTracker.Tests.Docs;
 
 /// <summary>Runs every JavaScript example in the manual with Node.js.</summary>
-[Collection(UserProgramCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class ManualScriptTests : IDisposable
 {

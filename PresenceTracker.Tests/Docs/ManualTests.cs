@@ -3,7 +3,6 @@ using Xunit.Sdk;
 namespace PresenceTracker.Tests.Docs;
 
 /// <summary>Compiles and runs the manual's complete C# programs, and runs its curl commands.</summary>
-[Collection(UserProgramCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class ManualTests
 {

@@ -36,10 +36,7 @@ public sealed class BigRoomTests(ITestOutputHelper output)
     public async Task A_big_room_with_churn_has_bounded_queues_and_leaks_no_memory(string window)
     {
         using var folder = new HostFolder($$$$"""{"Presence":{"hub":{"DiffWindowPerConnection":"{{{{window}}}}"}}}""");
-        await using var host = HostProcess.Launch(
-            new HostProcessOptions(FreePorts.Take(), FreePorts.Take(), []) { Program = folder.Program }
-        );
-        await host.ReadyAsync();
+        await using var host = await HostProcess.StartAsync(new HostProcessOptions { Program = folder.Program });
         var baseline = await HeapAfterAsync(host, await BigRoom.OpenAsync(host.Url, Clients / 10, JoinsPerSecond / 10));
         var began = Stopwatch.GetTimestamp();
         await using var room = await BigRoom.OpenAsync(host.Url, Clients, JoinsPerSecond);

@@ -1,7 +1,7 @@
 namespace PresenceTracker.Tests.Host;
 
 /// <summary>Hosts that start at the same time, with a shared cluster token, find each other with each discovery method.</summary>
-[Collection(ProcessCollection.Name)]
+[Collection(SlowProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 [HasLongForm]
 public sealed class HostDiscoveryTests(ITestOutputHelper output)

@@ -123,10 +123,8 @@ public sealed class HostProcessTests
     public async Task Hub_options_are_read_from_the_settings_file()
     {
         using var folder = new HostFolder("""{ "Presence": { "hub": { "TopicsMax": 1 } } }""");
-        var http = FreePorts.Take();
-        await using var host = new ConsoleProcess(folder.Program, ["--urls", $"http://127.0.0.1:{http}", "--node-port", "0"]);
-        await host.PrintsAsync("serves http");
-        await using var hub = new HubConnectionBuilder().WithUrl($"http://127.0.0.1:{http}/hubs/presence").Build();
+        await using var host = await HostProcess.StartAsync(new HostProcessOptions { Program = folder.Program });
+        await using var hub = new HubConnectionBuilder().WithUrl(host.Hub).Build();
         await hub.StartAsync().InTime();
         await hub.InvokeAsync<string>("Join", "room:1", "alice", null).InTime();
 

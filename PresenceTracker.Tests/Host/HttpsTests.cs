@@ -18,9 +18,8 @@ public sealed class HttpsTests
         using var folder = new HostFolder(
             $$$"""{ "Kestrel": { "Certificates": { "Default": { "Path": {{{JsonSerializer.Serialize(certificate)}}}, "KeyPath": {{{JsonSerializer.Serialize(key)}}} } } } }"""
         );
-        var port = FreePorts.Take();
-        await using var host = new ConsoleProcess(folder.Program, ["--urls", $"https://127.0.0.1:{port}", "--node-port", "0"]);
-        await host.PrintsAsync("serves https");
+        await using var host = new ConsoleProcess(folder.Program, ["--urls", "https://127.0.0.1:0", "--node-port", "0"]);
+        var port = int.Parse((await host.PrintsAsync(@"serves https://127.0.0.1:(\d+)")).Groups[1].Value);
         Assert.Equal(first.Date, await ExpiryDateAsync(port));
 
         authority.Write("site", next);

@@ -3,7 +3,7 @@ namespace PresenceTracker.Tests.Host;
 /// <summary>
 /// Hub clients share a room across three Hosts, and one Host stops. Watchers see no leave for clients that reconnect in time.
 /// </summary>
-[Collection(ProcessCollection.Name)]
+[Collection(RestartCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 [HasLongForm]
 public sealed class HubDepartureTests(ITestOutputHelper output)

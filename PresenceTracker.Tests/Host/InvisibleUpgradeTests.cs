@@ -3,7 +3,7 @@ using System.Net.Http.Json;
 namespace PresenceTracker.Tests.Host;
 
 /// <summary>Invisible presences in a cluster with a Host of release 0.3.0, which does not know the feature.</summary>
-[Collection(ProcessCollection.Name)]
+[Collection(TimeoutCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class InvisibleUpgradeTests
 {

@@ -23,9 +23,9 @@ public sealed class LoadTests(ITestOutputHelper output)
         }
 
         using var body = new StringContent(lines.ToString(), Encoding.UTF8, "application/x-ndjson");
-        var began = RunningTime.Now;
+        var began = Stopwatch.GetTimestamp();
         using var response = await cluster.Hosts[0].Http.PostAsync("api/presences?lease=10m", body);
-        var posted = RunningTime.Between(began);
+        var posted = Stopwatch.GetElapsedTime(began);
         var answer = await response.Content.ReadFromJsonAsync<JsonObject>();
         Assert.Equal(Presences, answer!["tracked"]!.GetValue<int>());
         Assert.Equal(0, answer["failed"]!.GetValue<int>());

@@ -37,7 +37,7 @@ public sealed class RandomFaultsTests(ITestOutputHelper output)
     private static readonly TimeSpan LongestFault = TimeSpan.FromSeconds(Seconds > ShortSeconds ? 12 : 3);
     private static readonly TimeSpan ConvergesWithin = TimeSpan.FromSeconds(30);
 
-    [Fact]
+    [LongFact]
     public async Task Five_Hosts_under_random_faults_lose_no_presence_show_no_ghost_and_converge()
     {
         var network = new ProxyNetwork();

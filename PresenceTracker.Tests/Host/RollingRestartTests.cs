@@ -5,7 +5,7 @@ using PresenceTracker.Tests.Clients;
 namespace PresenceTracker.Tests.Host;
 
 /// <summary>Restarts three Hosts behind a load balancer, one at a time.</summary>
-[Collection(ProcessCollection.Name)]
+[Collection(RestartCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 [HasLongForm]
 public sealed class RollingRestartTests(ThreeHosts hosts, ITestOutputHelper output) : IClassFixture<ThreeHosts>

@@ -58,12 +58,11 @@ public sealed class SortOrderTests
         const string BenAmi = "בן\u05BEעמי";
         const string Alireza = "علی\u200Cرضا";
         string[] names = [.. latin, .. korean, .. japanese, George, Katz, BenAmi, Alireza, "Saʿid", "Raʾuf", "Wei\u200BChen"];
-        var options = new HostProcessOptions(FreePorts.Take(), FreePorts.Take(), [], "--hub-sort-by", "name")
+        var options = new HostProcessOptions("--hub-sort-by", "name")
         {
             Variables = new Dictionary<string, string> { ["DOTNET_SYSTEM_GLOBALIZATION_INVARIANT"] = isInvariant },
         };
-        await using var host = HostProcess.Launch(options);
-        await host.ReadyAsync();
+        await using var host = await HostProcess.StartAsync(options);
         await LogsAsync(host, order);
         await PutAsync(host, names);
 
@@ -155,13 +154,12 @@ public sealed class SortOrderTests
         using var folder = new TestFolder();
         foreach (var version in Enumerable.Range(50, 50))
             await File.WriteAllBytesAsync(Path.Combine(folder.FullName, $"libicuuc.so.{version}"), []);
-        var options = new HostProcessOptions(FreePorts.Take(), FreePorts.Take(), [], "--hub-sort-by", "name")
+        var options = new HostProcessOptions("--hub-sort-by", "name")
         {
             Variables = new Dictionary<string, string> { ["LD_LIBRARY_PATH"] = folder.FullName },
         };
 
-        await using var host = HostProcess.Launch(options);
-        await host.ReadyAsync();
+        await using var host = await HostProcess.StartAsync(options);
         await PutAsync(host, "Åsa", "Axel", "Zoe");
 
         Assert.Equal(["Åsa", "Axel"], await SearchAsync(host, "a"));

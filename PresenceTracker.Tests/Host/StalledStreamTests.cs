@@ -21,6 +21,9 @@ public sealed class StalledStreamTests(ITestOutputHelper output)
     private const int FloodChanges = 5_000;
     private const int HeapGrowthMegabytesMax = 20;
 
+    // A full short queue holds half a megabyte. The 1,000 streams must retain nothing of what they have sent.
+    private const int CrowdHeapGrowthMegabytesMax = 4;
+
     private static readonly string Filler = new('x', 3_000);
     private static readonly Owner Lease = Owner.Lease(TimeSpan.FromHours(1));
 
@@ -49,7 +52,7 @@ public sealed class StalledStreamTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public async Task A_stalled_stream_does_not_block_a_thousand_other_streams()
+    public async Task A_stalled_stream_neither_blocks_a_thousand_other_streams_nor_grows_memory()
     {
         await using var app = _app = await HubApp.StartAsync($"presence.subscriber-queue = {ShortQueueDiffs}", add: FreezeClock);
         using var metrics = new MeterProbe(app.Tracker.Self.Address);
@@ -58,19 +61,30 @@ public sealed class StalledStreamTests(ITestOutputHelper output)
         await SendBurstAsync(readers);
 
         var before = await MedianLatencyAsync(readers);
+        var heap = HeapMegabytes();
         var changesToOverflow = await OverflowAsync(readers, metrics, queues: 1);
         var after = await MedianLatencyAsync(readers);
+        var grown = HeapMegabytes() - heap;
 
         Figures.Print(
             output,
             $"a join reached 1000 streams after a median of {after.TotalMilliseconds:F0} ms beside a stream with a full queue, "
-                + $"and {before.TotalMilliseconds:F0} ms before"
+                + $"and {before.TotalMilliseconds:F0} ms before; the heap grew by {grown:F1} MB"
         );
+        Assert.True(grown <= CrowdHeapGrowthMegabytesMax, $"The heap grew by {grown:F1} MB.");
         Assert.Equal(1, metrics.Read(Lagged));
         await AssertCatchesUpAsync(stalled, metrics, ShortQueueDiffs, changesToOverflow);
     }
 
     private static void FreezeClock(IServiceCollection services) => services.AddSingleton<TimeProvider>(new FakeTimeProvider());
+
+    /// <summary>The live objects, without the pinned heap, in which Kestrel pools buffers for the peak demand.</summary>
+    private static double HeapMegabytes()
+    {
+        GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: true, compacting: true);
+        var unpinned = GC.GetGCMemoryInfo(GCKind.FullBlocking).GenerationInfo[..^1].ToArray();
+        return unpinned.Sum(generation => generation.SizeAfterBytes - generation.FragmentationAfterBytes) / 1e6;
+    }
 
     private static string Text(SortedDictionary<string, string[]> refs) =>
         string.Join("; ", refs.Select(entry => $"{entry.Key}: {string.Join(' ', entry.Value)}"));
@@ -117,12 +131,13 @@ public sealed class StalledStreamTests(ITestOutputHelper output)
         return times.Order().ElementAt(times.Count / 2);
     }
 
-    /// <returns>The time until every reader has received the join of a new key.</returns>
+    /// <summary>Updates a marker. Its key is always the same, so that the readers' lists do not grow.</summary>
+    /// <returns>The time until every reader has received its new meta.</returns>
     private async Task<TimeSpan> JoinAsync(EventStreams readers)
     {
-        var (key, began) = ($"marker {_changes}", RunningTime.Now);
+        var (key, began) = ("marker", Stopwatch.GetTimestamp());
         await TrackAsync(key, text: "");
-        return RunningTime.Between(began, await readers.JoinedAsync(key));
+        return Stopwatch.GetElapsedTime(began, await readers.JoinedAsync(key));
     }
 
     private async Task TrackAsync(string key, string text) =>

@@ -32,8 +32,7 @@ public sealed class TelemetryTests
         variables["OTEL_EXPORTER_OTLP_PROTOCOL"] = protocol;
         variables["OTEL_METRIC_EXPORT_INTERVAL"] = variables["OTEL_BSP_SCHEDULE_DELAY"] = "200";
         variables["OTEL_DOTNET_EXPERIMENTAL_ASPNETCORE_DISABLE_URL_QUERY_REDACTION"] = "true";
-        await using var host = HostProcess.Launch(new HostProcessOptions(FreePorts.Take(), FreePorts.Take(), []) { Variables = variables });
-        await host.ReadyAsync();
+        await using var host = await HostProcess.StartAsync(new HostProcessOptions { Variables = variables });
 
         await host.Http.GetStringAsync("/api/topics/room/count?access_token=a-secret-token");
 

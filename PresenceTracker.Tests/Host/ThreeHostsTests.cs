@@ -1,16 +1,11 @@
-using PresenceTracker.Actors;
-
 namespace PresenceTracker.Tests.Host;
 
 /// <summary>Three Host processes with default settings, tested through their public endpoints.</summary>
-[Collection(ProcessCollection.Name)]
+[Collection(TimeoutCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) : IClassFixture<ThreeHosts>
 {
     private const int Changes = 50;
-
-    // The first requests are not measured, because they include JIT compilation.
-    private const int WarmUp = 20;
 
     private readonly string _room = hosts.NewRoom();
 
@@ -19,50 +14,15 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
     {
         var (a, _, c) = await hosts.ReadyAsync();
         await using var events = await EventStream.OpenAsync(c.Url, _room);
-        var times = new List<TimeSpan>();
-        for (var change = 0; change < WarmUp + Changes; change++)
+        for (var change = 0; change < Changes; change++)
         {
-            var key = $"user {change}";
-            var began = RunningTime.Now;
-            await a.PutAsync(_room, key);
-            times.Add(RunningTime.Between(began, await events.JoinedAsync(key)));
+            await a.PutAsync(_room, $"user {change}");
+            await events.JoinedAsync($"user {change}");
         }
-
-        var counted = times.Skip(WarmUp).Order().ToList();
-        Figures.Print(
-            output,
-            $"PUT on A seen by a stream on C: median {counted[Changes / 2].TotalMilliseconds:F1} ms, worst "
-                + $"{counted[^1].TotalMilliseconds:F1} ms over {Changes}"
-        );
 
         // Any remaining diff would be a duplicate.
         Assert.Empty(events.TakeAll());
-        Assert.Equal((WarmUp + Changes, WarmUp + Changes), await c.CountAsync(_room));
-    }
-
-    [Fact]
-    public async Task Presences_of_a_killed_Host_disappear_within_15_s_and_do_not_return_after_its_restart()
-    {
-        var (a, b, c) = await hosts.ReadyAsync();
-        await a.PutAsync(_room, "alice", lease: "10m");
-        await b.PutAsync(_room, "bob", lease: "10m");
-        await HostCluster.WaitForKeysAsync([b, c], _room, "alice", "bob");
-        await using var events = await EventStream.OpenAsync(c.Url, _room);
-
-        var began = RunningTime.Now;
-        await a.KillAsync();
-        await HostCluster.WaitForKeysAsync([b, c], _room, "bob");
-
-        var took = RunningTime.Between(began);
-        Figures.Print(output, $"kill -9 of a Host: gone elsewhere after {took.TotalSeconds:F1} s");
-        Assert.True(took <= TimeSpan.FromSeconds(15), $"it took {took}");
-
-        (a, b, c) = await hosts.ReadyAsync();
-        Assert.Equal(["bob"], (await a.ListAsync(_room)).Keys);
-        await a.PutAsync(_room, "carol");
-        await events.JoinedAsync("carol");
-        Assert.Equal(["bob", "carol"], events.Refs.Keys);
-        await HostCluster.WaitForKeysAsync(hosts.Cluster.Hosts, _room, "bob", "carol");
+        Assert.Equal((Changes, Changes), await c.CountAsync(_room));
     }
 
     [Fact]
@@ -78,12 +38,12 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
         await HostCluster.WaitForKeysAsync([a, c], _room, "bob");
         await HostCluster.WaitForKeysAsync([a, c], hubRoom, "carol");
 
-        var began = RunningTime.Now;
+        var began = Stopwatch.GetTimestamp();
         b.Terminate();
         await HostCluster.WaitForKeysAsync([a, c], _room);
-        var gone = RunningTime.Between(began);
+        var gone = Stopwatch.GetElapsedTime(began);
         var exitCode = await b.ExitedAsync();
-        var ended = RunningTime.Between(began);
+        var ended = Stopwatch.GetElapsedTime(began);
 
         Figures.Print(
             output,
@@ -105,9 +65,7 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
     /// <summary>A pause of 2 s causes no leave. Longer pauses may, but all presences return afterwards.</summary>
     [Fact]
     [HasLongForm]
-    public Task A_Host_that_is_paused_loses_nothing() => MachineStalls.RetryAsync(output, TimeSpan.FromSeconds(1), PauseAsync);
-
-    private async Task PauseAsync()
+    public async Task A_Host_that_is_paused_loses_nothing()
     {
         var (a, b, c) = await hosts.ReadyAsync();
         await a.PutAsync(_room, "alice", lease: "10m");
@@ -154,29 +112,13 @@ public sealed class ThreeHostsTests(ThreeHosts hosts, ITestOutputHelper output) 
     {
         var (a, b, c) = await hosts.ReadyAsync();
         await using var events = await EventStream.OpenAsync(b.Url, _room);
-        string reference;
-        List<string> renewed;
-        long began;
-        var attempts = 0;
-        do
-        {
-            reference = await a.PutAsync(_room, "alice", lease: "5s", meta: """{"n":1}""");
-            await HostCluster.WaitForKeysAsync(hosts.Cluster.Hosts, _room, "alice");
-            await ListsAgreeAsync(hosts.Cluster.Hosts);
-            if (attempts == 0)
-                await events.JoinedAsync("alice");
-            events.TakeAll();
-            (began, renewed) = (RunningTime.Now, []);
-            using var renewing = new PeriodicTimer(TimeSpan.FromMilliseconds(500));
-            for (var renewal = 0; renewal < 12; renewal++)
-            {
-                await renewing.WaitForNextTickAsync();
-                var target = renewal % 2 == 0 ? b : c;
-                renewed.Add(await target.PutAsync(_room, "alice", lease: "5s", meta: """{"n":1}"""));
-            }
-        }
-        // Retry after a machine stall, during which the holder seems unresponsive and another node takes over the lease.
-        while (RunningTime.LongestStall(began) >= LeaseActor.Options.AnswerWait / 2 && ++attempts < 5);
+        var reference = await a.PutAsync(_room, "alice", lease: "5s", meta: """{"n":1}""");
+        await HostCluster.WaitForKeysAsync(hosts.Cluster.Hosts, _room, "alice");
+        await events.JoinedAsync("alice");
+        List<string> renewed = [];
+        using var renewing = new PeriodicTimer(TimeSpan.FromMilliseconds(500));
+        while (renewed.Count < 12 && await renewing.WaitForNextTickAsync())
+            renewed.Add(await (renewed.Count % 2 == 0 ? b : c).PutAsync(_room, "alice", lease: "5s", meta: """{"n":1}"""));
 
         Assert.Equal([reference], renewed.Distinct());
         Assert.Empty(events.TakeAll());

@@ -16,13 +16,12 @@ public sealed class TokenLogTests
             (TestJwts.Hs256(secret: new string('x', 32)), "signature is invalid"),
         ];
         var unreadClaim = TestJwts.Hs256WithCutEmoji("""{"profile":{"name":"Ann #"}}""");
-        await using var host = HostProcess.Launch(
-            new HostProcessOptions(FreePorts.Take(), FreePorts.Take(), [], "--jwt-topics", "*")
+        await using var host = await HostProcess.StartAsync(
+            new HostProcessOptions("--jwt-topics", "*")
             {
                 Variables = new Dictionary<string, string> { ["PRESENCE_JWT_SECRET"] = TestJwts.Secret },
             }
         );
-        await host.ReadyAsync();
 
         Assert.Contains("connectionId", await NegotiateAsync(unreadClaim), StringComparison.Ordinal);
         foreach (var (token, cause) in rejected.Concat(rejected))
@@ -52,8 +51,8 @@ public sealed class TokenLogTests
         using var folder = new TestFolder();
         var next = new string('n', 32);
         var (oldToken, newToken) = (TestJwts.Hs256(), TestJwts.Hs256(secret: next));
-        await using var host = HostProcess.Launch(
-            new HostProcessOptions(FreePorts.Take(), FreePorts.Take(), [], "--jwt-topics", "*")
+        await using var host = await HostProcess.StartAsync(
+            new HostProcessOptions("--jwt-topics", "*")
             {
                 Variables = new Dictionary<string, string>
                 {
@@ -62,7 +61,6 @@ public sealed class TokenLogTests
                 },
             }
         );
-        await host.ReadyAsync();
         Assert.Equal((true, false), (await IsAcceptedAsync(oldToken), await IsAcceptedAsync(newToken)));
 
         folder.Write("secret", $"{next}\n");

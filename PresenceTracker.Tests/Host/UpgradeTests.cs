@@ -1,21 +1,16 @@
-using PresenceTracker.Actors;
-
 namespace PresenceTracker.Tests.Host;
 
 /// <summary>
 /// Runs released and current Hosts in one cluster. A wire change that fails these tests breaks rolling upgrades. See "Versions" in
 /// <c>docs/internals/protocol.md</c> for the changes that are allowed.
 /// </summary>
-[Collection(ProcessCollection.Name)]
+[Collection(RestartCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class UpgradeTests(ITestOutputHelper output)
 {
     private const int Users = 30;
     private const string Room = "room:1";
     private const string Lease = "10m";
-
-    // If the holder of a lease does not answer within this time, as in a machine stall, the Host that got the renewal takes over.
-    private static readonly TimeSpan ForwardingTimeout = LeaseActor.Options.AnswerWait;
 
     // A key whose lease is always renewed through the Host that is replaced next.
     private const string LeasedKey = "alice";
@@ -36,20 +31,18 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     [LongFact]
     public Task No_user_leaves_during_a_rolling_upgrade_from_the_first_release_or_a_rollback() => UpgradeAsync(Releases.First);
 
-    private Task UpgradeAsync(string version) =>
-        MachineStalls.RetryAsync(output, StayingCrowd.StallThatCausesLeaves, () => UpgradeOnceAsync(version));
-
-    private async Task UpgradeOnceAsync(string version)
+    private async Task UpgradeAsync(string version)
     {
         using var older = HostFolder.OfRelease(version);
 
-        // Two Hosts use the full mesh and three use the overlay, so each replacement tests both.
-        await File.WriteAllTextAsync(older.PathOf("node.conf"), "presence.overlay.full-mesh-limit = 2");
+        // Two Hosts use the full mesh and three use the overlay, so each replacement tests both. An older Host does not drain so few
+        // clients, so the leave grace must cover their reconnects on a slow machine.
+        await File.WriteAllTextAsync(older.PathOf("node.conf"), "presence { overlay.full-mesh-limit = 2, leave-grace = 6 s }");
         await using var cluster = await HostCluster.StartAsync(3, older, "--config", older.PathOf("node.conf"));
         await cluster.Hosts[0].PutAsync(Room, LeasedKey, Lease);
         await using var balancer = new Balancer(cluster.Hosts.Select(host => host.Url));
         await using var crowd = await DotnetCrowd.OpenAsync(balancer.Url, Users);
-        var began = RunningTime.Now;
+        var began = Stopwatch.GetTimestamp();
         foreach (var (release, program) in new[] { ("current", HostProcessOptions.CurrentProgram), ("older", older.Program) })
         {
             for (var replaced = 0; replaced < cluster.Hosts.Count; replaced++)
@@ -73,17 +66,9 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         await HostCluster.WaitForKeysAsync(cluster.Hosts, Room, LeasedKey);
         var keys = cluster.Hosts.Select(host => host.NodeAddress).ToArray();
         var next = cluster.Hosts.Skip(1).Append(cluster.Hosts[0]).ToArray();
-        string[] refs,
-            renewed;
-        long began;
-        var attempts = 0;
-        do
-        {
-            began = RunningTime.Now;
-            refs = await Task.WhenAll(cluster.Hosts.Select(host => host.PutAsync(Room, host.NodeAddress, Lease)));
-            await HostCluster.WaitForKeysAsync(cluster.Hosts, Room, [.. keys, LeasedKey]);
-            renewed = await Task.WhenAll(next.Zip(keys, (host, key) => host.PutAsync(Room, key, Lease)));
-        } while (!refs.SequenceEqual(renewed) && RunningTime.LongestStall(began) >= ForwardingTimeout / 2 && ++attempts < 5);
+        var refs = await Task.WhenAll(cluster.Hosts.Select(host => host.PutAsync(Room, host.NodeAddress, Lease)));
+        await HostCluster.WaitForKeysAsync(cluster.Hosts, Room, [.. keys, LeasedKey]);
+        var renewed = await Task.WhenAll(next.Zip(keys, (host, key) => host.PutAsync(Room, key, Lease)));
 
         Assert.Equal(refs, renewed);
         await Task.WhenAll(next.Zip(keys, (host, key) => host.DeleteAsync(Room, key)));

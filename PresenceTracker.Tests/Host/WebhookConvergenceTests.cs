@@ -118,7 +118,7 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
         Assert.True(_unexpected.Count == 0, string.Join('\n', [.. _unexpected, .. cluster.Logs]));
     }
 
-    [Fact]
+    [LongFact]
     public async Task Receiver_is_correct_during_a_rolling_upgrade_from_0_2_0_without_a_reset()
     {
         using var former = HostFolder.OfRelease("0.2.0");

@@ -164,12 +164,12 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
 
     private static async Task CheckBackendAsync(UserPrograms programs, string host)
     {
-        var (port, url, otherUrl) = ($"{FreePorts.Take()}", $"http://127.0.0.1:{FreePorts.Take()}", $"http://127.0.0.1:{FreePorts.Take()}");
-        await using var first = new ConsoleProcess(host, "--urls", url, "--node-port", port);
-        await first.PrintsAsync("it is node");
-        await using var second = new ConsoleProcess(host, "--urls", otherUrl, "--node-port", "0", "--seeds", $"127.0.0.1:{port}");
-        await second.PrintsAsync("it is node .* with ");
-        await using var backend = programs.Start("Calls", url, otherUrl);
+        string[] anyPorts = ["--urls", "http://127.0.0.1:0", "--node-port", "0"];
+        await using var first = new ConsoleProcess(host, anyPorts);
+        var addresses = (await first.PrintsAsync(@"serves (\S+); it is node (\S+)")).Groups;
+        await using var second = new ConsoleProcess(host, [.. anyPorts, "--seeds", addresses[2].Value]);
+        var otherUrl = (await second.PrintsAsync(@"serves (\S+); it is node .* with ")).Groups[1].Value;
+        await using var backend = programs.Start("Calls", addresses[1].Value, otherUrl);
         Assert.Equal("alice is in a call with bob\nalice has hung up\n", await backend.ReadToEndAsync());
     }
 

@@ -74,13 +74,13 @@ internal sealed partial class UserPrograms
     /// <returns>The process, its URL and its node address.</returns>
     public async Task<(ConsoleProcess Process, string Url, string Node)> ServeAsync(string program, string? seed = null)
     {
-        var (url, port) = ($"http://127.0.0.1:{FreePorts.Take()}", $"{FreePorts.Take()}");
+        var port = $"{FreePorts.Take()}";
         string[] seeds = seed is null ? [] : ["--Presence:Seeds:0", seed];
         var process = Start(
             program,
             [
                 "--urls",
-                url,
+                "http://127.0.0.1:0",
                 "--Presence:NodePort",
                 port,
                 .. seeds,
@@ -90,6 +90,7 @@ internal sealed partial class UserPrograms
                 "Development",
             ]
         );
+        var url = (await process.PrintsAsync(@"Now listening on: (\S+)")).Groups[1].Value;
         await process.PrintsAsync("Application started");
         return (process, url, $"127.0.0.1:{port}");
     }

@@ -6,7 +6,6 @@ using StackExchange.Redis;
 namespace PresenceTracker.Tests.Redis;
 
 /// <summary>Nodes that have nothing but a connection to a real Redis server.</summary>
-[Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class RedisClusterTests : WebServerTest
 {

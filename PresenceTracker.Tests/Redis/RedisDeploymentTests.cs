@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.Redis;
 /// <summary>
 /// Replaces Hosts on Redis behind a load balancer. The long form replaces each one twice, in network namespaces that reach only Redis.
 /// </summary>
-[Collection(ProcessCollection.Name)]
+[Collection(RestartCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 [HasLongForm]
 public sealed class RedisDeploymentTests(ITestOutputHelper output)
@@ -21,16 +21,12 @@ public sealed class RedisDeploymentTests(ITestOutputHelper output)
         await using var hosts = await RedisHosts.StartAsync(machines);
         var cluster = hosts.Cluster;
         await using var balancer = new Balancer(cluster.Hosts.Select(host => host.Url));
-        await MachineStalls.RetryAsync(output, StayingCrowd.StallThatCausesLeaves, async () =>
-        {
-            await using var crowd = await DotnetCrowd.OpenAsync(balancer.Url, UserCount);
-            var began = RunningTime.Now;
-            for (var restart = 0; restart < Restarts; restart++)
-                await cluster.ReplaceAsync(cluster.Hosts[restart % RedisHosts.Count]);
+        await using var crowd = await DotnetCrowd.OpenAsync(balancer.Url, UserCount);
+        var began = Stopwatch.GetTimestamp();
+        for (var restart = 0; restart < Restarts; restart++)
+            await cluster.ReplaceAsync(cluster.Hosts[restart % RedisHosts.Count]);
 
-            await crowd.AssertAllStayedAsync(cluster.Hosts, UserCount, began, $"{Restarts} restarts of 3 Hosts on Redis", output);
-        });
-
+        await crowd.AssertAllStayedAsync(cluster.Hosts, UserCount, began, $"{Restarts} restarts of 3 Hosts on Redis", output);
         Assert.All(cluster.Logs, log => Assert.DoesNotContain("fail:", log, StringComparison.Ordinal));
     }
 }

@@ -4,7 +4,7 @@ using PresenceTracker.Hosting;
 namespace PresenceTracker.Tests.Redis;
 
 /// <summary>Breaks a real Redis under three nodes, each with one user.</summary>
-[Collection(ProcessCollection.Name)]
+[Collection(TimeoutCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 [HasLongForm]
 public sealed class RedisFailureTests : WebServerTest

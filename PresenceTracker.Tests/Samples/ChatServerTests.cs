@@ -1,6 +1,5 @@
 namespace PresenceTracker.Tests.Samples;
 
-[Collection(UserProgramCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class ChatServerTests
 {

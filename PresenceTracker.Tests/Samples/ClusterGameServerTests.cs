@@ -2,7 +2,6 @@ using PresenceTracker.Tests.Clients;
 
 namespace PresenceTracker.Tests.Samples;
 
-[Collection(UserProgramCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class ClusterGameServerTests(ClusterOfOne cluster) : IClassFixture<ClusterOfOne>
 {

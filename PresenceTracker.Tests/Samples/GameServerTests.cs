@@ -2,7 +2,6 @@ using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Tests.Samples;
 
-[Collection(UserProgramCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class GameServerTests
 {

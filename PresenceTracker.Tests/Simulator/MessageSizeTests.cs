@@ -5,7 +5,7 @@ using PresenceTracker.Tests.Library.Wire;
 namespace PresenceTracker.Tests.Simulator;
 
 /// <summary>The simulator's size estimates must be upper bounds of the real encoding.</summary>
-[Trait(Suite.Name, Suite.Both)]
+[HasLongForm]
 public sealed class MessageSizeTests
 {
     [Fact]

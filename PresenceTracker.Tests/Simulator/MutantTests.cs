@@ -28,8 +28,7 @@ public sealed class MutantTests
         Assert.Equal(Sources.Read("PresenceTracker.Simulator/Mutants/Mutants.md").Split("\n## ").Length - 1, All.Length);
     }
 
-    [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
+    [LongFact]
     public void Unmodified_code_passes_and_a_mutant_is_detected()
     {
         var hunt = new MutantHunt(Sources, typeof(PresenceTracker.Simulator.Simulation));

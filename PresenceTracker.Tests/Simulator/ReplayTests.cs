@@ -5,11 +5,13 @@ namespace PresenceTracker.Tests.Simulator;
 /// <summary>Tests the simulator's command line, and that a seed reproduces its run.</summary>
 public sealed class ReplayTests
 {
+    public static TheoryData<ulong> Seeds => LongTests.AreOn ? [3, 18] : [18];
+
     [Theory]
-    [InlineData(3)]
-    [InlineData(18)]
+    [MemberData(nameof(Seeds))]
+    [HasLongForm]
     [Trait(Suite.Name, Suite.Integration)]
-    public async Task Same_seed_produces_the_same_trace_in_any_process(ulong seed)
+    public async Task Same_seed_produces_the_same_trace_in_any_process_and_another_seed_does_not(ulong seed)
     {
         var first = PresenceTracker.Simulator.Simulation.Run(seed, isTraced: true);
         var second = PresenceTracker.Simulator.Simulation.Run(seed, isTraced: true);
@@ -17,29 +19,9 @@ public sealed class ReplayTests
         var printed = await other.OutputAsync();
 
         Assert.Equal(first.TraceHash, second.TraceHash);
+        Assert.NotEqual(first.TraceHash, PresenceTracker.Simulator.Simulation.Run(seed + 1, isTraced: true).TraceHash);
         Assert.Contains($"trace {first.TraceHash:x16}", printed, StringComparison.Ordinal);
         await other.AssertCleanExitAsync();
-    }
-
-    [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
-    public void Different_seeds_produce_different_traces()
-    {
-        var hashes = Enumerable.Range(1, 5).Select(seed => PresenceTracker.Simulator.Simulation.Run((ulong)seed, isTraced: true).TraceHash);
-
-        Assert.Equal(5, hashes.Distinct().Count());
-    }
-
-    [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
-    public async Task Swarm_prints_progress_and_a_summary()
-    {
-        await using var swarm = new SimulatorProcess("swarm", "--seeds", "4", "--from", "100");
-        var printed = await swarm.OutputAsync();
-
-        await swarm.AssertCleanExitAsync();
-        Assert.Contains("2 of 4 seeds, 0 failed", printed, StringComparison.Ordinal);
-        Assert.Contains("4 seeds, 0 failed", printed, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,30 +1,11 @@
-using System.Globalization;
 using PresenceTracker.Simulator.Reports;
 
 namespace PresenceTracker.Tests.Simulator;
 
 /// <summary>Runs seeds of the simulator's <c>swarm</c> command, which injects random faults into whole clusters.</summary>
-public sealed class SwarmTests(ITestOutputHelper output)
+public sealed class SwarmTests
 {
-    private static readonly int SeedsDefault = LongTests.AreOn ? 300 : 36;
-
     private static readonly int HighSeeds = LongTests.AreOn ? 50 : 3;
-
-    [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
-    [HasLongForm]
-    public void First_seeds_pass_every_checker_converge_and_cover_every_fault()
-    {
-        var seeds = Environment.GetEnvironmentVariable("PRESENCE_SIMULATED_SEEDS") is { } wanted
-            ? int.Parse(wanted, CultureInfo.InvariantCulture)
-            : SeedsDefault;
-        var watch = Stopwatch.StartNew();
-        var summary = Run(from: 1, seeds);
-
-        Figures.Print(output, $"{seeds} simulated seeds in {watch.Elapsed.TotalSeconds:f1} s");
-        Assert.Equal([], summary.Missed);
-        Assert.True(summary.ConvergesInTime, "More than 1% of the runs converged too slowly.");
-    }
 
     [Fact]
     [HasLongForm]
@@ -42,7 +23,7 @@ public sealed class SwarmTests(ITestOutputHelper output)
     [Fact]
     public void Node_that_restarts_webhook_reporting_does_not_reuse_an_earlier_nodes_leave_event_ids() => Run(from: 42002191, seeds: 1);
 
-    private static SwarmSummary Run(ulong from, int seeds) =>
+    private static void Run(ulong from, int seeds) =>
         Run(SwarmSummary.OfSimulations(), seed => PresenceTracker.Simulator.Simulation.Run(seed), from, seeds);
 
     /// <summary>Runs the seeds, and fails with the replay command of each failed seed.</summary>

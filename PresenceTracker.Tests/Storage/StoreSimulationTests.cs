@@ -10,6 +10,7 @@ public sealed class StoreSimulationTests(ITestOutputHelper output)
 {
     [Fact]
     [Trait(Suite.Name, Suite.Integration)]
+    [HasLongForm]
     public void Clusters_with_failing_stores_pass_every_checker() =>
         SeededRuns.Play(
             output,
@@ -23,7 +24,7 @@ public sealed class StoreSimulationTests(ITestOutputHelper output)
                 Assert.True(report.Failure is null, report.Failure);
                 return [$"{store}"];
             },
-            runsByDefault: 9
+            runsByDefault: 15
         );
 
     [Fact]

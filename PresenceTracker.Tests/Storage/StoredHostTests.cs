@@ -170,7 +170,7 @@ public sealed class StoredHostTests(PostgresServer server, ITestOutputHelper out
         {
             Dictionary<string, string> variables = new() { ["PRESENCE_STORE_FILE"] = _folder.Write($"secret{port}", $"\uFEFF{store}\r\n") };
             _hosts.Add(
-                HostProcess.Launch(new(FreePorts.Take(), port, [.. ports.Select(seed => $"127.0.0.1:{seed}")]) { Variables = variables })
+                HostProcess.Launch(new(HttpPort: 0, port, [.. ports.Select(seed => $"127.0.0.1:{seed}")]) { Variables = variables })
             );
         }
 

@@ -2,28 +2,27 @@ namespace PresenceTracker.Tests.Cluster.Applications;
 
 /// <summary>A tracker must not change how an Akka.NET application reacts when one of its nodes is paused.</summary>
 [Trait(Suite.Name, Suite.Integration)]
-public sealed class AkkaApplicationTests(ITestOutputHelper output)
+public sealed class AkkaApplicationTests
 {
-    [Theory]
+    [LongTheory]
     [InlineData(AkkaProgramKind.Clustering, 12)]
     [InlineData(AkkaProgramKind.Clustering, 40)] // Akka.Cluster removes the node after about 26 s, and later on a busy machine.
     [InlineData(AkkaProgramKind.Hocon, 12)]
     [InlineData(AkkaProgramKind.Remoting, 8)]
     [InlineData(AkkaProgramKind.Remoting, 30)]
-    public Task Pause_has_the_same_outcome_with_and_without_a_tracker(AkkaProgramKind kind, int seconds) =>
-        MachineStalls.RetryAsync(output, TimeSpan.FromSeconds(1), async () =>
-        {
-            var (withoutTracker, withTracker) = await PauseAsync(kind, seconds);
+    public async Task Pause_has_the_same_outcome_with_and_without_a_tracker(AkkaProgramKind kind, int seconds)
+    {
+        var (withoutTracker, withTracker) = await PauseAsync(kind, seconds);
 
-            Assert.True(
-                Describe(withoutTracker) == Describe(withTracker),
-                $"without a tracker:\n{Describe(withoutTracker)}\nwith one:\n{Describe(withTracker)}\n{withTracker.Log}"
-            );
-            AssertNoMoreQuarantines(withoutTracker, withTracker);
-            AssertLists(withTracker);
-        });
+        Assert.True(
+            Describe(withoutTracker) == Describe(withTracker),
+            $"without a tracker:\n{Describe(withoutTracker)}\nwith one:\n{Describe(withTracker)}\n{withTracker.Log}"
+        );
+        AssertNoMoreQuarantines(withoutTracker, withTracker);
+        AssertLists(withTracker);
+    }
 
-    [Fact]
+    [LongFact]
     public async Task Pause_has_the_same_outcome_with_the_recommended_remoting_settings()
     {
         var advised = string.Join(
@@ -46,7 +45,7 @@ public sealed class AkkaApplicationTests(ITestOutputHelper output)
     /// <summary>
     /// 12 s equals the timeout of Akka.Remote's death watch, so some runs end in a quarantine, with or without a tracker.
     /// </summary>
-    [Fact]
+    [LongFact]
     public async Task Borderline_pause_causes_a_quarantine_only_through_Akka_death_watch()
     {
         var (withoutTracker, withTracker) = await PauseAsync(AkkaProgramKind.Remoting, 12);

@@ -19,7 +19,7 @@ public sealed class QuietLogTests(ITestOutputHelper output)
 
     private static readonly TimeSpan ObservationTime = TimeSpan.FromMinutes(5);
 
-    [Fact]
+    [LongFact]
     public async Task Survivors_log_only_a_few_entries_after_a_node_is_killed()
     {
         await using var hosts = await HostCluster.StartAsync(3);

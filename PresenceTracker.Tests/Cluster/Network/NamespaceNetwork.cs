@@ -102,7 +102,7 @@ internal sealed class NamespaceFactAttribute : ProgramFactAttribute, ITraitAttri
         : base("nft", "nftables iproute2")
     {
         if (!LongTests.AreOn)
-            Skip = "Set PRESENCE_LONG_TESTS=1 to run this test.";
+            Skip = LongTests.SkipReason;
         else if (!ContinuousIntegration.IsOn && !(OperatingSystem.IsLinux() && Environment.IsPrivilegedProcess))
             Skip = "Network namespaces need root on Linux.";
     }

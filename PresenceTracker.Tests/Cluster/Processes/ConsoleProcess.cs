@@ -19,6 +19,10 @@ internal class ConsoleProcess(string program, params IEnumerable<string> argumen
         return printed;
     }
 
+    /// <summary>Runs a command that gets only the CPU time that no other process wants. See <see cref="BackgroundCollection"/>.</summary>
+    public static Task<string> ExecuteWhenIdleAsync(params IEnumerable<string> command) =>
+        ExecuteAsync(TimeSpan.FromMinutes(20), "chrt", ["--idle", "0", .. command]);
+
     public async Task<string> NextLineAsync() => (await PrintsAsync("^.*$")).Value;
 
     /// <summary>Reads lines until one matches.</summary>

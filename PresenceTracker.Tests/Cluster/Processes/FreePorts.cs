@@ -4,7 +4,7 @@ namespace PresenceTracker.Tests.Cluster.Processes;
 
 /// <summary>
 /// Allocates ports that must be known before a node starts, or be reused after a restart. They are below the ephemeral range, so outgoing
-/// connections cannot take them in the meantime.
+/// connections cannot take them in the meantime. Everything else binds port 0.
 /// </summary>
 internal static class FreePorts
 {

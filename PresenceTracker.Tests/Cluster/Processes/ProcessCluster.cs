@@ -99,7 +99,7 @@ internal sealed class ProcessCluster : IAsyncDisposable
         var seen = await Task.WhenAll(
             _nodes.Where((_, index) => index != writer).Select(node => node.AskAsync(it => it.AwaitEvent(topic, "Joined", key)))
         );
-        return RunningTime.Between(written.At, seen.Max(change => change.At));
+        return Stopwatch.GetElapsedTime(written.At, seen.Max(change => change.At));
     }
 
     /// <summary>Asserts that applying the diffs of each subscribed topic has always produced its list.</summary>

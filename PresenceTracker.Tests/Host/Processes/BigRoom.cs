@@ -60,7 +60,7 @@ internal sealed class BigRoom : IAsyncDisposable
                 _seen.Sum(seen => keys.Count(key => !seen.ContainsKey(key))) is var missing and > 0 ? $"{missing} are missing" : null
             )
         );
-        var waits = _seen.SelectMany(seen => keys.Select(key => RunningTime.Between(_joinStartedAt[key], seen[key]))).Order().ToList();
+        var waits = _seen.SelectMany(seen => keys.Select(key => Stopwatch.GetElapsedTime(_joinStartedAt[key], seen[key]))).Order().ToList();
         return new JoinLatencies(keys.Count, waits);
     }
 
@@ -101,7 +101,7 @@ internal sealed class BigRoom : IAsyncDisposable
                 await timer.WaitForNextTickAsync(end);
                 await churner.LeaveAsync(Room);
                 var key = NextKey(n);
-                _joinStartedAt[key] = RunningTime.Now;
+                _joinStartedAt[key] = Stopwatch.GetTimestamp();
                 await churner.JoinAsync(Room, key);
             }
         }

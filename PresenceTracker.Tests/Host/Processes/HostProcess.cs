@@ -2,15 +2,16 @@ using System.Diagnostics.Tracing;
 using System.Globalization;
 using System.Net.Http.Json;
 using System.Net.Sockets;
+using System.Text.RegularExpressions;
 using Microsoft.Diagnostics.NETCore.Client;
 
 namespace PresenceTracker.Tests.Host.Processes;
 
 /// <summary>A Host in a child process, with a client for its HTTP API.</summary>
-internal sealed class HostProcess : ChildProcess
+internal sealed partial class HostProcess : ChildProcess
 {
-    private readonly HostProcessOptions _options;
     private readonly Task _reading;
+    private volatile HostProcessOptions _options;
 
     private HostProcess(HostProcessOptions options)
         : base(
@@ -43,8 +44,10 @@ internal sealed class HostProcess : ChildProcess
     public static HostProcess Launch(HostProcessOptions options) => new(options);
 
     /// <summary>Starts a single Host, and waits until it is ready.</summary>
-    public static Task<HostProcess> StartAsync(params string[] arguments) =>
-        Launch(new HostProcessOptions(FreePorts.Take(), FreePorts.Take(), [], arguments)).StartedAsync(host => host.ReadyAsync());
+    public static Task<HostProcess> StartAsync(params string[] arguments) => StartAsync(new HostProcessOptions(arguments));
+
+    /// <inheritdoc cref="StartAsync(string[])"/>
+    public static Task<HostProcess> StartAsync(HostProcessOptions options) => Launch(options).StartedAsync(host => host.ReadyAsync());
 
     /// <summary>Launches a new process with the same addresses.</summary>
     /// <param name="program">The path of the Host assembly; null to use the same one.</param>
@@ -52,6 +55,9 @@ internal sealed class HostProcess : ChildProcess
 
     public async Task<bool> IsReadyAsync()
     {
+        if (_options.HttpPort == 0)
+            return false;
+
         try
         {
             using var response = await Http.GetAsync("health/ready");
@@ -201,14 +207,27 @@ internal sealed class HostProcess : ChildProcess
             AppendLog(line);
             if (line.Split(["tracker is starting at ", " in cluster "], StringSplitOptions.None) is [_, var address, _])
                 LoggedAddress = address;
+            if (_options.HttpPort == 0 && StartNotice().Match(line) is { Success: true, Groups: var ports })
+            {
+                var bound = _options with { HttpPort = int.Parse(ports[1].Value), NodePort = int.Parse(ports[2].Value) };
+                Http.BaseAddress = bound.Url;
+                _options = bound;
+            }
         }
     }
+
+    [GeneratedRegex(@"serves http://[\d.]+:(\d+); it is node [\d.]+:(\d+)")]
+    private static partial Regex StartNotice();
 }
 
 /// <summary>How to launch a Host process.</summary>
 /// <param name="Arguments">Additional command-line arguments.</param>
 internal sealed record HostProcessOptions(int HttpPort, int NodePort, string[] Seeds, params string[] Arguments)
 {
+    /// <summary>A Host without seeds that binds port 0. Its addresses are known once it is ready.</summary>
+    public HostProcessOptions(params string[] arguments)
+        : this(HttpPort: 0, NodePort: 0, Seeds: [], arguments) { }
+
     /// <summary>The Host that was built with these tests.</summary>
     public static string CurrentProgram { get; } = typeof(global::PresenceTracker.Host.HostProgram).Assembly.Location;
 

@@ -7,9 +7,6 @@ namespace PresenceTracker.Tests.Host.Processes;
 /// <summary>Many users who stay in one room, and a watcher. All use the same client library.</summary>
 internal abstract class StayingCrowd(string room) : IAsyncDisposable
 {
-    /// <summary>A machine stall of this length can keep a client away for longer than the leave grace.</summary>
-    public static readonly TimeSpan StallThatCausesLeaves = TimeSpan.FromSeconds(1);
-
     private static int _rooms;
 
     public string Room { get; } = room;
@@ -42,7 +39,7 @@ internal abstract class StayingCrowd(string room) : IAsyncDisposable
         Assert.Equal(userCount, listed);
     }
 
-    /// <summary>Each crowd gets its own room, so that a retry does not see the previous attempt's users leave.</summary>
+    /// <summary>Each crowd gets its own room, so that it does not see the users of an earlier test leave.</summary>
     protected static string NewRoom(string client) => $"room:{client}:{Interlocked.Increment(ref _rooms)}";
 }
 

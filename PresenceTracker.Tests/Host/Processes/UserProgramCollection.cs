@@ -2,9 +2,7 @@ using PresenceTracker.Tests.Packages;
 
 namespace PresenceTracker.Tests.Host.Processes;
 
-/// <summary>
-/// Tests that build and run sample applications. They run one at a time, in parallel with <see cref="SlowProcessCollection"/>.
-/// </summary>
+/// <summary>Tests that share the packages, and the programs that are built from them.</summary>
 [CollectionDefinition(Name)]
 public sealed class UserProgramCollection : ICollectionFixture<PackageFolder>
 {

@@ -4,7 +4,7 @@ using PresenceTracker.Reading;
 
 namespace PresenceTracker.Tests.Library.Reading;
 
-[Trait(Suite.Name, Suite.Both)]
+[HasLongForm]
 public sealed class TopicsByKeyTests
 {
     private static readonly ReplicaId Replica = new(new NodeId("a:1", new Incarnation(1, 1)), 0, 0);

@@ -3,7 +3,7 @@ using CsCheck;
 
 namespace PresenceTracker.Tests.Protocol.Collections;
 
-[Trait(Suite.Name, Suite.Both)]
+[HasLongForm]
 public sealed class SortedTreeTests
 {
     private static readonly int[] KeyCounts = [5, 40, 300, 3_000];

@@ -5,28 +5,27 @@ namespace PresenceTracker.Tests.SignalR.Backplane;
 /// <summary>A client that is stalled for a second counts as slow, so this needs an idle machine.</summary>
 [Trait(Suite.Name, Suite.Integration)]
 [Collection(ProcessCollection.Name)]
-public sealed class BurstTests(ITestOutputHelper output) : WebServerTest
+public sealed class BurstTests : WebServerTest
 {
     [Fact]
-    public Task A_burst_far_above_the_queue_limit_reaches_a_client_that_keeps_reading() =>
-        MachineStalls.RetryAsync(output, TimeSpan.FromSeconds(0.5), async () =>
+    public async Task A_burst_far_above_the_queue_limit_reaches_a_client_that_keeps_reading()
+    {
+        var server = DisposeAfterTest(
+            await HubServer.StartAsync(null, signalR =>
+                signalR
+                    .AddPresenceBackplane()
+                    .Services.Configure<PresenceHubOptions>(options => options.ConnectionQueueBytesMax = 512 * 1024)
+            )
+        );
+        var client = DisposeAfterTest(await EchoClient.ConnectAsync(server));
+        var texts = Enumerable.Range(0, 12).Select(n => $"{n}:{new string('x', 1_050_000)}").ToArray();
+        foreach (var text in texts)
         {
-            var server = DisposeAfterTest(
-                await HubServer.StartAsync(null, signalR =>
-                    signalR
-                        .AddPresenceBackplane()
-                        .Services.Configure<PresenceHubOptions>(options => options.ConnectionQueueBytesMax = 512 * 1024)
-                )
-            );
-            var client = DisposeAfterTest(await EchoClient.ConnectAsync(server));
-            var texts = Enumerable.Range(0, 12).Select(n => $"{n}:{new string('x', 1_050_000)}").ToArray();
-            foreach (var text in texts)
-            {
-                await server.Context.Clients.All.SendAsync("Echo", text).InTime();
-            }
+            await server.Context.Clients.All.SendAsync("Echo", text).InTime();
+        }
 
-            await client.ReceivesAsync(texts);
-        });
+        await client.ReceivesAsync(texts);
+    }
 
     [Fact]
     public async Task A_sender_waits_instead_of_overflowing_a_queue_that_is_blocked_by_the_copies_of_stalled_clients()

@@ -1,33 +1,27 @@
 using Microsoft.Extensions.Hosting;
+using PresenceTracker.Tests.Redis;
 
 namespace PresenceTracker.Tests.SignalR.Backplane;
 
 /// <summary>Runs the same steps against our backplane and against Redis, with two servers and a client on each.</summary>
 [Trait(Suite.Name, Suite.Integration)]
 [Collection(ProcessCollection.Name)]
-public sealed class RedisParityTests(ITestOutputHelper output) : WebServerTest
+public sealed class RedisParityTests : WebServerTest
 {
     private Action<ISignalRServerBuilder> _addBackplane = null!;
     private HubServer _first = null!;
     private EchoClient _ann = null!;
     private EchoClient _bob = null!;
 
-    // A shutdown waits for a limited time, which a stall of the machine can use up.
     [Fact]
     public Task The_presence_backplane_passes_the_parity_scenario() =>
-        MachineStalls.RetryAsync(output, TimeSpan.FromSeconds(0.5), () =>
-            RunAsync(signalR => signalR.AddPresenceBackplane(), isolatesClients: true)
-        );
+        RunAsync(signalR => signalR.AddPresenceBackplane(), isolatesClients: true);
 
-    [ProgramFact("redis-server", "redis-server")]
+    [RedisFact]
     public async Task The_Redis_backplane_passes_the_parity_scenario()
     {
-        var port = FreePorts.Take();
-        var redis = DisposeAfterTest(
-            new ConsoleProcess("redis-server", "--bind", "127.0.0.1", "--port", $"{port}", "--save", "", "--appendonly", "no")
-        );
-        await redis.PrintsAsync("Ready to accept connections");
-        await RunAsync(signalR => signalR.AddStackExchangeRedis($"127.0.0.1:{port}"), isolatesClients: false);
+        var redis = DisposeAfterTest(await RedisServer.StartAsync());
+        await RunAsync(signalR => signalR.AddStackExchangeRedis($"127.0.0.1:{redis.Port}"), isolatesClients: false);
     }
 
     /// <param name="isolatesClients">Whether group members on the server of a stalled client keep receiving. With Redis they wait.</param>

@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Builder;
 using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.Tests.Redis;
 
 namespace PresenceTracker.Tests.SignalR.Hubs;
 
@@ -20,22 +21,10 @@ public sealed class GapFreeTests(ITestOutputHelper output)
         Figures.Print(output, await RoomChurn.RunAsync(first, second, Time));
     }
 
-    [ProgramFact("redis-server", "redis-server")]
+    [RedisFact]
     public async Task No_event_is_duplicated_or_lost_with_a_Redis_backplane()
     {
-        var port = FreePorts.Take();
-        await using var redis = new ConsoleProcess(
-            "redis-server",
-            "--bind",
-            "127.0.0.1",
-            "--port",
-            $"{port}",
-            "--save",
-            "",
-            "--appendonly",
-            "no"
-        );
-        await redis.PrintsAsync("Ready to accept connections");
+        await using var redis = await RedisServer.StartAsync();
         await using var first = await StartAsync(first: null);
         await using var second = await StartAsync(first);
         await using (var speaker = await SignalRClient.ConnectAsync(new Uri(first.Url, OwnHub.Path)))
@@ -66,7 +55,7 @@ public sealed class GapFreeTests(ITestOutputHelper output)
                     UsersHub.Map(app);
                     app.MapHub<OwnHub>(OwnHub.Path);
                 },
-                add: services => UsersHub.AddTo(services).AddStackExchangeRedis($"127.0.0.1:{port}")
+                add: services => UsersHub.AddTo(services).AddStackExchangeRedis($"127.0.0.1:{redis.Port}")
             );
     }
 

@@ -37,8 +37,8 @@ public sealed class HeapLimitTests(ITestOutputHelper output)
     private async Task RunAsync(int scale, int otherClients)
     {
         await using var webhook = await WebhookBackend.StartAsync();
-        var options = new HostProcessOptions(FreePorts.Take(), FreePorts.Take(), [], webhook.Arguments) { HeapBytesMax = HeapBytesMax };
-        await using var host = _host = await HostProcess.Launch(options).StartedAsync(host => host.ReadyAsync());
+        var options = new HostProcessOptions(webhook.Arguments) { HeapBytesMax = HeapBytesMax };
+        await using var host = _host = await HostProcess.StartAsync(options);
         var lines = Enumerable
             .Range(0, 5_000)
             .Select(n => $$$"""{"topic":"big","key":"u{{{n}}}","meta":{"text":"{{{new string('x', 1_000)}}}"}}""");

@@ -93,15 +93,12 @@ public sealed class SessionModelTests
         sources.Add(string.Concat(usings.Select(name => $"global using {name};")));
 
         var self = typeof(SessionSimulation).Assembly;
-        var references = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!)
-            .Split(Path.PathSeparator)
-            .Where(path => path != self.Location);
         using var image = new MemoryStream();
         var result = CSharpCompilation
             .Create(
                 self.GetName().Name,
                 sources.Select(source => CSharpSyntaxTree.ParseText(source.Replace(text, replacement), new(LanguageVersion.Latest))),
-                references.Select(path => MetadataReference.CreateFromFile(path)),
+                CompiledProgram.References.Where(reference => reference.Display != self.Location),
                 new(OutputKind.DynamicallyLinkedLibrary)
             )
             .Emit(image);

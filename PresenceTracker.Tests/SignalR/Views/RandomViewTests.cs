@@ -7,6 +7,7 @@ namespace PresenceTracker.Tests.SignalR.Views;
 /// must equal their queries computed naively from the test's own record of the presences.
 /// </summary>
 [Trait(Suite.Name, Suite.Integration)]
+[HasLongForm]
 public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
 {
     private const string SeedVariable = "PRESENCE_VIEW_SEED";
@@ -28,10 +29,14 @@ public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
     private bool _isSearched;
 
     public static TheoryData<int> Seeds =>
-        int.TryParse(Environment.GetEnvironmentVariable(SeedVariable), out var seed) ? [seed] : [1, 2, 3, 4, 6];
+        int.TryParse(Environment.GetEnvironmentVariable(SeedVariable), out var seed) ? [seed]
+        : LongTests.AreOn ? [1, 2, 3, 4, 6]
+        : [1, 2];
 
     public static TheoryData<int> SearchSeeds =>
-        int.TryParse(Environment.GetEnvironmentVariable(SeedVariable), out var seed) ? [seed] : [1, 2, 3];
+        int.TryParse(Environment.GetEnvironmentVariable(SeedVariable), out var seed) ? [seed]
+        : LongTests.AreOn ? [1, 2, 3]
+        : [1, 3];
 
     [Theory]
     [MemberData(nameof(Seeds))]

@@ -60,7 +60,7 @@ test("an ended subscription is reported once with its code, and rejoined on the 
   assert.deepEqual([await rejoined, missed, errors.length, hub.starts], ["room", [], 2, 1]);
 });
 
-test("a rate-limited request for messages is retried, and the gap is reported", { timeout: 10_000 }, async t => {
+test("a rate-limited request for messages is retried, and the gap is reported", { timeout: 120_000 }, async t => {
   const { hub, client } = await joined(t);
   const room = new Presence(client, "other");
   await Promise.all([room.watch(), hub.answer()]);

@@ -1,15 +1,5 @@
 namespace PresenceTracker.Tests.Cluster.Network;
 
-/// <summary>A cluster of three processes, of which the first is isolated.</summary>
-/// <param name="Incarnations">The identity of each process before the partition.</param>
-internal sealed record ClusterPartition(
-    string Name,
-    PartitionLength Length,
-    ProcessCluster Cluster,
-    ProxyNetwork Network,
-    (int ProcessId, string Incarnation)[] Incarnations
-);
-
 /// <summary>The condition that both sides must reach before a partition heals.</summary>
 public enum PartitionLength
 {
