@@ -48,8 +48,16 @@ internal sealed class Simulation
     private static TimeSpan TestBroadcastTime => 5 * BroadcastOptions.GraftTimeoutMax;
 
     /// <param name="trace">Receives the trace. If null, the trace is only hashed.</param>
-    public static RunReport Run(ulong seed, bool isTraced = false, TextWriter? trace = null) =>
-        RunWith(SwarmOptions.Draw(seed), isTraced, trace);
+    public static RunReport Run(ulong seed, bool isTraced = false, TextWriter? trace = null)
+    {
+        var report = RunWith(SwarmOptions.Draw(seed), isTraced, trace);
+        if (!report.HasPassed || seed % DepartureSimulation.SeedInterval != 0)
+            return report;
+
+        var departure = DepartureSimulation.Run(seed, isTraced, trace);
+        report.Coverage.Add(departure.Coverage);
+        return departure.HasPassed ? report : departure;
+    }
 
     public static RunReport RunWith(SwarmOptions options, bool isTraced = false, TextWriter? trace = null)
     {
@@ -63,6 +71,7 @@ internal sealed class Simulation
                 new LostChecker(),
                 new ResurrectionChecker(),
                 new ReturnChecker(),
+                new HoldChecker(),
                 new ContextChecker(),
                 new MessageChecker(),
                 new NoticeChecker(),
@@ -175,7 +184,7 @@ internal sealed class Simulation
         var idle = settled;
         while (_cluster.Events.Now - settled < purgeTime || _cluster.Events.Now - idle < IdleAfter + Second)
         {
-            if (HasQueuedMessages(purgeTime) || _cluster.Running.Any(node => node.Reporter is { IsIdle: false }))
+            if (HasQueuedMessages(purgeTime) || IsHolding() || _cluster.Running.Any(node => node.Reporter is { IsIdle: false }))
                 idle = _cluster.Events.Now;
 
             // Restart the wait while membership is still changing. Delayed messages can introduce a node that has since stopped, and slow
@@ -228,6 +237,16 @@ internal sealed class Simulation
         }
 
         return undetected is not null || suspected is not null || unknownReplica is not null;
+    }
+
+    /// <summary>Whether the users of a departed node are still held. Throws if their end is overdue.</summary>
+    private bool IsHolding()
+    {
+        var held = Convergence.HeldPresence(_cluster);
+        if (held is not null && _cluster.Events.Now - _faultsEndedAt > DownWithin + CatchesUpWithin + HoldChecker.HoldMax)
+            throw new CheckFailedException(nameof(Convergence), "holds end in time", held);
+
+        return held is not null;
     }
 
     /// <summary>With a tiny send window, the workload's messages can outlast it by many seconds. Throws if they are overdue.</summary>

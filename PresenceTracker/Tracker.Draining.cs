@@ -5,9 +5,6 @@ namespace PresenceTracker;
 // What the client endpoints need to move their connections to other nodes at shutdown.
 public sealed partial class Tracker
 {
-    /// <summary>Added to the leave grace after a drain. SignalR's automatic reconnect makes its third attempt after 12 s.</summary>
-    internal static readonly TimeSpan DrainGrace = TimeSpan.FromSeconds(12);
-
     // A draining node lets no leave grace run out. No drain takes this long.
     private static readonly TimeSpan UntilNodeLeaves = TimeSpan.FromDays(1);
 
@@ -30,12 +27,9 @@ public sealed partial class Tracker
             CancellationToken.None
         );
 
-    /// <summary>Republishes presences with a longer leave grace, which nodes of every release apply when this node has left.</summary>
-    internal Task ExtendLeaveGraceAsync(IEnumerable<PresenceId> presences) =>
-        Settings.LeaveGrace + DrainGrace > WireLimits.LeaveGraceMax
-            ? Task.CompletedTask
-            : _shards.WriteAsync(
-                [.. presences.Select(id => new WriteOperation.Refresh(id, _runtime.Refs.Next(), Settings.LeaveGrace + DrainGrace))],
-                CancellationToken.None
-            );
+    internal Task RepublishAsync(IEnumerable<PresenceId> presences, TimeSpan leaveGrace) =>
+        _shards.WriteAsync(
+            [.. presences.Select(id => new WriteOperation.Refresh(id, _runtime.Refs.Next(), leaveGrace))],
+            CancellationToken.None
+        );
 }

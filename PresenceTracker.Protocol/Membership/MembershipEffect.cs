@@ -45,11 +45,7 @@ public abstract record MembershipEffect
     /// <summary>The node is removed. Its presences must be purged, and leave with the given reason.</summary>
     /// <param name="Node">The incarnation that was removed.</param>
     /// <param name="Reason"><see cref="LeaveReason.NodeLeft"/> or <see cref="LeaveReason.NodeDown"/>.</param>
-    public sealed record NodeRemoved(NodeId Node, LeaveReason Reason) : MembershipEffect
-    {
-        /// <summary>How much longer than their leave grace the node's presences stay listed.</summary>
-        public TimeSpan ExtraGrace { get; init; }
-    }
+    public sealed record NodeRemoved(NodeId Node, LeaveReason Reason) : MembershipEffect;
 
     /// <summary>
     /// The same process has raised the start counter in its node id. The new id replaces the old one, and no presence leaves.

@@ -32,6 +32,10 @@ public sealed class NodeDirectory(NodeId self)
 
     public bool Knows(string address) => Nodes.Any(node => node.Record.Node.Address == address);
 
+    /// <summary>Whether the node's process is this one, or is up or suspect under any incarnation.</summary>
+    public bool IsLive(NodeId node) =>
+        LiveNodeEffects.Select(up => up.Node.Node).Append(Self).Any(live => live.Incarnation.ProcessId == node.Incarnation.ProcessId);
+
     public void Apply(MembershipEffect effect)
     {
         switch (effect)

@@ -15,6 +15,7 @@ namespace PresenceTracker.Protocol.Node;
 public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
 {
     private readonly List<MembershipEffect> _pendingUntilStart = [];
+    private readonly LookupTable<ulong, DepartureHold> _holds = new();
     private ImmutableArray<ShardIdentity> _shards = [];
 
     public void Receive(object message, IPartContext context)
@@ -125,10 +126,26 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
             return;
         }
 
+        var change = new ReplicationInput.FromMembership(effect) { Hold = UpdateHolds(effect, context.Now) };
         foreach (var shard in _shards)
         {
-            context.Tell(Part.Shard0 + shard.Shard, effect);
+            context.Tell(Part.Shard0 + shard.Shard, change);
         }
+    }
+
+    /// <returns>The hold of the node, if the effect is a step of its departure.</returns>
+    private DepartureHold? UpdateHolds(MembershipEffect effect, MonotonicTime now)
+    {
+        if (DepartureHold.EndedBy(effect) is { } responding)
+            _holds.Remove(responding);
+
+        return effect switch
+        {
+            MembershipEffect.NodeSuspected({ Incarnation.ProcessId: var id }) => _holds.GetOrAddRef(id) ??= new(id, now),
+            MembershipEffect.NodeDown({ Incarnation.ProcessId: var id }) => _holds.GetOrAddRef(id) ??= new(id, now),
+            MembershipEffect.NodeRemoved({ Incarnation.ProcessId: var id }, _) => _holds.Remove(id, out var hold) ? hold : new(id, now),
+            _ => null,
+        };
     }
 
     /// <summary>Restarts every shard in a new epoch, because this node has raised its incarnation and so has a new id.</summary>

@@ -3,9 +3,8 @@ using PresenceTracker.Protocol.Membership;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>Runs the membership core, and passes its decisions to the coordinator.</summary>
-/// <param name="rejoining">Counts the presences of a node for <see cref="RejoinGrace"/>.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class MonitorPart(MembershipOptions options, NodeId self, Prng prng, Func<NodeId, int>? rejoining = null)
+public sealed class MonitorPart(MembershipOptions options, NodeId self, Prng prng)
 {
     private readonly List<MembershipEffect> _effects = [];
 
@@ -23,9 +22,6 @@ public sealed class MonitorPart(MembershipOptions options, NodeId self, Prng prn
                     break;
                 case MembershipEffect.SendMessage or MembershipEffect.ReportViolation:
                     context.Execute(effect);
-                    break;
-                case MembershipEffect.NodeRemoved removed:
-                    context.Tell(Part.Coordinator, RejoinGrace.AddTo(removed, rejoining?.Invoke(removed.Node) ?? 0));
                     break;
                 default:
                     context.Tell(Part.Coordinator, effect);

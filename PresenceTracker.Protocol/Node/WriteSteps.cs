@@ -1,4 +1,5 @@
 using PresenceTracker.Protocol.Leases;
+using PresenceTracker.Protocol.Membership;
 using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Node;
@@ -7,12 +8,13 @@ namespace PresenceTracker.Protocol.Node;
 /// Splits a caller's request into steps, because other nodes may hold the presences. The code that runs the steps must execute each step
 /// and set its results before it takes the next one.
 /// </summary>
-/// <param name="self">The address of this node.</param>
 /// <param name="getByKey">Given a topic and a key, returns the visible and invisible presences that this node lists now.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class WriteSteps(string self, Func<string, string, IEnumerable<Presence>> getByKey)
+public sealed class WriteSteps(NodeDirectory directory, Func<string, string, IEnumerable<Presence>> getByKey)
 {
     private static readonly TrackResult Unanswered = new(TrackStatus.Unanswered, null);
+
+    private readonly string _self = directory.Self.Address;
 
     /// <summary>Renews, updates and ends leases on the nodes that hold them. Executes all other operations on this node.</summary>
     /// <param name="results">Receives the results in the order of the operations.</param>
@@ -82,6 +84,23 @@ public sealed class WriteSteps(string self, Func<string, string, IEnumerable<Pre
             yield return step;
         for (var i = 0; i < ended.Length; i++)
             results[unanswered[i]] = ended[i] is { Status: TrackStatus.Untracked } ? ended[i] : null;
+
+        // A departed node cannot end its presences, and each other node holds them on its own.
+        var held = Enumerable.Range(0, ends.Count).Where(i => results[i] is null && presences[i].LeaveGrace > TimeSpan.Zero).ToList();
+        var live = directory.LiveNodeEffects.Select(up => up.Node.Node).Prepend(directory.Self);
+        var calls =
+            from node in live.Except(held.Select(index => presences[index].Node))
+            from index in held
+            select (index, node, LeaseCall.End(presences[index].Id));
+        if (WriteStep.AtHolders.Of(calls, holderCall with { Action = HolderAction.Remove }) is not { } atAll)
+            yield break;
+
+        yield return atAll;
+        foreach (var ((index, node, _), answer) in atAll.Calls.Zip(atAll.Answers))
+        {
+            if (node.Address == _self && answer is not null && !directory.IsLive(presences[index].Node))
+                results[index] = new TrackResult(TrackStatus.Untracked, null);
+        }
     }
 
     /// <summary>Keeps an invisible lease invisible if this node takes it over, unless the caller requests a visibility.</summary>
@@ -119,7 +138,7 @@ public sealed class WriteSteps(string self, Func<string, string, IEnumerable<Pre
             switch (operations[index])
             {
                 case WriteOperation.EndLease(var id, _):
-                    foreach (var presence in Listed(id).Where(presence => presence.Node.Address != self))
+                    foreach (var presence in Listed(id).Where(presence => presence.Node.Address != _self))
                         yield return (index, presence.Node, LeaseCall.End(id));
                     break;
                 case WriteOperation.Update { Lease.Ticks: > 0 } update
@@ -138,7 +157,7 @@ public sealed class WriteSteps(string self, Func<string, string, IEnumerable<Pre
         Presence? newest = null;
         foreach (var presence in Listed(id))
         {
-            if (presence.Node.Address == self)
+            if (presence.Node.Address == _self)
                 return null;
 
             newest = newest is null || presence.IsNewerThan(newest) ? presence : newest;

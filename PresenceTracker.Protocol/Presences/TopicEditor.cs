@@ -19,12 +19,14 @@ internal sealed class TopicEditor
     /// <summary>The presences of one key, the changes included; empty if it is not here.</summary>
     public KeyPresences GetByKey(string key) => _keys.TryGet(key, out var presences) ? presences : default;
 
-    public void Add(Presence presence)
+    /// <returns>All presences of its key.</returns>
+    public KeyPresences Add(Presence presence)
     {
         ref var present = ref _keys.GetOrAddRef(presence.Key);
         presence.ShareNames(_topic, present.Count > 0 ? present[0].Key : presence.Key);
         present = present.With(presence);
         _metaCount++;
+        return present;
     }
 
     /// <exception cref="InvariantViolationException">The presence is not in the topic.</exception>

@@ -81,17 +81,16 @@ internal sealed class Holds
     }
 
     /// <summary>Removes and returns one hold whose grace is over, with the reason for its leave.</summary>
-    public bool TryTakeExpired(MonotonicTime now, out Presence presence, out LeaveReason reason)
+    /// <param name="extension">Returns a new deadline for a presence of a departed node, or null.</param>
+    public bool TryTakeExpired(MonotonicTime now, Func<Presence, MonotonicTime?> extension, out Presence presence, out LeaveReason reason)
     {
-        foreach (var ((deadline, _), held) in _byDeadline)
+        while (NextDeadline <= now)
         {
-            if (deadline > now)
-            {
-                break;
-            }
-
-            presence = held;
-            return Remove(held, out reason);
+            presence = _byDeadline.Values.First();
+            if (_byPresence.TryGet(presence, out var hold) && hold.Hidden is { } hidden && extension(presence) is { } until && until > now)
+                Add(presence, until, hidden);
+            else
+                return Remove(presence, out reason);
         }
 
         presence = null!;

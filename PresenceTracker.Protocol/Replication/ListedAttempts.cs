@@ -15,7 +15,7 @@ internal sealed class ListedAttempts
     /// <summary>Whether a later attempt of the same client is listed in the presence's topic.</summary>
     public bool HasLaterThan(Presence presence) => Find(presence) is { } listed && Supersedes(listed, presence);
 
-    public bool HasEarlierThan(Presence presence) => Find(presence) is { } listed && Supersedes(presence, listed);
+    public Presence? EarlierThan(Presence presence) => Find(presence) is { } listed && Supersedes(presence, listed) ? listed : null;
 
     /// <returns>Both presences, if the client is now listed twice.</returns>
     public (Presence Earlier, Presence Later)? Add(Presence presence)

@@ -2,7 +2,8 @@ namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
 /// Decides which presences readers see. That includes held presences, which stay listed for a leave grace after their connection or node
-/// is lost. If several nodes hold the same lease, each node ends its own presence once it lists a newer one.
+/// is lost, and for as long as that node's <see cref="DepartureHold"/> lasts.
+/// If several nodes hold the same lease, each node ends its own presence once it lists a newer one.
 /// If a client has an ID, each topic lists only its latest connection attempt.
 /// </summary>
 /// <remarks>A dot is the sequence number of the operation that last wrote a presence.</remarks>
@@ -17,16 +18,21 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     private static readonly TimeSpan SuccessorWaitMin = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan SuccessorWaitMax = TimeSpan.FromSeconds(2);
 
+    // Bounds the search among the presences of a key. A key with more is shared, and does not stand for one user.
+    private const int PresencesPerUserMax = 16;
+
     private readonly ReadableState _readable = new(version);
     private readonly Holds _holds = new();
     private readonly ListedAttempts _attempts = new();
     private readonly SuppressedPresences _suppressed = new();
 
-    // Other nodes' presences of leases for which a newer holder is or was listed too. Their own node ends them. If that node is gone, they
-    // leave without a hold.
+    // Other nodes' presences that a moderator has removed, or of leases for which a newer holder is or was listed too. Their own node ends
+    // them. If that node is gone, they leave without a hold.
     private readonly LookupSet<Presence> _superseded = new(ReferenceEqualityComparer.Instance);
 
     public ulong Version => _readable.Version;
+
+    public Arrivals Arrivals { get; } = new();
 
     public MonotonicTime? NextDelayedLeave =>
         _suppressed.NextDeadline is { } deadline && !(_holds.NextDeadline < deadline) ? deadline : _holds.NextDeadline;
@@ -38,7 +44,8 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     /// Lists a presence. It replaces held presences of the same topic, key and visibility, except those in their leave grace that are
     /// leases or belong to the same remote process.
     /// </summary>
-    public void Join(Presence presence)
+    /// <param name="isNew">False if the presence was listed before, so that it is not an arrival.</param>
+    public void Join(Presence presence, bool isNew = true)
     {
         if (_attempts.HasLaterThan(presence))
         {
@@ -47,17 +54,56 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         }
 
         // A client that replaces its own presence leaves those of the user's other devices alone, which may be reconnecting too.
-        if (_holds.CountOf(presence.Topic, presence.Key) == 0 || _attempts.HasEarlierThan(presence))
+        if (_attempts.EarlierThan(presence) is { } attempt)
         {
             _readable.Join(presence);
+            if (IsArrivalOf(attempt, presence))
+                Arrivals.Add(attempt, IsInLeaveGrace(attempt));
         }
-        else
+        else if (_holds.CountOf(presence.Topic, presence.Key) > 0)
         {
-            JoinInPlaceOfHeld(presence);
+            JoinInPlaceOfHeld(presence, isNew);
+        }
+        else if (_readable.Join(presence) is { Count: > 1 } sameKey && isNew)
+        {
+            Arrive(presence, sameKey);
         }
 
         KeepLatestAttempt(presence);
         ResolveLeaseConflict(presence);
+    }
+
+    /// <summary>Replaces the presences of a departing node whose users have arrived, now and from now on.</summary>
+    public void BeginHold(DepartureHold hold)
+    {
+        foreach (var earlier in Arrivals.Begin(hold))
+        {
+            var current = _readable
+                .SameKeyAs(earlier)
+                .FirstOrDefault(listed => listed.HasSameId(earlier) && IsSameProcess(listed, earlier));
+            if (current is not null && !_holds.Contains(current) && IsListedElsewhere(current))
+                Replace(current);
+        }
+    }
+
+    /// <summary>Lists the presences that arrivals have replaced, if their node has not departed after all.</summary>
+    public void RelistReplaced(NodeId node)
+    {
+        if (Arrivals.HoldOf(node) is null)
+            _suppressed.TakeReplaced(node.Incarnation.ProcessId).ForEach(Relist);
+    }
+
+    /// <summary>Unlists another node's presence that a moderator has removed, if it is held. Otherwise it never will be.</summary>
+    public void RemoveHeld(PresenceId id, string? text)
+    {
+        var searched = _holds.CountOf(id.Topic, id.Key) > 0 ? int.MaxValue : PresencesPerUserMax;
+        foreach (var presence in _readable.GetByKey(id.Topic, id.Key).Take(searched).Where(listed => listed.IsOwnedBy(id.Owner)))
+        {
+            if (IsInLeaveGrace(presence))
+                Leave(presence, LeaveReason.Removed, text);
+            else if (presence.Term == 0)
+                _superseded.Add(presence);
+        }
     }
 
     /// <param name="text">The reason text for <see cref="LeaveReason.Removed"/>.</param>
@@ -81,7 +127,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         if (_suppressed.Remove(presence))
             return;
 
-        if (hasReconnected || (_readable.IsLastOfKey(presence) && !_superseded.Contains(presence)))
+        if (hasReconnected || (_readable.SameKeyAs(presence).Count == 1 && !_superseded.Contains(presence)))
         {
             // The successor of a replaced login is known to exist, so it is worth the full wait.
             var waitMin = presence.LoginStamp == 0 && !hasReconnected ? SuccessorWaitMin : SuccessorWaitMax;
@@ -105,7 +151,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         }
         else
         {
-            Join(presence);
+            Relist(presence);
         }
     }
 
@@ -154,7 +200,9 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
         if (presence.LeaveGrace > TimeSpan.Zero && !_superseded.Contains(presence))
         {
-            _holds.Add(presence, now + presence.LeaveGrace + ExtraGraceOf(presence, hidden), hidden);
+            _holds.Add(presence, now + presence.LeaveGrace, hidden);
+            if (presence.Term == 0)
+                Arrivals.HoldOf(presence.Node)?.AddMissing();
         }
         else
         {
@@ -185,15 +233,47 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
     public void CompleteDelayedLeaves(MonotonicTime now)
     {
-        while (_holds.TryTakeExpired(now, out var presence, out var reason))
+        while (_holds.TryTakeExpired(now, EndOfHold, out var presence, out var reason))
         {
             End(presence, reason);
         }
 
-        _suppressed.TakeExpired(now).ForEach(Join);
+        _suppressed.TakeExpired(now).ForEach(Relist);
     }
 
     public ChangeBatch CompleteBatch() => _readable.CompleteBatch();
+
+    private static bool IsSameProcess(Presence left, Presence right) => left.Node.Incarnation.ProcessId == right.Node.Incarnation.ProcessId;
+
+    private void Relist(Presence presence) => Join(presence, isNew: false);
+
+    /// <summary>Whether <paramref name="joined"/> is what the user of <paramref name="earlier"/> would track after a reconnect.</summary>
+    private bool IsArrivalOf(Presence earlier, Presence joined) =>
+        earlier.Replica != self && earlier.Term == 0 && earlier.LeaveGrace > TimeSpan.Zero && !IsSameProcess(earlier, joined);
+
+    private void Arrive(Presence joined, KeyPresences sameKey)
+    {
+        for (var index = 0; index < sameKey.Count && sameKey.Count <= PresencesPerUserMax; index++)
+        {
+            var earlier = sameKey[index];
+            if (IsArrivalOf(earlier, joined) && Arrivals.Add(earlier, IsInLeaveGrace(earlier)) && !_holds.Contains(earlier))
+                Replace(earlier);
+        }
+    }
+
+    /// <summary>Unlists a presence of a departing node that is not hidden yet.</summary>
+    private void Replace(Presence presence)
+    {
+        Leave(presence, LeaveReason.Replaced);
+        _suppressed.AddReplaced(presence);
+    }
+
+    private bool IsListedElsewhere(Presence presence) =>
+        _readable.SameKeyAs(presence).Take(PresencesPerUserMax).Any(other => !IsSameProcess(other, presence) && !_holds.Contains(other));
+
+    // A lease has no client that reconnects, and a user who is listed elsewhere cannot appear offline.
+    private MonotonicTime? EndOfHold(Presence presence) =>
+        presence.Term == 0 && Arrivals.HoldOf(presence.Node)?.End is { } end && !IsListedElsewhere(presence) ? end : null;
 
     private void ExchangeListed(Presence previous, Presence presence)
     {
@@ -223,7 +303,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
             _suppressed.Add(earlier);
     }
 
-    private void JoinInPlaceOfHeld(Presence presence)
+    private void JoinInPlaceOfHeld(Presence presence, bool isNew)
     {
         var held = _readable.GetByKey(presence.Topic, presence.Key).Where(_holds.Contains).ToList();
 
@@ -235,12 +315,17 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         if (held.Find(present => present.HasSameId(presence) && present.Replica != self && IsInLeaveGrace(present)) is { } previous)
         {
             held.Remove(previous);
+            if (isNew && IsArrivalOf(previous, presence))
+                Arrivals.Add(previous, isHeld: true);
             Exchange(previous, presence);
         }
         else
         {
             _readable.Join(presence);
         }
+
+        if (isNew)
+            Arrive(presence, _readable.SameKeyAs(presence));
 
         // A held lease stays, because its program may renew it through another node. A presence of the same remote process stays too,
         // because that process is back and reports its own leaves. A presence that only waits for a successor has already ended, so any new
@@ -314,18 +399,6 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
         return newest;
     }
-
-    // A user who is listed on another node has probably rejoined already, and nothing would replace this presence. The search is bounded,
-    // because a key can have any number of presences.
-    private TimeSpan ExtraGraceOf(Presence presence, Visibility hidden) =>
-        hidden.ExtraGrace == TimeSpan.Zero
-        || presence.Term > 0
-        || _readable
-            .GetByKey(presence.Topic, presence.Key)
-            .Take(16)
-            .Any(other => other.Node != presence.Node && other.IsInvisible == presence.IsInvisible && !_holds.Contains(other))
-            ? TimeSpan.Zero
-            : hidden.ExtraGrace;
 
     private void End(Presence presence, LeaveReason reason)
     {

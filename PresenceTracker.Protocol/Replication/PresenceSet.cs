@@ -220,12 +220,14 @@ public sealed class PresenceSet
             ? Replace(existing, @ref, existing.Meta, leaveGrace ?? existing.LeaveGrace)
             : new TrackResult(TrackStatus.NotTracked, null);
 
-    /// <summary>Ends a presence of this node.</summary>
+    /// <summary>Ends a presence of this node. <see cref="RemovalCause.Removed"/> also unlists a held one of a departed node.</summary>
     /// <param name="text">The reason text for <see cref="RemovalCause.Removed"/>; null otherwise.</param>
     public TrackResult Untrack(PresenceId id, RemovalCause cause, string? text = null)
     {
         if (_self.Get(id) is not { } existing)
         {
+            if (cause == RemovalCause.Removed)
+                _listing.RemoveHeld(id, text);
             return new TrackResult(TrackStatus.NotTracked, null);
         }
 
@@ -328,6 +330,17 @@ public sealed class PresenceSet
     /// <summary>Stores and shows the replica of a new node. A node that was removed after a failure counts as returned.</summary>
     public void NodeUp(NodeRecord node) => _replicas.NodeUp(node);
 
+    /// <summary>Sets the time at which the following changes count as arrivals.</summary>
+    internal void Advance(MonotonicTime now) => _listing.Arrivals.Advance(now);
+
+    /// <inheritdoc cref="Listing.BeginHold"/>
+    internal void BeginHold(DepartureHold hold) => _listing.BeginHold(hold);
+
+    internal void EndHold(ulong process) => _listing.Arrivals.End(process);
+
+    /// <inheritdoc cref="Listing.RelistReplaced"/>
+    internal void NodeTrusted(NodeId node) => _listing.RelistReplaced(node);
+
     /// <summary>Starts hiding the presences of a node that is down. Its replica is kept, in case the node returns.</summary>
     public void NodeDown(NodeId node, MonotonicTime now) => _replicas.Hide(node, LeaveReason.NodeDown, isPurge: false, now);
 
@@ -349,8 +362,7 @@ public sealed class PresenceSet
     public void ShowReturned(NodeId node) => _replicas.ShowReturned(node);
 
     /// <summary>Starts purging the presences of a removed node.</summary>
-    public void NodeRemoved(NodeId node, LeaveReason reason, MonotonicTime now, TimeSpan extraGrace = default) =>
-        _replicas.Hide(node, reason, isPurge: true, now, extraGrace);
+    public void NodeRemoved(NodeId node, LeaveReason reason, MonotonicTime now) => _replicas.Hide(node, reason, isPurge: true, now);
 
     /// <summary>
     /// Handles a process that raised its own incarnation. Its shard then writes a new replica, and the old one stays visible until the new

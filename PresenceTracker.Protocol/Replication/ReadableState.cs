@@ -21,14 +21,15 @@ internal sealed class ReadableState(ulong version)
         return all;
     }
 
-    /// <summary>Whether no other presence has the same topic, key and visibility as this listed one.</summary>
-    public bool IsLastOfKey(Presence presence) => TableOf(presence).GetByKey(presence.Topic, presence.Key).Count == 1;
+    /// <summary>The listed presences with the topic, key and visibility of this one.</summary>
+    public KeyPresences SameKeyAs(Presence presence) => TableOf(presence).GetByKey(presence.Topic, presence.Key);
 
-    public void Join(Presence presence)
+    /// <returns>The same as <see cref="SameKeyAs"/>, without another lookup.</returns>
+    public KeyPresences Join(Presence presence)
     {
         var batch = BatchOf(presence);
-        batch.Topic.Add(presence);
         batch.Events.Add(PresenceEvent.Joined(presence));
+        return batch.Topic.Add(presence);
     }
 
     /// <param name="text">The reason text for <see cref="LeaveReason.Removed"/>.</param>

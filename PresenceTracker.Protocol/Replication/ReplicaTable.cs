@@ -99,7 +99,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
             ShowWhenCaughtUp(latest.Id, context: 0);
     }
 
-    public void Hide(NodeId node, LeaveReason reason, bool isPurge, MonotonicTime now, TimeSpan extraGrace = default)
+    public void Hide(NodeId node, LeaveReason reason, bool isPurge, MonotonicTime now)
     {
         SetLive(node, isLive: false);
         if (isPurge && reason == LeaveReason.NodeDown)
@@ -111,7 +111,6 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
         foreach (var replica in OfNode(node))
         {
-            replica.Visibility.ExtraGrace = extraGrace;
             Hide(replica, reason, isPurge, now);
             if (PredecessorOf(replica) is { } old)
             {

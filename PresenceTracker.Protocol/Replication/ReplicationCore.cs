@@ -79,6 +79,7 @@ public sealed class ReplicationCore
     /// <param name="now">Must not be earlier than in a previous call.</param>
     public void Handle(ReplicationInput input, MonotonicTime now, List<ReplicationEffect> effects)
     {
+        _set.Advance(now);
         switch (input)
         {
             case ReplicationInput.Started:
@@ -99,8 +100,12 @@ public sealed class ReplicationCore
             case ReplicationInput.FromGossip(var effect):
                 Handle(effect, now, effects);
                 break;
-            case ReplicationInput.FromMembership(var effect):
+            case ReplicationInput.FromMembership(var effect) change:
                 _republisher.OnMembershipChanged(effect);
+                if (change.Hold is { } hold)
+                    _set.BeginHold(hold);
+                else if (DepartureHold.EndedBy(effect) is { } responding)
+                    _set.EndHold(responding);
                 Handle(effect, now, effects);
                 CompleteBatch(now, effects);
                 _returning.OnMembershipChanged(effect, effects);
@@ -347,6 +352,9 @@ public sealed class ReplicationCore
                 _leases.HolderReturned(node.Node, now, effects);
                 _rebuild.OnNodeUp(node);
                 break;
+            case MembershipEffect.NodeTrusted(var node):
+                _set.NodeTrusted(node);
+                break;
             case MembershipEffect.NodeDown(var node):
                 _set.NodeDown(node, now);
                 break;
@@ -354,8 +362,8 @@ public sealed class ReplicationCore
                 _set.NodeReturned(node);
                 _leases.HolderReturned(node.Node, now, effects);
                 break;
-            case MembershipEffect.NodeRemoved(var node, var reason) removed:
-                _set.NodeRemoved(node, reason, now, removed.ExtraGrace);
+            case MembershipEffect.NodeRemoved(var node, var reason):
+                _set.NodeRemoved(node, reason, now);
                 break;
             case MembershipEffect.NodeRenamed(var old, var node):
                 _set.NodeRenamed(old, node);

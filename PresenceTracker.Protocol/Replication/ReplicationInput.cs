@@ -56,7 +56,11 @@ public abstract record ReplicationInput
     public sealed record FromGossip(GossipEffect Effect) : ReplicationInput;
 
     /// <summary>A decision of the membership core about a node. The core ignores those that do not concern presences.</summary>
-    public sealed record FromMembership(MembershipEffect Effect) : ReplicationInput;
+    public sealed record FromMembership(MembershipEffect Effect) : ReplicationInput
+    {
+        /// <summary>Set if the node is suspect, down or removed. Without it, the node's presences get only their leave grace.</summary>
+        public DepartureHold? Hold { get; init; }
+    }
 
     /// <summary>The lease core has found that a holder has tracked or renewed the lease since it was ended through this node.</summary>
     public sealed record EndedLeaseRenewed(LeaseEnd End) : ReplicationInput;

@@ -1,14 +1,12 @@
 namespace PresenceTracker.Protocol.Replication;
 
-/// <summary>
-/// Presences of other nodes that are not listed, because a later attempt of their client was. Their own node ends them when it lists that
-/// attempt too, or when their connection times out. If neither happens, they are listed again, so that all nodes agree.
-/// </summary>
+/// <summary>Live presences of other nodes that are not listed, because another presence has taken their place.</summary>
 internal sealed class SuppressedPresences
 {
     // A presence expires after one to two periods. One period outlasts the detection of a dead node, and of a dead connection.
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(45);
 
+    private readonly LookupSet<Presence> _replaced = new(ReferenceEqualityComparer.Instance);
     private LookupSet<Presence> _current = new(ReferenceEqualityComparer.Instance);
     private LookupSet<Presence> _earlier = new(ReferenceEqualityComparer.Instance);
     private MonotonicTime _periodEnd;
@@ -17,13 +15,29 @@ internal sealed class SuppressedPresences
 
     private bool IsEmpty => _current.Count + _earlier.Count == 0;
 
+    /// <summary>
+    /// Adds a presence whose client has made a later attempt. Its own node ends it when it lists that attempt too, or when the connection
+    /// times out. If neither happens, it is listed again, so that all nodes agree.
+    /// </summary>
     public void Add(Presence presence) => _current.Add(presence);
 
-    public bool Remove(Presence presence) => !IsEmpty && (_current.Remove(presence) || _earlier.Remove(presence));
+    /// <summary>Adds a presence whose user has arrived on another node. It stays until its node is hidden, or responds again.</summary>
+    public void AddReplaced(Presence presence) => _replaced.Add(presence);
+
+    public bool Remove(Presence presence) => RemoveFromItsSet(presence) is not null;
 
     /// <summary>Suppresses an updated presence until the same deadline, if its previous version is suppressed.</summary>
-    public bool TryMove(Presence previous, Presence presence) =>
-        !IsEmpty && (_current.Remove(previous) ? _current.Add(presence) : _earlier.Remove(previous) && _earlier.Add(presence));
+    public bool TryMove(Presence previous, Presence presence) => RemoveFromItsSet(previous)?.Add(presence) == true;
+
+    public List<Presence> TakeReplaced(ulong process)
+    {
+        var taken = _replaced.Sorted(
+            presence => presence.Node.Incarnation.ProcessId == process ? new[] { presence } : [],
+            presence => (presence.Replica, presence.Dot)
+        );
+        taken.ForEach(presence => _replaced.Remove(presence));
+        return taken;
+    }
 
     public List<Presence> TakeExpired(MonotonicTime now)
     {
@@ -34,4 +48,11 @@ internal sealed class SuppressedPresences
         (_earlier, _current, _periodEnd) = (_current, new LookupSet<Presence>(ReferenceEqualityComparer.Instance), now + Period);
         return expired;
     }
+
+    private LookupSet<Presence>? RemoveFromItsSet(Presence presence) =>
+        IsEmpty && _replaced.Count == 0 ? null
+        : _current.Remove(presence) ? _current
+        : _earlier.Remove(presence) ? _earlier
+        : _replaced.Remove(presence) ? _replaced
+        : null;
 }

@@ -27,9 +27,6 @@ internal sealed class Visibility(bool isShown)
     /// </summary>
     public LeaveReason Reason { get; private set; }
 
-    /// <summary>Added to the leave grace of the hidden entries, except leases.</summary>
-    public TimeSpan ExtraGrace { get; set; }
-
     /// <summary>Whether the replica is dropped once everything is hidden.</summary>
     public bool IsPurge { get; private set; }
 

@@ -97,6 +97,7 @@ internal static class VisibilityChanges
         }
 
         replica.Visibility.ShowAll();
+        listing.RelistReplaced(replica.Id.Node);
         EndObsoleteLeaveGraces(replica, listing);
     }
 
@@ -118,6 +119,7 @@ internal static class VisibilityChanges
         if (slice.Count < entriesMax)
         {
             visibility.ShowAll();
+            listing.RelistReplaced(replica.Id.Node);
             EndObsoleteLeaveGraces(replica, listing);
         }
 

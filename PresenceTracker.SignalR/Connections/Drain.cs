@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Logging;
+using PresenceTracker.Compatibility;
 using PresenceTracker.Protocol.Identity;
 
 namespace PresenceTracker.SignalR.Connections;
@@ -72,7 +73,7 @@ internal sealed partial class Drain(
         // This node's holds end with it, so the other nodes must wait for the clients that have not arrived.
         var unmoved = _remaining.SelectMany(connection => connection.Presences()).Where(IsHoldable).ToList();
         var missing = _moving.SelectMany(move => move.Held).Concat(unmoved).ToList();
-        await TryWriteAsync(tracker.ExtendLeaveGraceAsync(missing)).ConfigureAwait(false);
+        await TryWriteAsync(LegacyLeaveGrace.ExtendAsync(tracker, missing)).ConfigureAwait(false);
         await TryWriteAsync(tracker.HoldForMoveAsync(unmoved)).ConfigureAwait(false);
     }
 

@@ -55,6 +55,15 @@ internal static class Convergence
         ).FirstOrDefault();
     }
 
+    /// <summary>Describes a presence that a node still holds for a departed node. Returns null if there is none.</summary>
+    public static string? HeldPresence(SimulatedCluster cluster) =>
+        (
+            from node in cluster.Running
+            from presence in node.Shards.SelectMany(shard => shard.View.AllTopics).SelectMany(view => view)
+            where presence.LeaveGrace != Workload.LongGrace && IsHeld(node, presence)
+            select $"{node} still lists {presence}"
+        ).FirstOrDefault();
+
     /// <summary>Describes a running node that another node does not see as up. Returns null if there is none.</summary>
     public static string? FalseSuspicion(SimulatedCluster cluster)
     {
@@ -90,15 +99,20 @@ internal static class Convergence
         return null;
     }
 
+    private static bool IsHeld(SimulatedNode node, Presence presence) =>
+        presence is { Term: 0, LeaveGrace.Ticks: > 0, Node.Incarnation.ProcessId: var process }
+        && !node.Cluster.Running.Any(other => other.ProcessId == process)
+        && !node.Directory.Nodes.Any(known => known.State != MemberState.Down && known.Record.Node == presence.Node);
+
     private static string? MissingPresence(SimulatedNode node, SortedSet<string> expected)
     {
-        // Ignore a stopped process's presences that are still in their long leave grace. Active leases are the exception, because another
-        // node must have taken them over.
+        // Ignore a stopped process's presences that are held, or still in their long leave grace. HoldChecker bounds their time. Active
+        // leases are the exception, because another node must have taken them over.
         var running = new SortedSet<ulong>(node.Cluster.Running.Select(other => other.ProcessId));
         var listed = node
             .Shards.SelectMany(shard => shard.View.AllTopics)
             .SelectMany(view => view)
-            .Where(presence => presence.Topic is not (BanLease.Topic or SimulatedReporter.RegistryTopic))
+            .Where(presence => presence.Topic is not (BanLease.Topic or SimulatedReporter.RegistryTopic) && !IsHeld(node, presence))
             .Where(presence =>
                 presence.LeaveGrace != Workload.LongGrace
                 || running.Contains(presence.Node.Incarnation.ProcessId)

@@ -1,9 +1,9 @@
 namespace PresenceTracker.Simulator.Checkers;
 
 /// <summary>
-/// Checks that a presence leaves a list only for a valid reason: its owner ended it or is gone, another node took it over, or its node was
-/// marked down. An update must not appear as a leave. A restarted shard may temporarily drop presences of other nodes; the final
-/// convergence check verifies that they return.
+/// Checks that a presence leaves a list only for a valid reason: its owner ended it or is gone, another node took it over, its node was
+/// marked down, or its node is suspect and its user has arrived on another. An update must not appear as a leave. A restarted shard may
+/// temporarily drop presences of other nodes; the final convergence check verifies that they return.
 /// </summary>
 internal sealed class LostChecker : Checker
 {
@@ -35,7 +35,7 @@ internal sealed class LostChecker : Checker
                 continue;
             }
 
-            if (change.Kind == PresenceEventKind.Left && !IsTakenOver(change.Presence, batch))
+            if (change.Kind == PresenceEventKind.Left && !IsTakenOver(change.Presence, batch) && !HasArrived(node, shard, change, batch))
             {
                 RequireValidReason(node, shard, change.Presence, isUpdated: false, $"left {node} ({change.Reason})");
             }
@@ -53,6 +53,14 @@ internal sealed class LostChecker : Checker
             && diff.Events.Any(change =>
                 change.Kind == PresenceEventKind.Joined && AttemptChecker.IsLater(change.Presence.Attempt, left.Attempt)
             )
+        );
+
+    private bool HasArrived(SimulatedNode node, int shard, PresenceEvent left, ChangeBatch batch) =>
+        left is { Reason: LeaveReason.Replaced, Presence: { Term: 0, LeaveGrace.Ticks: > 0 } presence }
+        && _visibility.IsSuspect(node, shard, presence.Node)
+        && batch.AllDiffs.Any(diff =>
+            diff.Topic == presence.Topic
+            && diff.After.GetByKey(presence.Key).Concat(diff.Joins).Any(other => other.Key == presence.Key && other.Node != presence.Node)
         );
 
     private static bool IsOwn(SimulatedNode node, PresenceEvent change) =>

@@ -23,6 +23,12 @@ internal sealed class NodeVisibility
             case MembershipEffect.NodeRenamed(_, var record):
                 Set(node, shard, record.Node, isVisible: true, now);
                 break;
+            case MembershipEffect.NodeSuspected(var other):
+                Suspect(node, shard, other, isSuspect: true);
+                break;
+            case MembershipEffect.NodeTrusted(var other):
+                Suspect(node, shard, other, isSuspect: false);
+                break;
             case MembershipEffect.NodeDown(var other):
                 Hide(node, shard, other, now);
                 break;
@@ -34,6 +40,8 @@ internal sealed class NodeVisibility
 
     /// <summary>Whether the shard may show the presences of the other node.</summary>
     public bool IsVisible(SimulatedNode node, int shard, NodeId other) => Find(node, shard, other) is { IsVisible: true };
+
+    public bool IsSuspect(SimulatedNode node, int shard, NodeId other) => Find(node, shard, other) is { IsSuspect: true };
 
     /// <summary>Whether the other node is unknown to the shard, is hidden, or was hidden within the given time.</summary>
     public bool WasHiddenWithin(SimulatedNode node, int shard, NodeId other, TimeSpan span) =>
@@ -56,6 +64,13 @@ internal sealed class NodeVisibility
         }
     }
 
+    private void Suspect(SimulatedNode node, int shard, NodeId other, bool isSuspect)
+    {
+        var nodes = _byShard[(node.ProcessId, shard)];
+        foreach (var known in nodes.Keys.Where(known => IsSameProcess(known, other)).ToList())
+            nodes[known] = nodes[known] with { IsSuspect = isSuspect };
+    }
+
     private void Hide(SimulatedNode node, int shard, NodeId other, MonotonicTime now) => Set(node, shard, other, isVisible: false, now);
 
     private static bool IsSameProcess(NodeId left, NodeId right) =>
@@ -63,5 +78,5 @@ internal sealed class NodeVisibility
 
     /// <param name="Since">When the visibility was last set.</param>
     /// <param name="HiddenAt">When the node was last hidden, or null if it never was.</param>
-    private sealed record Entry(bool IsVisible, MonotonicTime Since, MonotonicTime? HiddenAt);
+    private sealed record Entry(bool IsVisible, MonotonicTime Since, MonotonicTime? HiddenAt, bool IsSuspect = false);
 }

@@ -8,6 +8,7 @@ internal sealed class ReceiverChecker(RecoveryDeadline deadline, OutsiderReports
 
     private List<string> _wereWrong = [];
     private List<SimulatedNode> _wereOwing = [];
+    private MonotonicTime _heldAt;
 
     public override string Rule => "the receiver's view equals the list";
 
@@ -32,8 +33,11 @@ internal sealed class ReceiverChecker(RecoveryDeadline deadline, OutsiderReports
 
         // The receiver does not notice the rounds of the reporters, but they must end too. Without pushes, each takes several digests.
         var idleWithin = options.SettleTime * (cluster.Options.Gossip.PushEnabled ? 3 : 12);
-        if (cluster.Events.Now > deadline.At + idleWithin && cluster.Running.FirstOrDefault(node => !node.Reporter!.IsIdle) is { } waiting)
-            throw Violation($"{waiting} is still waiting for the other reporters {idleWithin} after {deadline.At}");
+        if (Convergence.HeldPresence(cluster) is not null)
+            _heldAt = cluster.Events.Now;
+        var lastChange = _heldAt > deadline.At ? _heldAt : deadline.At;
+        if (cluster.Events.Now > lastChange + idleWithin && cluster.Running.FirstOrDefault(node => !node.Reporter!.IsIdle) is { } waiting)
+            throw Violation($"{waiting} is still waiting for the other reporters {idleWithin} after {lastChange}");
     }
 
     public override void IdleBegan(SimulatedCluster cluster)

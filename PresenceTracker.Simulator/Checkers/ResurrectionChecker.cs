@@ -121,7 +121,8 @@ internal sealed class ResurrectionChecker : Checker
         // The shard may hold a presence of a node that is away. If the same key appears, that presence leaves, although its owner has not
         // ended it; the shard need not remember such an end. For any other reason a presence leaves only when the shard reads its removal.
         var mayHaveYielded = change.Kind == PresenceEventKind.Updated || change.Reason == LeaveReason.Replaced;
-        return mayHaveYielded && entry.Node != node && _visibility.WasHiddenWithin(node, shard, gone.Node, HeldWithin) ? null : gone;
+        var isAway = _visibility.IsSuspect(node, shard, gone.Node) || _visibility.WasHiddenWithin(node, shard, gone.Node, HeldWithin);
+        return mayHaveYielded && entry.Node != node && isAway ? null : gone;
     }
 
     private static bool IsKnown(SimulatedCluster cluster, SimulatedNode dead) =>

@@ -147,6 +147,9 @@ internal sealed class SimulatedShard : SimulatedPart
             case GossipEffect:
                 coverage.Add($"shard: {message.GetType().Name}");
                 break;
+            case ReplicationInput.FromMembership(var effect):
+                Record(effect);
+                break;
             case MembershipEffect effect:
                 Node.Cluster.Check(checker => checker.ShardNotified(Node, _shard, effect));
                 break;

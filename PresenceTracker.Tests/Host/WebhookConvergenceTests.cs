@@ -14,6 +14,9 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
     private const string ApiKey = "convergence";
 
     private static readonly TimeSpan ConvergesWithin = TimeSpan.FromSeconds(30);
+
+    // A new Host does not list the users that the others still hold for a lost one.
+    private static readonly TimeSpan HoldMax = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan PartitionTime = TimeSpan.FromSeconds(15);
 
     private readonly List<string> _unexpected = [];
@@ -35,14 +38,17 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
         var ports = cluster.Hosts.Select(host => new Uri($"tcp://{host.NodeAddress}").Port).ToList();
 
         network.Partition(ports[0], ports.Skip(1), PartitionKind.Blackhole);
-        await crowd.MoveDuringAsync(Eventually.HoldsAsync("both sides to report the other's users", TimeSpan.FromSeconds(60), () =>
-            {
-                var down = backend
-                    .Events.Where(change => (string?)change["reason"] == "nodeDown")
-                    .Select(change => (string)change["node"]!)
-                    .Distinct();
-                return Task.FromResult(down.Count() == 3 ? null : string.Join(", ", down));
-            }));
+
+        // Users who move to the other side are held, so they start moving only after the reports.
+        await Eventually.HoldsAsync("both sides to report the other's users", TimeSpan.FromSeconds(60), () =>
+        {
+            var down = backend
+                .Events.Where(change => (string?)change["reason"] == "nodeDown")
+                .Select(change => (string)change["node"]!)
+                .Distinct();
+            return Task.FromResult(down.Count() == 3 ? null : string.Join(", ", down));
+        });
+        await crowd.MoveAsync(TimeSpan.FromSeconds(3));
         network.Heal();
 
         await WaitForCorrectReceiverAsync("partition");
@@ -202,7 +208,7 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
 
     private async Task WaitForCorrectReceiverAsync(string name)
     {
-        var took = await Eventually.HoldsAsync($"the receiver to be correct after: {name}", ConvergesWithin, DifferenceAsync);
+        var took = await Eventually.HoldsAsync($"the receiver to be correct after: {name}", ConvergesWithin + HoldMax, DifferenceAsync);
         Assert.Empty(_backend.ReusedIds);
         output.WriteLine(
             $"[figure] {name}: correct after {took.TotalSeconds:f1} s; "

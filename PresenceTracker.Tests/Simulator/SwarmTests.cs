@@ -1,3 +1,4 @@
+using PresenceTracker.Simulator;
 using PresenceTracker.Simulator.Reports;
 
 namespace PresenceTracker.Tests.Simulator;
@@ -10,6 +11,16 @@ public sealed class SwarmTests
     [Fact]
     [HasLongForm]
     public void Seeds_near_the_top_of_the_range_pass() => Run(from: 9_000_000_000_000_000_000, HighSeeds);
+
+    [Fact]
+    [HasLongForm]
+    public void Users_of_a_departed_node_stay_listed_while_they_return() =>
+        Run(
+            SwarmSummary.OfSimulations(),
+            number => DepartureSimulation.Run(number * DepartureSimulation.SeedInterval),
+            from: 1,
+            seeds: LongTests.AreOn ? 500 : 12
+        );
 
     [Fact]
     public void Messages_arrive_after_many_nodes_have_joined_and_left() => Run(from: 12105, seeds: 1);

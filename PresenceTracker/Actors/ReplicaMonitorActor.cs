@@ -50,9 +50,7 @@ internal sealed class ReplicaMonitorActor : PartActor
         _options = options;
         _trackerProbe = runtime.Settings.IsInAkkaCluster ? new TrackerProbe(Self) : null;
         _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.LegacyNodes, Name, _trackerProbe);
-        _part = new MonitorPart(options.Membership, runtime.StartedAs, new Prng(options.Seed), node =>
-            runtime.Views.Sum(view => view.RejoiningOf(node.Address))
-        );
+        _part = new MonitorPart(options.Membership, runtime.StartedAs, new Prng(options.Seed));
         _seeds = new SeedAliases(options.Membership.Seeds, runtime.StartedAs.Address, options.Membership.AddressesMax);
         _seedResolver = new SeedResolver(_seeds, resolve, _log, runtime.StartedAs.Address, runtime.Ports.Resolver.Family);
         _connections = new PeerConnections(

@@ -12,7 +12,7 @@ namespace PresenceTracker.Leases;
 /// </summary>
 internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
 {
-    private readonly WriteSteps _steps = new(runtime.StartedAs.Address, (topic, key) => runtime.ViewPairOf(topic).GetByKey(topic, key));
+    private readonly WriteSteps _steps = new(runtime.Directory, (topic, key) => runtime.ViewPairOf(topic).GetByKey(topic, key));
 
     public async Task<TrackResult> WriteAsync(WriteOperation operation, CancellationToken cancellationToken) =>
         (await WriteAsync([operation], cancellationToken).ConfigureAwait(false))[0];

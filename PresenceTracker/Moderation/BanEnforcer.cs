@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Actors;
 using PresenceTracker.Diagnostics;
+using PresenceTracker.Protocol.Replication;
 using PresenceTracker.Reading;
 
 namespace PresenceTracker.Moderation;
@@ -8,7 +9,27 @@ namespace PresenceTracker.Moderation;
 /// <summary>Disconnects this node's users when a ban begins or changes. Every node does so, because it may learn of a ban late.</summary>
 internal sealed class BanEnforcer(Tracker tracker, NodeRuntime runtime, ILogger log)
 {
-    public Task RunAsync() => Task.WhenAll(EnforceLoadedAsync(), EnforceChangesAsync());
+    public Task RunAsync()
+    {
+        // This runs again after a failure.
+        runtime.Events.UserRemoved -= OnUserRemoved;
+        runtime.Events.UserRemoved += OnUserRemoved;
+        return Task.WhenAll(EnforceLoadedAsync(), EnforceChangesAsync());
+    }
+
+    // A node that has started during a hold does not list the held presences, so its kick names only the user.
+    private void OnUserRemoved(string key, string reason)
+    {
+        var held = tracker.GetAllByKey(key).Where(presence => !runtime.Directory.IsLive(presence.Node));
+        runtime.Background.Observe("held-presence-removal", RemoveHeldAsync(held, reason));
+    }
+
+    private Task RemoveHeldAsync(IEnumerable<Presence> presences, string reason)
+    {
+        var ids = presences.Where(presence => presence.LeaveGrace > TimeSpan.Zero).Select(presence => presence.Id);
+        List<WriteOperation> removals = [.. ids.Select(id => new WriteOperation.Untrack(id, RemovalCause.Removed, reason))];
+        return removals.Count == 0 ? Task.CompletedTask : new ShardCalls(runtime).WriteAsync(removals, CancellationToken.None);
+    }
 
     // Raises no public event, because a slow handler of the application must not delay the node's readiness.
     private async Task EnforceLoadedAsync()
@@ -59,6 +80,9 @@ internal sealed class BanEnforcer(Tracker tracker, NodeRuntime runtime, ILogger 
             var own = listed.Where(presence => presence.Node.Address == tracker.Self.Address).ToList();
             if (own.Count > 0)
                 await tracker.RemoveAsync(own, ban.Reason, disconnect: true).ConfigureAwait(false);
+
+            // Their own node may be gone, or die before it learns of the ban.
+            await RemoveHeldAsync(listed.Except(own), ban.Reason).ConfigureAwait(false);
         }
         catch (TrackerStoppedException)
         {

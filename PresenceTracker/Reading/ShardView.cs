@@ -14,8 +14,8 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
     private readonly ConcurrentDictionary<string, TopicView> _topics = new(StringComparer.Ordinal);
     private readonly TopicsByKey _keys = new();
     private readonly ConcurrentDictionary<ReplicaId, ulong> _contexts = new();
-    private readonly ConcurrentDictionary<string, (int All, int Rejoining)> _presencesOfNode = new(StringComparer.Ordinal);
-    private (string? Address, int Change, int RejoiningChange) _pendingCount;
+    private readonly ConcurrentDictionary<string, int> _presencesOfNode = new(StringComparer.Ordinal);
+    private (string? Address, int Change) _pendingCount;
     private long _presenceCount;
     private int _topicCount;
     private int _applicationTopicCount;
@@ -89,10 +89,7 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
     }
 
     /// <summary>How many presences of the node at that address are listed.</summary>
-    public int PresencesOf(string address) => _presencesOfNode.GetValueOrDefault(address).All;
-
-    /// <summary>How many of them have a leave grace and are not leases, so that their clients would rejoin on another node.</summary>
-    public int RejoiningOf(string address) => _presencesOfNode.GetValueOrDefault(address).Rejoining;
+    public int PresencesOf(string address) => _presencesOfNode.GetValueOrDefault(address);
 
     public void PublishProgress(ReplicaId replica, ulong context) => _contexts[replica] = context;
 
@@ -200,15 +197,13 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
         }
 
         _pendingCount.Change += change;
-        if (presence.Term == 0 && presence.LeaveGrace > TimeSpan.Zero)
-            _pendingCount.RejoiningChange += change;
     }
 
     private void FlushPendingCount()
     {
-        var (address, change, rejoiningChange) = _pendingCount;
+        var (address, change) = _pendingCount;
         _pendingCount = default;
-        if (address is null || (change, rejoiningChange) == (0, 0))
+        if (address is null || change == 0)
         {
             return;
         }
@@ -220,7 +215,7 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
         }
         else
         {
-            _presencesOfNode[address] = (count, RejoiningOf(address) + rejoiningChange);
+            _presencesOfNode[address] = count;
         }
     }
 }

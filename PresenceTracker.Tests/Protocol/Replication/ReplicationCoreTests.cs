@@ -205,24 +205,6 @@ public sealed class ReplicationCoreTests
         Assert.Equal([1_000, 1_000, 500], published.Select(effect => effect.Batch.Diffs.Sum(diff => diff.Leaves.Count())));
     }
 
-    [Theory]
-    [InlineData(LeaveReason.NodeLeft, 249, 3)]
-    [InlineData(LeaveReason.NodeLeft, 5_000, 23)]
-    [InlineData(LeaveReason.NodeLeft, 5_000_000, 33)]
-    [InlineData(LeaveReason.NodeDown, 5_000, 3)]
-    public void Leave_grace_after_a_graceful_shutdown_grows_with_the_presences_up_to_a_limit(LeaveReason reason, int presences, int seconds)
-    {
-        var core = WithPeer();
-        var ann = new Presence(PeerReplica, 1, CoreDriver.Id("ann"), "r1", Meta.Empty, leaveGrace: TimeSpan.FromSeconds(3));
-        var changes = new ReplicaChanges(PeerReplica, From: 0, To: 1, AsOf: 1, LatestVersion: 1, [ann], []);
-        core.Feed(new GossipEffect.DeliverChanges(changes, Other, PushNumber: 1));
-
-        core.Feed(RejoinGrace.AddTo(new(Other, reason), presences));
-
-        Assert.Empty(Diffs(core.Advance(TimeSpan.FromSeconds(seconds - 0.1))).SelectMany(diff => diff.Leaves));
-        Assert.Equal([(ann, reason)], Diffs(core.Advance(TimeSpan.FromSeconds(0.2))).SelectMany(diff => diff.Leaves));
-    }
-
     [Fact]
     public void Held_presence_leaves_as_NodeLeft_if_its_down_node_later_announces_a_graceful_shutdown()
     {

@@ -214,24 +214,6 @@ public sealed class DrainTests : IAsyncLifetime
         await stopped.InTime();
     }
 
-    [Fact]
-    public async Task Peer_extends_the_leave_grace_of_a_node_that_stops_with_many_connections()
-    {
-        var crowd = Enumerable.Range(0, 5_000).Select(n => new TrackRequest("crowd", $"{n}", Owner.Connection($"{n}"), Meta.Empty));
-        var lease = new TrackRequest(Room, "job", Owner.Lease(TimeSpan.FromHours(1)), Meta.Empty, TimeSpan.FromMilliseconds(50));
-        await _stopping.Tracker.TrackManyAsync([.. crowd, new(Room, "ann", Owner.Connection("ann"), Meta.Empty), lease]);
-        await Expect.UntilAsync(() => _staying.Tracker.Topics().Sum(topic => topic.KeyCount) == 5_002, "the presences to replicate");
-
-        await _staying.Tracker.TrackAsync("crowd", "7", Owner.Connection("rejoined"));
-
-        await _stopping.Tracker.LeaveAsync().InTime();
-
-        await Expect.UntilAsync(() => !_staying.Tracker.IsOnline("job"), "the lease to end");
-        await Expect.UntilAsync(() => _staying.Tracker.GetByKey("crowd", "7").Count == 1, "a user who has rejoined to be listed once");
-        Assert.Equal(5_000, _staying.Tracker.Count("crowd").Keys);
-        Assert.True(_staying.Tracker.IsOnline("ann"));
-    }
-
     private ConnectionGate Gate => _stopping.Services.GetRequiredService<ConnectionGate>();
 
     private static async Task ReadUntilAsync(RawHubSocket client, string text)

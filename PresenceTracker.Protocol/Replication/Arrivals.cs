@@ -1,0 +1,53 @@
+namespace PresenceTracker.Protocol.Replication;
+
+/// <summary>Reports one shard's arrivals to the <see cref="DepartureHold"/> of each node that is suspect, down or gone.</summary>
+internal sealed class Arrivals
+{
+    private const int RecentMax = 10_000;
+
+    private readonly SortedDictionary<ulong, DepartureHold> _byProcess = [];
+
+    // Presences of nodes that are up, whose key has joined on another node. That is a second tab, unless their node turns out to be gone.
+    private readonly Queue<(Presence Earlier, MonotonicTime At)> _recent = [];
+    private MonotonicTime _now;
+
+    public DepartureHold? HoldOf(NodeId node) => _byProcess.GetValueOrDefault(node.Incarnation.ProcessId);
+
+    public void Advance(MonotonicTime now)
+    {
+        _now = now;
+        while (_recent.TryPeek(out var oldest) && now - oldest.At > DepartureHold.Lookback)
+            _recent.Dequeue();
+    }
+
+    /// <summary>Records that the key of a listed presence has joined on another node.</summary>
+    /// <returns>Whether the presence's node has departed.</returns>
+    public bool Add(Presence earlier, bool isHeld)
+    {
+        if (HoldOf(earlier.Node) is { } hold)
+        {
+            hold.AddArrival(_now, wasMissing: isHeld);
+            return true;
+        }
+
+        if (_recent.Count == RecentMax)
+            _recent.Dequeue();
+        _recent.Enqueue((earlier, _now));
+        return false;
+    }
+
+    /// <returns>The node's presences whose users arrived before its departure was noticed. They may have been updated or ended.</returns>
+    public List<Presence> Begin(DepartureHold hold)
+    {
+        if (_byProcess.GetValueOrDefault(hold.Process) == hold)
+            return [];
+
+        _byProcess.Values.Where(other => other.Limit < _now).ToList().ForEach(over => End(over.Process));
+        _byProcess[hold.Process] = hold;
+        var arrived = _recent.Where(one => one.Earlier.Node.Incarnation.ProcessId == hold.Process).DistinctBy(one => one.Earlier).ToList();
+        arrived.ForEach(one => hold.AddArrival(one.At, wasMissing: false));
+        return arrived.ConvertAll(one => one.Earlier);
+    }
+
+    public void End(ulong process) => _byProcess.Remove(process);
+}

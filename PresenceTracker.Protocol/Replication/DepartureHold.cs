@@ -1,0 +1,103 @@
+using PresenceTracker.Protocol.Membership;
+
+namespace PresenceTracker.Protocol.Replication;
+
+/// <summary>
+/// Decides how long this node keeps listing the users of a departed node: while they are still arriving on other nodes. An arrival is a new
+/// presence with the topic and key of one of that node's.
+/// </summary>
+/// <remarks>Thread-safe. All shards share it, because a small shard sees too few arrivals to tell a pause from the end.</remarks>
+[EditorBrowsable(EditorBrowsableState.Never)]
+public sealed class DepartureHold
+{
+    /// <summary>How long an arrival is remembered while its user's node is up, because clients notice a departure first.</summary>
+    internal static readonly TimeSpan Lookback = TimeSpan.FromSeconds(LookbackSeconds);
+
+    private const int LookbackSeconds = 15;
+    private const int SecondsMax = 60;
+
+    // Clients back off, so they arrive in waves with growing pauses. SignalR's attempts are at 0, 2, 12 and 42 s.
+    private const int PauseSecondsMin = 15;
+    private const int PauseGrowth = 2;
+
+    // Arrivals are a trickle if the missing presences would need more than SecondsMax at their rate. One arrival always is, and a hundred
+    // never are.
+    private const int RateSeconds = 3;
+    private const int ProgressMin = 2;
+    private const int ProgressMax = 100;
+
+    private readonly Lock _lock = new();
+    private readonly int[] _arrivalsBySecond = new int[LookbackSeconds + SecondsMax];
+    private readonly MonotonicTime _origin;
+    private int _missing;
+
+    /// <param name="began">When the node was first suspected, or left.</param>
+    internal DepartureHold(ulong process, MonotonicTime began) => (Process, _origin) = (process, began + -Lookback);
+
+    internal ulong Process { get; }
+
+    /// <summary>The latest possible <see cref="End"/>.</summary>
+    internal MonotonicTime Limit => _origin + TimeSpan.FromSeconds(_arrivalsBySecond.Length);
+
+    /// <summary>When the hold ends unless more users arrive; null if there has been no more than a trickle.</summary>
+    internal MonotonicTime? End
+    {
+        get
+        {
+            lock (_lock)
+                return EndSecond() is { } end ? _origin + TimeSpan.FromSeconds(Math.Min(end, _arrivalsBySecond.Length)) : null;
+        }
+    }
+
+    /// <summary>Returns the process that the effect shows to be responding, which ends its departure. Null for other effects.</summary>
+    internal static ulong? EndedBy(MembershipEffect effect) =>
+        effect switch
+        {
+            MembershipEffect.NodeUp(var record) => record.Node.Incarnation.ProcessId,
+            MembershipEffect.NodeReturned(var record) => record.Node.Incarnation.ProcessId,
+            MembershipEffect.NodeRenamed(_, var record) => record.Node.Incarnation.ProcessId,
+            MembershipEffect.NodeTrusted(var node) => node.Incarnation.ProcessId,
+            _ => null,
+        };
+
+    /// <summary>Counts a presence that a shard has begun to hold.</summary>
+    internal void AddMissing()
+    {
+        lock (_lock)
+            _missing++;
+    }
+
+    /// <param name="wasMissing">Whether <see cref="AddMissing"/> has counted the presence that the arrival replaces.</param>
+    internal void AddArrival(MonotonicTime at, bool wasMissing)
+    {
+        if (at < _origin || at >= Limit)
+            return;
+
+        lock (_lock)
+        {
+            _arrivalsBySecond[(int)(at - _origin).TotalSeconds]++;
+            _missing -= wasMissing ? 1 : 0;
+        }
+    }
+
+    // Goes back in time, because the number of missing presences is known only once the node is down.
+    private int? EndSecond()
+    {
+        var (missing, first) = (_missing, LookbackSeconds);
+        int? last = null;
+        for (var second = _arrivalsBySecond.Length - 1; second >= 0; second--)
+        {
+            if (_arrivalsBySecond[second] == 0)
+                continue;
+
+            var arrivals = 0;
+            for (var earlier = Math.Max(0, second + 1 - RateSeconds); earlier <= second; earlier++)
+                arrivals += _arrivalsBySecond[earlier];
+            if (arrivals >= Math.Clamp(missing / (SecondsMax / RateSeconds), ProgressMin, ProgressMax))
+                (first, last) = (Math.Min(first, second), last ?? second);
+            missing += _arrivalsBySecond[second];
+        }
+
+        return last + 1 + PauseSecondsMin + (PauseGrowth * (last - first));
+    }
+}
