@@ -27,6 +27,7 @@ internal sealed class JoinScenario : Scenario
         var clock = Stopwatch.StartNew();
         await using var joining = TrackerStore.Start(source.Address);
         var probe = ShardProbe.Start(joining.Tracker);
+        var listing = Task.Run(() => TimeListsAsync(joining));
         await joining.Tracker.Ready;
         var ready = clock.Elapsed.TotalSeconds;
         while (joining.Count < Count)
@@ -35,6 +36,7 @@ internal sealed class JoinScenario : Scenario
         }
 
         var complete = clock.Elapsed.TotalSeconds;
+        var lists = await listing;
         var joiningStall = (await probe.StopAsync()).TotalMilliseconds;
         var sourceStall = await source.EndProbeAsync();
         var bytes = joining.Tracker.Nodes.Sum(node => node.Received.Bytes) / (double)Count;
@@ -43,8 +45,22 @@ internal sealed class JoinScenario : Scenario
             new ScenarioLine("until all are listed", " s", complete, [], [Target.AtMost("s", complete, 4)]),
             new ScenarioLine("until the node is ready", " s", ready, [], []),
             new ScenarioLine("bytes received per presence", " B", bytes, [], [Target.AtMost("B", bytes, 190)]),
+            new ScenarioLine("list on the new node, p99", " ms", lists.Percentile99, [], [Target.AtMost("ms", lists.Percentile99, 5)]),
             new ScenarioLine("longest shard stall on the new node", " ms", joiningStall, [], []),
             new ScenarioLine("longest shard stall on the source node", " ms", sourceStall, [], []),
         ];
+    }
+
+    private static async Task<Times> TimeListsAsync(TrackerStore joining)
+    {
+        List<double> lists = [];
+        do
+        {
+            var before = Stopwatch.GetTimestamp();
+            joining.Tracker.List(Presences.TopicOf(lists.Count % Topics));
+            lists.Add(Stopwatch.GetElapsedTime(before).TotalMilliseconds);
+            await Task.Delay(TimeSpan.FromMilliseconds(5));
+        } while (joining.Count < Count);
+        return new Times(lists);
     }
 }
