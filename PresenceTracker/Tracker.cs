@@ -272,7 +272,7 @@ public sealed partial class Tracker
     /// <see cref="LeaveReason.NodeLeft"/>. A presence that has a leave grace (time for its user to reconnect) is removed after that time,
     /// and any other is removed immediately.
     /// </summary>
-    /// <remarks>First waits up to 3 seconds for the other nodes to acknowledge this node's messages and last-seen times.</remarks>
+    /// <remarks>After closing the store, waits up to 3 seconds for peers to acknowledge messages and last-seen times.</remarks>
     public async Task LeaveAsync(CancellationToken cancellationToken = default)
     {
         cancellationToken.ThrowIfCancellationRequested();

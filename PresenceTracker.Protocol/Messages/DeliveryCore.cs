@@ -264,9 +264,10 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
         inbox.RequestIgnoredFrames(effects);
     }
 
+    // A peer that is down may go on publishing behind a partition, so its removal is reported too.
     private void OnPeerGone(Peer peer, List<DeliveryEffect> effects)
     {
-        if (AwaitsEndOf(peer.Node))
+        if (!peer.Inbox.HasEnded)
             effects.Add(new DeliveryEffect.MessagesMissed());
         MarkGone(peer, effects);
     }

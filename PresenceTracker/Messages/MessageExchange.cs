@@ -17,6 +17,7 @@ internal sealed class MessageExchange
     private volatile bool _hasPeers;
     private volatile bool _hasPublished;
     private volatile bool _isDraining;
+    private volatile bool _hasDrained;
     private volatile bool _hasJoined;
     private volatile IReadOnlyList<NodeId> _brokenLinks = [];
 
@@ -62,6 +63,8 @@ internal sealed class MessageExchange
         var hasJoined = HasJoined;
         if (hasJoined && !_hasPeers && to is null && (_hasPublished || groups is null))
             return Task.CompletedTask;
+        if (_hasDrained)
+            return Task.FromException(Stopping());
         if (!hasJoined && QueuedBytes >= Options.WaitingBytesMax)
             return Task.FromException(QueueFull());
 
@@ -117,6 +120,7 @@ internal sealed class MessageExchange
         Interlocked.Exchange(ref _queuedBytes, core.QueuedBytes);
         _hasPeers = core.HasPeers;
         _hasPublished = core.HasPublished;
+        _hasDrained = core.HasDrained;
         _brokenLinks = core.BrokenLinks;
     }
 

@@ -10,9 +10,9 @@ public sealed class MessageNoticeTests
     private NodeId Sender => _world.Nodes[0];
 
     [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_sender_that_dies_causes_one_notice(bool isReplacedAtOnce)
+    [InlineData(true, 1)]
+    [InlineData(false, 2)]
+    public void A_sender_that_dies_causes_a_notice_when_it_is_down_and_when_it_is_removed(bool isReplacedAtOnce, int notices)
     {
         Listen();
         _world.Partition(0, 1);
@@ -23,7 +23,7 @@ public sealed class MessageNoticeTests
         _world.Tell(1, new MembershipEffect.NodeRemoved(Sender, LeaveReason.NodeDown));
         _world.Run(TimeSpan.FromSeconds(2));
 
-        Assert.Equal(1, _world.GapsOf(1));
+        Assert.Equal(notices, _world.GapsOf(1));
     }
 
     [Fact]
