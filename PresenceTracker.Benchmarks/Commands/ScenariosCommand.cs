@@ -92,7 +92,10 @@ internal static class ScenariosCommand
                                 parsed.GetValue(servers),
                                 parsed.GetValue(host)?.FullName,
                                 parsed.GetValue(baseline)?.FullName
-                            ),
+                            )
+                            {
+                                ReplacesAll = parsed.GetValue(isLong),
+                            },
                             new DeployScenario(
                                 DeployKind.Small,
                                 DeployScenario.SmallClients,

@@ -10,7 +10,7 @@ internal enum DeployKind
     Application,
 }
 
-/// <summary>Replaces every server of a cluster, then kills one, and measures what its users notice.</summary>
+/// <summary>Replaces servers of a cluster, then kills one, and measures what its users notice.</summary>
 /// <param name="host">The Host's DLL; null to publish it.</param>
 /// <param name="baselineHost">The DLL of the 0.5.0 Host; null for no comparison.</param>
 internal sealed class DeployScenario(DeployKind kind, int clients, int servers, string? host = null, string? baselineHost = null) : Scenario
@@ -20,6 +20,9 @@ internal sealed class DeployScenario(DeployKind kind, int clients, int servers, 
     public const int ApplicationClientsDefault = 3_000;
 
     private const string Baseline = "0.5.0";
+
+    /// <summary>Whether to replace every server instead of one.</summary>
+    public bool ReplacesAll { get; init; } = true;
 
     public override string Name =>
         kind switch
@@ -45,8 +48,8 @@ internal sealed class DeployScenario(DeployKind kind, int clients, int servers, 
             DeployKind.Large => "Three Hosts with default options and a webhook serve clients that are each in "
                 + $"{Crowd.RoomsPerClient} rooms of "
                 + $"{Crowd.RoomSize}. One member of each room is our .NET client, which reports who goes offline. The others are minimal "
-                + "SignalR and Phoenix clients with the retry delays of those libraries. For each Host in turn, a new one starts, and the "
-                + "old one gets SIGTERM. Then one Host is killed. The balancer polls readiness once a second and picks the Host with the "
+                + "SignalR and Phoenix clients with the retry delays of those libraries. A new Host starts, and an old one gets SIGTERM; "
+                + "`--long` replaces all. Then one Host is killed. The balancer polls readiness once a second and picks the Host with the "
                 + "fewest clients. It copies no bytes: clients connect directly, ours after a redirect. Latency is the time from an "
                 + $"update to its own diff. {ProbeProcess.ClientsPerServer} more clients of each Host measure it "
                 + $"from a separate process, with {ProbeProcess.UpdatesPerSecond} updates per second in all. "
@@ -54,8 +57,8 @@ internal sealed class DeployScenario(DeployKind kind, int clients, int servers, 
                 + "CPU time per rejoin covers the whole first replacement, including the work for connected clients. `--clients` "
                 + $"and `--servers` set the size. `--baseline-host` names a ReadyToRun build of the {Baseline} Host, "
                 + "which is only compared in the kill.",
-            DeployKind.Small => $"As above, with {SmallClients} clients, half of them ours. At the end, a Host is killed whose clients "
-                + "never return.",
+            DeployKind.Small => $"As above, with {SmallClients} clients, half of them ours. Every Host is replaced. At the end, one "
+                + "is killed whose clients never return.",
             _ => "As the rolling deployment, but without webhooks, and the servers are an ASP.NET Core application whose authorizer takes "
                 + $"{SlowAuthorizer.QueryMilliseconds} ms. It has the "
                 + "[recommended settings](../operations/deployment.md#publish-your-application), except ReadyToRun.",
@@ -65,7 +68,7 @@ internal sealed class DeployScenario(DeployKind kind, int clients, int servers, 
     {
         var (isSmall, isApplication) = (kind == DeployKind.Small, kind == DeployKind.Application);
         var program = isApplication ? null : host ?? await PublishedHost.ProgramAsync();
-        var plan = new DeploymentPlan(program, clients, Replacements: servers, servers, TimesAbsence: isSmall);
+        var plan = new DeploymentPlan(program, clients, Replacements: ReplacesAll ? servers : 1, servers, TimesAbsence: isSmall);
         progress("with this release");
         var ours = await DeploymentProcess.MeasureAsync(plan);
         progress(baselineHost is null ? $"skips the comparison with {Baseline}, which needs --baseline-host" : $"with {Baseline}");

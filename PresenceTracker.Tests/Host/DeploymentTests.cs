@@ -23,7 +23,7 @@ public sealed class DeploymentTests(ITestOutputHelper output)
             "dotnet",
             [
                 .. (string[])["run", "--project", project, "--property:BuildProjectReferences=false", "--property:RunAnalyzers=false"],
-                .. (string[])["--", "scenarios", "--only", benchmark, "--clients", "1800", "--servers", "2", "--json", file],
+                .. (string[])["--", "scenarios", "--only", benchmark, "--clients", "1800", "--servers", "2", "--long", "--json", file],
                 .. (string[])["--host", typeof(HostProgram).Assembly.Location],
             ]
         );
