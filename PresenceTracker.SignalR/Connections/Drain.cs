@@ -37,6 +37,10 @@ internal sealed partial class Drain(
     // The result is why the drain ended early, or null if it did not.
     private readonly TaskCompletionSource<string?> _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _hasClosedAny;
+    private bool _hasMovedAny;
+
+    // So many attempts to connect show that the load balancer ignores readiness. A small node would never see ten.
+    private int _misroutedLeft = Math.Clamp(gate.Count / 10, 1, 10);
 
     private TimeSpan Elapsed => time.GetElapsedTime(_began);
 
@@ -53,6 +57,8 @@ internal sealed partial class Drain(
         tracker.Background.Observe(nameof(Drain), EndWhenAllPeersStopAsync());
         for (var loggedAt = TimeSpan.Zero; await NextTickAsync(timer).ConfigureAwait(false); )
         {
+            if (tracker.Stopped.IsCompleted)
+                _ended.TrySetResult("the tracker has stopped");
             if (Elapsed < _pace.Notice)
                 continue;
 
@@ -93,8 +99,6 @@ internal sealed partial class Drain(
             _ended.TrySetResult(null);
         else if (Elapsed >= timeout)
             _ended.TrySetResult("the time ran out (option: DrainTimeout)");
-        else if (tracker.Stopped.IsCompleted)
-            _ended.TrySetResult("the tracker has stopped");
         else
             await StartAsync(TakeSlice()).ConfigureAwait(false);
     }
@@ -106,16 +110,17 @@ internal sealed partial class Drain(
             _remaining.Enqueue(connection);
     }
 
-    // The clients that can move go first, because they stay connected while the load balancer still sends them here.
+    // The clients that can move go first, because they stay connected while the load balancer still sends them here. The others
+    // follow when one of them has arrived.
     private List<LiveConnection> TakeSlice()
     {
         var count = _pace.NextSlice(Elapsed, _remaining.Count, _moving.Count(move => Elapsed - move.StartedAt < MoveTimeout));
-        var mayClose = !_moving.Exists(move => move.Connection.AskToMove is not null && !IsOverdue(move));
+        var mayClose = _hasMovedAny || !_moving.Exists(move => move.Connection.AskToMove is not null && !IsOverdue(move));
         List<LiveConnection> slice = [];
         while (slice.Count < count && (mayClose || _remaining.Peek().AskToMove is not null))
         {
             slice.Add(_remaining.Dequeue());
-            mayClose &= slice[^1].AskToMove is null;
+            mayClose &= _hasMovedAny || slice[^1].AskToMove is null;
         }
 
         return slice;
@@ -146,7 +151,9 @@ internal sealed partial class Drain(
             move.Connection.Close();
         while (move.Held is [.., var last] && !IsHoldable(last))
             move.Held.RemoveAt(move.Held.Count - 1);
-        return move.Held.Count == 0 && !move.Connection.IsOpen;
+        var isComplete = move.Held.Count == 0 && !move.Connection.IsOpen;
+        _hasMovedAny |= isComplete;
+        return isComplete;
     }
 
     /// <summary>Whether the presence is still listed, and has a leave grace.</summary>
@@ -157,6 +164,9 @@ internal sealed partial class Drain(
     // clients that it has disconnected can only get away when it stops.
     private void OnMisrouted()
     {
+        if (Interlocked.Decrement(ref _misroutedLeft) > 0)
+            return;
+
         if (listeners?.StopListening() == true)
             LogMisrouted(logger);
         else if (_hasClosedAny && listeners is not { HasBound: true })

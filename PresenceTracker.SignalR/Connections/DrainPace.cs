@@ -15,14 +15,14 @@ internal sealed class DrainPace(int connections, TimeSpan timeout)
     private const double SecondsInFlight = 1.5;
 
     /// <summary>How long load balancers get to notice that the node is not ready, before the first connection moves.</summary>
-    public TimeSpan Notice { get; } = TimeSpan.FromSeconds(Math.Min(2, timeout.TotalSeconds / 10));
+    public TimeSpan Notice { get; } = TimeSpan.FromSeconds(Math.Min(2, timeout.TotalSeconds * 2 / 5));
 
     /// <param name="elapsed">The time since the drain began.</param>
     /// <param name="inFlight">The clients that recently began to move, and have not arrived.</param>
     public int NextSlice(TimeSpan elapsed, int remaining, int inFlight)
     {
         // The last slice needs time to arrive.
-        var end = timeout - Notice;
+        var end = timeout - TimeSpan.FromSeconds(Math.Min(2, timeout.TotalSeconds / 10));
         var planned = Math.Max(PerSecondMin, connections / (end - Notice).TotalSeconds);
         var needed = remaining / Math.Max(Interval.TotalSeconds, (end - elapsed).TotalSeconds);
         var slice = Math.Clamp(needed, planned, 2 * planned) * Interval.TotalSeconds;

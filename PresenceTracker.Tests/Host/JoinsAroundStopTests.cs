@@ -15,7 +15,7 @@ public sealed class JoinsAroundStopTests
     public async Task A_thousand_joins_in_the_second_around_a_SIGTERM_are_all_listed_on_the_other_Host()
     {
         // With this timeout, the first connections move while the joins still go on.
-        await using var cluster = await HostCluster.StartAsync(2, "--hub-drain-timeout", "2s");
+        await using var cluster = await HostCluster.StartAsync(2, "--hub-drain-timeout", "1s");
         await using var balancer = new Balancer(cluster.Hosts.Select(host => host.Url));
         var joins = new List<Task>();
         var clients = new List<PresenceHubClient>();

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.TestHost;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Actors;
+using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.Tests.Library.Actors;
 using PresenceTracker.Transport;
 
@@ -95,6 +96,9 @@ internal abstract class WebServer : IAsyncDisposable
                 .WebHost.UseUrls(url)
                 .ConfigureKestrel(kestrel => kestrel.ConfigureEndpointDefaults(SmallBufferConnection.LimitSendBuffers));
         builder.Logging.ClearProviders();
+
+        // Otherwise each test that stops one of several nodes would wait for a drain.
+        builder.Services.Configure<PresenceHubOptions>(options => options.DrainTimeout = TimeSpan.Zero);
         builder.Services.AddPresenceTracker(options =>
         {
             options.NodePort = 0;

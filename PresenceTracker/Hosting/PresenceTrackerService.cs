@@ -69,7 +69,12 @@ internal sealed class PresenceTrackerService(
         // Akka.NET also handles the shutdown signal, and the host would only see it after the actor system has terminated. Use another
         // thread, because StopApplication closes connections synchronously.
         if (!lifetime.ApplicationStopping.IsCancellationRequested)
+        {
+            // Akka.NET's phases time out too soon for a drain.
+            _ = _node!.Tracker.DrainAsync(new CancellationToken(canceled: true));
             _ = Task.Run(lifetime.StopApplication);
+        }
+
         return Task.WhenAny(_serverStopped.Task, _node!.Tracker.Stopped, Task.Delay(ServerCloseTimeout, _node.Tracker.SystemClock));
     }
 

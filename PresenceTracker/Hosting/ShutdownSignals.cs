@@ -25,11 +25,12 @@ internal sealed partial class ShutdownSignals : IDisposable
 
         void OnSignal(PosixSignalContext context)
         {
-            if (!Interlocked.Exchange(ref _hasLogged, true))
+            var isRepeated = Interlocked.Exchange(ref _hasLogged, true);
+            if (!isRepeated)
                 LogSignal(logger, node.Tracker.Self.Address, context.Signal);
 
             // Supervisors repeat and forward SIGTERM, but another Ctrl+C comes from a user who does not want to wait.
-            if (context.Signal == PosixSignal.SIGINT && node.Tracker.IsDraining)
+            if (isRepeated && context.Signal == PosixSignal.SIGINT)
                 _ = node.Tracker.DrainAsync(new CancellationToken(canceled: true));
             if (stopsOnSignal)
             {

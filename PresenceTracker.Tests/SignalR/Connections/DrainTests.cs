@@ -25,7 +25,7 @@ public sealed class DrainTests : IAsyncLifetime
             "presence.leave-grace = 1 ms",
             _staying,
             add: services => services.AddSingleton<ILoggerProvider>(_log),
-            configure: options => options.DrainClock = _time
+            configure: options => (options.DrainClock, options.DrainTimeout) = (_time, null)
         );
     }
 
@@ -69,7 +69,7 @@ public sealed class DrainTests : IAsyncLifetime
     [Theory]
     [InlineData(20, 2, 10, "1 clients have not reconnected")]
     [InlineData(20, 18, 2, "the time ran out")]
-    [InlineData(null, 1, 4, "the time ran out")]
+    [InlineData(null, 2, 3, "the time ran out")]
     public async Task Client_that_can_move_keeps_its_connection_for_a_while(int? timeout, int firstSliceAt, int seconds, string reason)
     {
         if (timeout is not null)
@@ -122,7 +122,7 @@ public sealed class DrainTests : IAsyncLifetime
         var lifetime = _stopping.Services.GetRequiredService<IHostApplicationLifetime>();
         using var client = await ConnectMovingAsync();
         var stopped = await BeginAsync(stopsHost ? () => _stopping.StopAsync().GetAwaiter().GetResult() : null);
-        await _time.AdvanceAsync(seconds: 1);
+        await _time.AdvanceAsync(seconds: 2);
         await ReadUntilAsync(client, "presence_move");
 
         Assert.False(lifetime.ApplicationStopping.IsCancellationRequested);
@@ -149,7 +149,6 @@ public sealed class DrainTests : IAsyncLifetime
     [Fact]
     public async Task Stopping_callback_of_the_application_still_reaches_hub_clients()
     {
-        _staying.Services.GetRequiredService<IOptions<PresenceHubOptions>>().Value.DrainTimeout = TimeSpan.Zero;
         var clients = _staying.Services.GetRequiredService<IHubContext<PresenceHub>>().Clients;
         var lifetime = _staying.Services.GetRequiredService<IHostApplicationLifetime>();
         using var received = new ManualResetEventSlim();
@@ -187,6 +186,21 @@ public sealed class DrainTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Test_server_does_not_drain_by_default()
+    {
+        await using var peer = await HubApp.StartInMemoryAsync();
+        await using var app = await HubApp.StartInMemoryAsync(first: peer, configure: options => options.DrainTimeout = null);
+        await using var hub = await SignalRClient.ConnectAsync(app);
+        await hub.JoinAsync(Room, "ann");
+        var tracker = app.Tracker;
+        Assert.Equal(2, tracker.Nodes.Count);
+
+        await app.StopAsync().InTime();
+
+        Assert.False(tracker.IsDraining);
+    }
+
+    [Fact]
     public async Task Node_without_clients_does_not_drain()
     {
         await _stopping.StopAsync().InTime();
@@ -201,7 +215,7 @@ public sealed class DrainTests : IAsyncLifetime
         using var negotiation = await _stopping.Http.PostAsync("/hubs/presence/negotiate", content: null);
         var id = JsonNode.Parse(await negotiation.Content.ReadAsStringAsync())!["connectionId"];
         var stopped = await BeginAsync();
-        await _time.AdvanceAsync(seconds: 1);
+        await _time.AdvanceAsync(seconds: 2);
         await ReadUntilAsync(first, "presence_move");
 
         using var late = await ConnectMovingAsync($"&id={id}");
