@@ -26,7 +26,7 @@ internal sealed class Arrivals
     {
         if (HoldOf(earlier.Node) is { } hold)
         {
-            hold.AddArrival(_now, wasMissing: isHeld);
+            hold.AddArrival(earlier.Key, _now, wasMissing: isHeld);
             return true;
         }
 
@@ -45,7 +45,7 @@ internal sealed class Arrivals
         _byProcess.Values.Where(other => other.Limit < _now).ToList().ForEach(over => End(over.Process));
         _byProcess[hold.Process] = hold;
         var arrived = _recent.Where(one => one.Earlier.Node.Incarnation.ProcessId == hold.Process).DistinctBy(one => one.Earlier).ToList();
-        arrived.ForEach(one => hold.AddArrival(one.At, wasMissing: false));
+        arrived.ForEach(one => hold.AddArrival(one.Earlier.Key, one.At, wasMissing: false));
         return arrived.ConvertAll(one => one.Earlier);
     }
 

@@ -20,14 +20,16 @@ public sealed class DepartureHold
     private const int PauseSecondsMin = 15;
     private const int PauseGrowth = 2;
 
-    // Arrivals are a trickle if the missing presences would need more than SecondsMax at their rate. One arrival always is, and a hundred
-    // never are.
+    // A crash is suspected within this time. Earlier arrivals are the paced moves of a drain, and say nothing about backoff.
+    private const int NoticedWithinSeconds = 5;
+
+    // Arrivals are a trickle if the missing presences would need more than SecondsMax at their rate. Those of one user always are, and a
+    // hundred of several users never are.
     private const int RateSeconds = 3;
-    private const int ProgressMin = 2;
     private const int ProgressMax = 100;
 
     private readonly Lock _lock = new();
-    private readonly int[] _arrivalsBySecond = new int[LookbackSeconds + SecondsMax];
+    private readonly Tally[] _arrivalsBySecond = new Tally[LookbackSeconds + SecondsMax];
     private readonly MonotonicTime _origin;
     private int _missing;
 
@@ -68,14 +70,15 @@ public sealed class DepartureHold
     }
 
     /// <param name="wasMissing">Whether <see cref="AddMissing"/> has counted the presence that the arrival replaces.</param>
-    internal void AddArrival(MonotonicTime at, bool wasMissing)
+    internal void AddArrival(string key, MonotonicTime at, bool wasMissing)
     {
         if (at < _origin || at >= Limit)
             return;
 
         lock (_lock)
         {
-            _arrivalsBySecond[(int)(at - _origin).TotalSeconds]++;
+            ref var tally = ref _arrivalsBySecond[(int)(at - _origin).TotalSeconds];
+            tally = tally.Plus(new Tally(1, key));
             _missing -= wasMissing ? 1 : 0;
         }
     }
@@ -87,17 +90,27 @@ public sealed class DepartureHold
         int? last = null;
         for (var second = _arrivalsBySecond.Length - 1; second >= 0; second--)
         {
-            if (_arrivalsBySecond[second] == 0)
+            if (_arrivalsBySecond[second].Count == 0)
                 continue;
 
-            var arrivals = 0;
+            var arrivals = default(Tally);
             for (var earlier = Math.Max(0, second + 1 - RateSeconds); earlier <= second; earlier++)
-                arrivals += _arrivalsBySecond[earlier];
-            if (arrivals >= Math.Clamp(missing / (SecondsMax / RateSeconds), ProgressMin, ProgressMax))
+                arrivals = arrivals.Plus(_arrivalsBySecond[earlier]);
+            if (arrivals.OnlyKey is null && arrivals.Count >= Math.Min(missing / (SecondsMax / RateSeconds), ProgressMax))
                 (first, last) = (Math.Min(first, second), last ?? second);
-            missing += _arrivalsBySecond[second];
+            missing += _arrivalsBySecond[second].Count;
         }
 
-        return last + 1 + PauseSecondsMin + (PauseGrowth * (last - first));
+        first = Math.Max(first, LookbackSeconds - NoticedWithinSeconds);
+        return last is { } latest ? latest + 1 + PauseSecondsMin + (PauseGrowth * Math.Max(0, latest - first)) : null;
+    }
+
+    /// <param name="OnlyKey">The key of all these arrivals; null if there are several keys.</param>
+    private readonly record struct Tally(int Count, string? OnlyKey)
+    {
+        public Tally Plus(Tally other) =>
+            Count == 0 ? other
+            : other.Count == 0 ? this
+            : new Tally(Count + other.Count, OnlyKey == other.OnlyKey ? OnlyKey : null);
     }
 }

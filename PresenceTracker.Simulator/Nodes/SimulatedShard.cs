@@ -96,11 +96,15 @@ internal sealed class SimulatedShard : SimulatedPart
 
     protected override void Receive(object message)
     {
-        if (_plannedCrash is not CrashPoint.Message)
+        // The shard first executes the requests that are waiting, and for those the node is still suspect.
+        var endsSuspicion = message is ReplicationInput.FromMembership(MembershipEffect.NodeTrusted);
+        if (_plannedCrash is not CrashPoint.Message && !endsSuspicion)
             Record(message);
         try
         {
             _part.Receive(message, this);
+            if (endsSuspicion)
+                Record(message);
         }
         catch (Exception crash)
             when (crash is PlantedCrashException || (crash is NullReferenceException && _plannedCrash == CrashPoint.Request))

@@ -34,7 +34,7 @@ internal static class DepartedUsers
 
     public static List<DepartedUser> Draw(Comeback comeback, Prng prng)
     {
-        var count = prng.Between(comeback == Comeback.Trickle ? 100 : 40, 150);
+        var count = prng.Between(comeback == Comeback.Trickle ? 20 : 40, 150);
         var rooms = Enumerable.Range(0, prng.Between(3, 60)).Select(room => $"room:{room}").ToList();
         var (roomsPerUser, shareWithIds) = (prng.Between(1, 3), prng.Pick<double>([0, 0.5, 1]));
         var times = SecondsUntilReturns(comeback, returning: (int)(count * prng.Between(0.8, 1)), prng).ToList();
