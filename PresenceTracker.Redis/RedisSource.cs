@@ -53,7 +53,7 @@ internal sealed class RedisSource
         var sentinels = await ConnectionMultiplexer.SentinelConnectAsync(_options.Clone()).ConfigureAwait(false);
         try
         {
-            var sentinel = await RedisSentinel.QueryAsync(sentinels, _options.ServiceName).ConfigureAwait(false);
+            var sentinel = await RedisSentinel.QueryAsync(sentinels, _options.ServiceName, time).ConfigureAwait(false);
             var primary = await ConnectionMultiplexer.ConnectAsync(OnlyFor(sentinel.Primary, _options)).ConfigureAwait(false);
             return (primary, [primary, sentinels], sentinel);
         }
