@@ -4,15 +4,12 @@ using PresenceTracker.Simulator.Reports;
 namespace PresenceTracker.Tests.Simulator;
 
 /// <summary>Runs the first seeds of the simulator's <c>clients</c> command, which checks only what clients see.</summary>
+[Trait(Suite.Name, Suite.Integration)]
 public sealed class ClientsTests
 {
     [Fact]
-    public void The_first_seeds_pass_every_checker() => Run(seeds: 2);
-
-    [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
     [HasLongForm]
-    public void More_seeds_pass_every_checker_and_inject_every_kind_of_fault()
+    public void The_first_seeds_pass_every_checker_and_inject_every_kind_of_fault()
     {
         var summary = Run(seeds: LongTests.AreOn ? 20 : 5);
 

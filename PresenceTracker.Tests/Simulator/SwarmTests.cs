@@ -4,6 +4,7 @@ using PresenceTracker.Simulator.Reports;
 namespace PresenceTracker.Tests.Simulator;
 
 /// <summary>Runs seeds of the simulator's <c>swarm</c> command, which injects random faults into whole clusters.</summary>
+[Trait(Suite.Name, Suite.Integration)]
 public sealed class SwarmTests
 {
     private static readonly int HighSeeds = LongTests.AreOn ? 50 : 3;
