@@ -338,8 +338,8 @@ public sealed class PresenceSet
 
     internal void EndHold(ulong process) => _listing.Arrivals.End(process);
 
-    /// <inheritdoc cref="Listing.RelistReplaced"/>
-    internal void NodeTrusted(NodeId node) => _listing.RelistReplaced(node);
+    /// <inheritdoc cref="ReplicaTable.NodeTrusted"/>
+    internal void NodeTrusted(NodeId node) => _replicas.NodeTrusted(node);
 
     /// <summary>Starts hiding the presences of a node that is down. Its replica is kept, in case the node returns.</summary>
     public void NodeDown(NodeId node, MonotonicTime now) => _replicas.Hide(node, LeaveReason.NodeDown, isPurge: false, now);

@@ -79,6 +79,13 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
     public void NodeReturned(NodeRecord node) => Reactivate(node, wasDown: true);
 
+    /// <summary>Lists the presences that arrivals have replaced during a suspicion. A stale replica does that when it is shown.</summary>
+    public void NodeTrusted(NodeId node)
+    {
+        if (!OfNode(node).Exists(replica => replica.Visibility.IsStale))
+            listing.RelistReplaced(node);
+    }
+
     /// <summary>Returns the replica of a returned node that still needs <see cref="ShowWhenCaughtUp"/>; null if there is none.</summary>
     public ReplicaState? AwaitingTarget(NodeId node) =>
         _liveNodes.Contains(node) && OfNode(node) is [.., { Visibility: { IsStale: true, ShowAt: null } } latest] ? latest : null;
