@@ -116,7 +116,7 @@ internal sealed class TokenValidator(TokenSettings settings, PublicKeys publicKe
         // hint.
         var source = publicKeys.For(token.Issuer) ?? throw TokenRejectedException.WrongIssuer(settings, publicKeys.WhyNotLoaded);
         if (source.Find(token.Kid).Length == 0)
-            await source.RefreshAsync().WaitAsync(KeyWait).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await source.RefreshAsync().WaitAsync(KeyWait, HostProgram.Clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
         return source.Find(token.Kid) is { Length: > 0 } keys
             ? keys
