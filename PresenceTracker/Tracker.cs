@@ -270,7 +270,7 @@ public sealed partial class Tracker
     /// <summary>
     /// Leaves the cluster gracefully and stops the tracker. Other nodes remove this node's presences with the reason
     /// <see cref="LeaveReason.NodeLeft"/>. A presence that has a leave grace (time for its user to reconnect) is removed after that time,
-    /// and any other is removed immediately.
+    /// or within 60 seconds while this node's users are arriving on other nodes. Any other is removed immediately.
     /// </summary>
     /// <remarks>After closing the store, waits up to 3 seconds for peers to acknowledge messages and last-seen times.</remarks>
     public async Task LeaveAsync(CancellationToken cancellationToken = default)

@@ -17,6 +17,7 @@ public sealed class UpgradeTests(ITestOutputHelper output)
 
     /// <summary>No user is reported as having left, and backends renew and end their leases through Hosts of either release.</summary>
     [Fact]
+    [HasLongForm]
     public Task No_user_leaves_during_a_rolling_upgrade_from_the_previous_release_or_a_rollback() => UpgradeAsync(Releases.Previous);
 
     [LongFact]
@@ -36,8 +37,9 @@ public sealed class UpgradeTests(ITestOutputHelper output)
         using var older = HostFolder.OfRelease(version);
 
         // Two Hosts use the full mesh and three use the overlay, so each replacement tests both. An older Host does not drain so few
-        // clients, so the leave grace must cover their reconnects on a slow machine.
-        await File.WriteAllTextAsync(older.PathOf("node.conf"), "presence { overlay.full-mesh-limit = 2, leave-grace = 6 s }");
+        // clients, so the leave grace must cover their reconnects. The long form has the machine to itself, and keeps the default.
+        var grace = LongTests.AreOn ? "" : ", leave-grace = 6 s";
+        await File.WriteAllTextAsync(older.PathOf("node.conf"), $"presence {{ overlay.full-mesh-limit = 2{grace} }}");
         await using var cluster = await HostCluster.StartAsync(3, older, "--config", older.PathOf("node.conf"));
         await cluster.Hosts[0].PutAsync(Room, LeasedKey, Lease);
         await using var balancer = new Balancer(cluster.Hosts.Select(host => host.Url));
