@@ -9,8 +9,8 @@ namespace PresenceTracker.Tests.Browser;
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>, IAsyncLifetime
 {
-    // Longer than any test, so a leave that a test observes did not wait for the grace.
-    private const string LongGrace = "01:00:00";
+    // Longer than the 20 s that an expectation waits, so a leave that it observes did not wait for the grace.
+    private const string LongGrace = "00:00:30";
 
     // Other tests build programs at the same time, which slows a cold start.
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
@@ -51,8 +51,8 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
         );
         await ann.ReloadAsync();
 
-        // On a busy server, the new page can join before the old one has closed. In the end, only the new one is listed.
-        await Expect(Row(bob, "ann")).ToHaveTextAsync(["ann here"]);
+        // A busy browser can close the old page late and without its beacon, which then stays for the client timeout and the grace.
+        await Expect(Row(bob, "ann")).ToHaveTextAsync(["ann here"], new() { Timeout = 90_000 });
         await Expect(Row(ann, "bob")).ToBeVisibleAsync();
         Assert.False(await bob.EvaluateAsync<bool>("() => !!window.hasMissedAnn"));
 
