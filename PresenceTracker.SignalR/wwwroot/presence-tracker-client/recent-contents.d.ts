@@ -5,7 +5,7 @@ import type { TopicMessage } from "./types.js";
  */
 export declare class RecentContents {
     #private;
-    /** @param since When the new connection opened, by `performance.now()`. */
+    /** @param since The value of `performance.now()` when the new connection opened. */
     expectRepeats(since: number): void;
     /** Returns false if an earlier connection may have delivered the message. Each earlier message rules out one at most. */
     tryAdd(topic: string, { id, name, sender, payload }: TopicMessage): boolean;

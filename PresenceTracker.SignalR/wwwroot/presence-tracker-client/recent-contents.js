@@ -9,7 +9,7 @@ export class RecentContents {
     #delivered = [];
     #copies = new Map();
     #expectedUntil = 0;
-    /** @param since When the new connection opened, by `performance.now()`. */
+    /** @param since The value of `performance.now()` when the new connection opened. */
     expectRepeats(since) {
         this.#copies = new Map();
         this.#expectedUntil = performance.now() + REPEAT_WINDOW_MS;

@@ -3,7 +3,7 @@ using PresenceTracker.Compatibility;
 
 namespace PresenceTracker.Tests.Library.Api;
 
-/// <summary>A node departs, and the others hold its users. The clock of the remaining node stands still until a test advances it.</summary>
+/// <summary>A node departs, and the others hold its users. The clock of the remaining node is frozen until a test advances it.</summary>
 public sealed class HoldTests : WebServerTest
 {
     private static readonly string[] Rooms = ["room:1", "room:2", "room:3"];

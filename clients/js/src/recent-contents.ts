@@ -13,7 +13,7 @@ export class RecentContents {
   #copies = new Map<number, number>();
   #expectedUntil = 0;
 
-  /** @param since When the new connection opened, by `performance.now()`. */
+  /** @param since The value of `performance.now()` when the new connection opened. */
   expectRepeats(since: number): void {
     this.#copies = new Map();
     this.#expectedUntil = performance.now() + REPEAT_WINDOW_MS;
