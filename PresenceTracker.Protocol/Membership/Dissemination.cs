@@ -38,7 +38,12 @@ internal sealed class Dissemination(MembershipState state)
     /// the member is down. Deviation: SWIM reports a failure only for a while, so a node that was partitioned then never learns of it. If
     /// the update said "down", nodes that return together from the other side of a partition would hide each other.
     /// </summary>
-    public MemberUpdate Accusation(Member down) => new(down.Node, down.Record.Refutation, UpdateKind.Suspect, state.Self.Address);
+    /// <remarks>
+    /// Through a server such as Redis, the update does say "down". Each node is cut off alone there, and cannot verify a suspicion until
+    /// its hold ends (<see cref="FailureDetection.LinkOutage"/>).
+    /// </remarks>
+    public MemberUpdate Accusation(Member down) =>
+        state.Outage.UsesServer ? down.SuspicionOrDown! : new(down.Node, down.Record.Refutation, UpdateKind.Suspect, state.Self.Address);
 
     public void Announce(string address, MembershipStep step) =>
         step.Send(address, new MembershipMessage.Announcement(state.Self.Record, UpdatesFor(address)));

@@ -274,15 +274,14 @@ public sealed class MembershipCore
 
     private void ChangeLink(bool isUp, MembershipStep step)
     {
-        if (isUp && _state.Outage.IsDown)
-        {
+        var wasDown = _state.Outage.IsDown;
+        if (isUp)
             _state.Outage.End(step.Now);
-            _contacts.StartFirstContact(step);
-        }
-        else if (!isUp && !_state.Outage.IsDown)
-        {
+        else if (!wasDown)
             _state.Outage.Begin(step.Now, hasMembers: _state.Members.Count > 0);
-        }
+
+        if (isUp && wasDown)
+            _contacts.StartFirstContact(step);
     }
 
     /// <summary>Applies the surrounding Akka.Cluster's list of nodes that may be peers.</summary>

@@ -50,14 +50,17 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     /// Handles another node's report that the member is down. Deviation: in SWIM §4.2 that report is final. But a node that returns from a
     /// network partition reports every node on the other side as down. So unless this node's own probe has failed too, the report only
     /// counts as a fully confirmed suspicion, which the member can refute. HashiCorp's memberlist library does the same when it merges
-    /// another node's state.
+    /// another node's state. While this node's own probes prove nothing (<see cref="LinkOutage"/>), a witness takes their place.
     /// </summary>
     public void OnDownUpdate(Member member, ulong refutation, string reporter, MembershipStep step)
     {
         if (refutation < member.Record.Refutation)
             return;
 
-        if (member.State == MemberState.Down || IsAccusedByThisNode(member))
+        var isConfirmed = state.Outage.Holds(step.Now)
+            ? state.Members.TryGet(reporter, out var witness) && state.Outage.IsWitness(witness)
+            : IsAccusedByThisNode(member);
+        if (member.State == MemberState.Down || isConfirmed)
         {
             DeclareDown(member, refutation, step);
             return;

@@ -7,6 +7,11 @@ public sealed class LinkOutageTests
 
     public static TheoryData<ulong> Seeds => [1, 2, 3, 4, 5];
 
+    public static IEnumerable<object[]> SeedsAndOutageSeconds =>
+        from seed in Enumerable.Range(1, 10)
+        from seconds in new[] { 12, 25 }
+        select new object[] { (ulong)seed, seconds };
+
     [Theory]
     [MemberData(nameof(Seeds))]
     public void No_node_is_marked_down_in_an_outage_of_20_seconds_although_nodes_reconnect_8_seconds_apart(ulong seed)
@@ -49,6 +54,62 @@ public sealed class LinkOutageTests
     }
 
     [Theory]
+    [MemberData(nameof(SeedsAndOutageSeconds))]
+    public void A_node_that_returns_learns_within_3_seconds_of_a_failure_that_the_others_detected(ulong seed, int seconds)
+    {
+        var cluster = Start(seed);
+        var (dead, cut, witness) = (cluster.Nodes[0], cluster.Nodes[1], cluster.Nodes[2]);
+        cluster.Kill(dead);
+        Lose(cluster, [cut]);
+        cluster.Run((seconds - 3) * Second);
+
+        cluster.Heal();
+        cut.Feed(new MembershipInput.LinkChanged(IsUp: true));
+        cluster.Run(3 * Second);
+
+        Assert.Equal([dead.Address], witness.MembersIn(MemberState.Down));
+        Assert.Equal([dead.Address], cut.Events.OfType<MembershipEffect.NodeDown>().Select(down => down.Node.Address));
+    }
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void A_node_that_returns_from_a_partition_does_not_make_the_others_mark_each_other_down_after_their_outage(ulong seed)
+    {
+        var cluster = Start(seed);
+        var others = cluster.Nodes[1..];
+        Lose(cluster, [cluster.Nodes[0]]);
+        cluster.Run(90 * Second);
+        Lose(cluster, others);
+        cluster.Run(5 * Second);
+
+        cluster.Heal();
+        cluster.Nodes.ForEach(node => node.Feed(new MembershipInput.LinkChanged(IsUp: true)));
+        cluster.Run(30 * Second);
+
+        Assert.All(others.SelectMany(node => node.Events).OfType<MembershipEffect.NodeDown>(), down =>
+            Assert.Equal(cluster.Nodes[0].Address, down.Node.Address)
+        );
+        Assert.True(cluster.AllSeeEachOther());
+    }
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void A_node_that_dies_during_an_outage_of_all_nodes_is_down_within_18_seconds_of_its_end(ulong seed)
+    {
+        var cluster = Start(seed);
+        var dead = cluster.Nodes[0];
+        Lose(cluster, cluster.Nodes);
+        cluster.Kill(dead);
+        cluster.Run(10 * Second);
+
+        cluster.Heal();
+        cluster.Nodes.ForEach(node => node.Feed(new MembershipInput.LinkChanged(IsUp: true)));
+        cluster.Run(18 * Second);
+
+        Assert.All(cluster.Nodes, node => Assert.Equal([dead.Address], node.MembersIn(MemberState.Down)));
+    }
+
+    [Theory]
     [MemberData(nameof(Seeds))]
     public void A_link_that_keeps_failing_does_not_keep_a_dead_node_listed(ulong seed)
     {
@@ -85,6 +146,7 @@ public sealed class LinkOutageTests
         var cluster = new VirtualCluster(seed);
         foreach (var address in new[] { "a:1", "b:1", "c:1" })
             cluster.Start(address, counter: 1, "a:1");
+        cluster.Nodes.ForEach(node => node.Feed(new MembershipInput.LinkChanged(IsUp: true)));
         cluster.Run(10 * Second);
         Assert.True(cluster.AllSeeEachOther());
         return cluster;
