@@ -225,9 +225,9 @@ public sealed partial class Tracker
             await started.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    /// <inheritdoc cref="Storage.NodeStore.WaitForFirstAttemptAsync"/>
+    /// <inheritdoc cref="Storage.StoreStartup.WaitForFirstAttemptAsync"/>
     internal Task WaitForStoreAsync(CancellationToken cancellationToken) =>
-        _runtime.Store?.WaitForFirstAttemptAsync(cancellationToken) ?? Task.CompletedTask;
+        _runtime.Store?.Startup.WaitForFirstAttemptAsync(cancellationToken) ?? Task.CompletedTask;
 
     /// <summary>Subscribes to every shard.</summary>
     /// <inheritdoc cref="SubscribeShardAsync"/>

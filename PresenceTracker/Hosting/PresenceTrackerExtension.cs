@@ -85,7 +85,7 @@ public sealed class PresenceTrackerExtension : IExtension
         runtime.DelayReady(Task.WhenAll(runtime.LastSeen.Loaded.Task, legacyLastSeen.Loaded));
         runtime.DelayReady(runtime.Bans.Enforced.Task);
         if (runtime.Store is not null)
-            runtime.DelayReady(runtime.Store.WaitForTimesAsync());
+            runtime.DelayReady(runtime.Store.Startup.WaitForTimesAsync());
         var discoveries = link is null
             ? Discoveries.From(settings, address, system, system.Settings.Config.GetString(PresenceConfig.BindHost, ""))
             : [new LinkDiscovery(link)];

@@ -15,6 +15,10 @@ internal sealed class BanStorage(ITrackerStore store, INodeContext node, BanView
 
     // Never larger than the ban table, because a register that leaves the table is removed here too.
     private readonly ConcurrentDictionary<BanKey, BanValue> _pending = new();
+    private volatile bool _hasLoaded;
+
+    /// <summary>Whether the stored bans have been read at least once.</summary>
+    public bool HasLoaded => _hasLoaded;
 
     public int PendingCount => _pending.Count;
 
@@ -30,9 +34,8 @@ internal sealed class BanStorage(ITrackerStore store, INodeContext node, BanView
     public async Task LoadAsync()
     {
         var since = (node.Clock.GetUtcNow() - new BanOptions().KeptFor).UtcTicks;
-        var rows = RegistersOf(
-            await StoreCall.RunAsync(node.SystemClock, token => store.ReadBansAsync(since, token)).ConfigureAwait(false)
-        );
+        var read = await StoreCall.RunAsync(node.SystemClock, token => store.ReadBansAsync(since, token)).ConfigureAwait(false);
+        var rows = RegistersOf(read);
         var stored = rows.ToDictionary();
         foreach (var register in bans.Registers)
         {
@@ -43,6 +46,7 @@ internal sealed class BanStorage(ITrackerStore store, INodeContext node, BanView
         }
 
         Tell(new BanStoreInput.Read(rows));
+        _hasLoaded = true;
     }
 
     public async Task WriteAsync()
@@ -73,13 +77,8 @@ internal sealed class BanStorage(ITrackerStore store, INodeContext node, BanView
         new(key.Key, key.Topic, value.Stamp, value.Until, value.Reason, value.KeepUntil, value.UnstampedUntil);
 
     private static ImmutableArray<KeyValuePair<BanKey, BanValue>> RegistersOf(IEnumerable<StoredBan> rows) =>
-        [
-            .. rows.Select(StoredRows.Validated)
-                .Select(row =>
-                    KeyValuePair.Create(
-                        new BanKey(row.Key, row.Topic),
-                        new BanValue(row.Stamp, row.Until, row.Reason, row.KeepUntil, row.UnstampedUntil)
-                    )
-                ),
-        ];
+        [.. rows.Select(StoredRows.Validated).Select(RegisterOf)];
+
+    private static KeyValuePair<BanKey, BanValue> RegisterOf(StoredBan row) =>
+        new(new BanKey(row.Key, row.Topic), new BanValue(row.Stamp, row.Until, row.Reason, row.KeepUntil, row.UnstampedUntil));
 }

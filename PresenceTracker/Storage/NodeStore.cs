@@ -4,215 +4,190 @@ using PresenceTracker.Reading;
 namespace PresenceTracker.Storage;
 
 /// <summary>
-/// Keeps a node and its store in sync. One background loop makes all writes, in rounds, and retries after a failure. No actor waits for it.
+/// Copies a node's bans and last-seen times to its database (the store), and loads them at startup, so that they survive a restart of all
+/// nodes. The database can be slow or down, so one background loop makes all writes, and no actor waits for it.
 /// </summary>
+/// <remarks>
+/// <para>The loop runs a round every second, and at once when a caller waits for its change to be stored (a flush). A round has three
+/// steps: open the store and read its bans, write the queued changes, and delete expired rows. The first and the last are only due after
+/// a start, after a failure and every ten minutes.</para>
+/// <para>The store is unavailable until a round has opened it, and again after a round has failed. Changes then stay queued, and the next
+/// round retries. The loop ends with one last round when the node stops, or at once if the store's data is invalid at startup.</para>
+/// </remarks>
 internal sealed class NodeStore(ITrackerStore store, INodeContext node, BanView bans, LastSeenTimes times, StoreHealth health)
 {
     private static readonly TimeSpan RoundInterval = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan MaintenanceInterval = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan ReopenInterval = TimeSpan.FromMinutes(10);
 
-    // How long startup, or a call such as a ban, waits for the store.
+    // How long startup, or a flush, waits for the store.
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(3);
 
-    private readonly Channel<bool> _wakeUps = Channel.CreateBounded<bool>(1);
-    private readonly TaskCompletionSource<Exception?> _firstAttempt = NewOutcome();
-    private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly LastSeenStorage _lastSeen = new(store, node, times);
+    private readonly FlushRequests _banFlushes = new();
+    private readonly FlushRequests _lastSeenFlushes = new();
 
-    // Callers wait for the outcome of the next round, which is the first that is sure to include their change. Null if none waits.
-    private TaskCompletionSource<Exception?>? _nextBanWrite;
-    private TaskCompletionSource<Exception?>? _nextLastSeenWrite;
-    private Task? _loadingTimes;
-    private long _maintainedAt;
+    // Holds at most one request, so that many requests during a round cause only one more round.
+    private readonly Channel<bool> _roundRequests = Channel.CreateBounded<bool>(1);
+    private readonly TaskCompletionSource _loopEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private long _openedAt;
     private bool _mayHaveExpiredRows;
-    private volatile bool _hasReadBans;
-    private volatile bool _isOpen;
+    private volatile bool _isAvailable;
     private volatile bool _isStopping;
 
     public BanStorage Bans { get; } = new(store, node, bans);
 
-    public LastSeenStorage LastSeen { get; } = new(store, node, times);
-
     public StoreLookups Lookups { get; } = new(store, node.SystemClock, health);
 
-    public bool IsAvailable => _isOpen;
+    public StoreStartup Startup { get; } = new(node);
 
+    /// <inheritdoc cref="StoreStartup.FirstAttempt"/>
+    public Task<Exception?> FirstAttempt => Startup.FirstAttempt;
+
+    public bool IsAvailable => _isAvailable;
+
+    /// <summary>The number of rows that are queued for writing.</summary>
     public int PendingCount => Bans.PendingCount + times.Backlog.Count;
 
-    /// <summary>Completes with null if the store was read at startup; otherwise with the failure.</summary>
-    public Task<Exception?> FirstAttempt => _firstAttempt.Task;
+    /// <returns>Null once the store has every ban and unban that was queued before the call; otherwise the failure.</returns>
+    public Task<Exception?> FlushBansAsync(CancellationToken cancellationToken) => FlushAsync(_banFlushes, cancellationToken);
 
-    /// <summary>Waits until the store has been read or has failed, and throws if it is invalid.</summary>
-    public async Task WaitForFirstAttemptAsync(CancellationToken cancellationToken)
-    {
-        if (await _firstAttempt.Task.WaitAsync(cancellationToken).ConfigureAwait(false) is InvalidStoreException invalid)
-            throw invalid;
-    }
+    /// <returns>Null once the store has every last-seen row that was queued before the call; otherwise the failure.</returns>
+    public Task<Exception?> FlushLastSeenAsync(CancellationToken cancellationToken) => FlushAsync(_lastSeenFlushes, cancellationToken);
 
-    /// <summary>Waits until the recent last-seen times are in memory, unless the store is unavailable.</summary>
-    public async Task WaitForTimesAsync() =>
-        await (
-            await _firstAttempt.Task.ConfigureAwait(false) is InvalidStoreException ? node.Stopped : _loadingTimes ?? Task.CompletedTask
-        ).ConfigureAwait(false);
-
-    /// <returns>Null once the store has every decision that was published before the call; otherwise the failure.</returns>
-    public Task<Exception?> FlushBansAsync(CancellationToken cancellationToken) =>
-        FlushAsync(NextOutcome(ref _nextBanWrite), cancellationToken);
-
-    /// <returns>Null once the store has every last-seen row that was pending at the call; otherwise the failure.</returns>
-    public Task<Exception?> FlushLastSeenAsync(CancellationToken cancellationToken) =>
-        FlushAsync(NextOutcome(ref _nextLastSeenWrite), cancellationToken);
-
-    /// <summary>Writes what is pending and a last heartbeat, which dates the users who are still online. Then closes the store.</summary>
+    /// <summary>Runs the last round, which also records until when this node's users were online, and closes the store.</summary>
     public async Task StopAsync()
     {
         _isStopping = true;
-        WakeUp();
-        await _closed.Task.WaitAsync(StopTimeout, node.SystemClock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!_closed.Task.IsCompleted || health.IsFailing)
+        RequestRound();
+        await _loopEnded.Task.WaitAsync(StopTimeout, node.SystemClock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!_loopEnded.Task.IsCompleted || health.IsFailing)
             health.StoppedUnsaved(PendingCount);
     }
 
+    /// <summary>Runs the loop. Call it once.</summary>
     public async Task RunAsync(IStoreOwner owner)
     {
+        var clock = node.SystemClock;
         try
         {
             await Task.WhenAny(owner.ActorsStarted, node.Stopped).ConfigureAwait(false);
-            await using var rounds = node.SystemClock.CreateTimer(_ => WakeUp(), null, RoundInterval, RoundInterval).ConfigureAwait(false);
-            await using var startup = node
-                .SystemClock.CreateTimer(_ => OnStartupTimeout(), null, WaitTimeout, Timeout.InfiniteTimeSpan)
-                .ConfigureAwait(false);
+            await using var roundTimer = clock.CreateTimer(_ => RequestRound(), null, RoundInterval, RoundInterval).ConfigureAwait(false);
+            var startupTimer = clock.CreateTimer(_ => OnStartupTimeout(), null, WaitTimeout, Timeout.InfiniteTimeSpan);
+            await using var startupTimerLifetime = startupTimer.ConfigureAwait(false);
             while (!node.Stopped.IsCompleted)
             {
-                var isLast = _isStopping;
-                if (!await RunRoundAsync(owner).ConfigureAwait(false) || isLast)
+                var isLastRound = _isStopping;
+                var canContinue = await RunRoundAsync(owner).ConfigureAwait(false);
+                if (isLastRound || !canContinue)
                     break;
 
-                await _wakeUps.Reader.ReadAsync().ConfigureAwait(false);
+                await _roundRequests.Reader.ReadAsync().ConfigureAwait(false);
             }
 
-            _isOpen = false;
-            await StoreCall.RunAsync(node.SystemClock, _ => store.CloseAsync()).ConfigureAwait(false);
+            _isAvailable = false;
+            await StoreCall.RunAsync(clock, _ => store.CloseAsync()).ConfigureAwait(false);
         }
         finally
         {
             var stopped = new TrackerStoppedException("the store is closed");
-            _firstAttempt.TrySetResult(stopped);
-            _nextBanWrite?.TrySetResult(stopped);
-            _nextLastSeenWrite?.TrySetResult(stopped);
-            _closed.TrySetResult();
+            Startup.EndFirstAttempt(stopped);
+            _banFlushes.Close(stopped);
+            _lastSeenFlushes.Close(stopped);
+            _loopEnded.TrySetResult();
         }
     }
 
-    /// <returns>False if the node is stopping because the store is invalid.</returns>
+    /// <returns>False if the store's data is invalid, and the node therefore aborts its startup.</returns>
     private async Task<bool> RunRoundAsync(IStoreOwner owner)
     {
-        var lastSeenWrite = Interlocked.Exchange(ref _nextLastSeenWrite, null);
-        TaskCompletionSource<Exception?>? banWrite = null;
+        // A flush is taken before the write that answers it, so that this write is sure to include the caller's change.
+        var lastSeenFlush = _lastSeenFlushes.Take();
+        TaskCompletionSource<Exception?>? banFlush = null;
         try
         {
-            await ReadAsync(owner).ConfigureAwait(false);
+            await OpenAndReadBansIfDueAsync(owner.ClusterName).ConfigureAwait(false);
 
-            // Bans are written first, and between the batches of a long backlog, because their callers are waiting.
-            do
+            // Last-seen rows are written in batches. Bans are written before each batch, because their callers are waiting.
+            var hasWrittenAll = false;
+            while (!hasWrittenAll)
             {
-                banWrite = Interlocked.Exchange(ref _nextBanWrite, null);
+                banFlush = _banFlushes.Take();
                 await Bans.WriteAsync().ConfigureAwait(false);
-                banWrite?.SetResult(null);
-                _loadingTimes ??= owner.LoadAsync(await LastSeen.ReadRecentAsync().ConfigureAwait(false));
-                _firstAttempt.TrySetResult(null);
-            } while (
-                !await LastSeen.WriteAsync(isUrgent: lastSeenWrite is not null || _isStopping || health.IsFailing).ConfigureAwait(false)
-            );
+                banFlush?.SetResult(null);
 
-            lastSeenWrite?.SetResult(null);
+                await Startup.LoadTimesOnceAsync(_lastSeen, owner).ConfigureAwait(false);
+                var isUrgent = lastSeenFlush is not null || _isStopping || health.IsFailing;
+                hasWrittenAll = await _lastSeen.WriteAsync(isUrgent).ConfigureAwait(false);
+            }
+
+            lastSeenFlush?.SetResult(null);
             if (_mayHaveExpiredRows && !_isStopping)
-                _mayHaveExpiredRows = await StoreCall
-                    .RunAsync(node.SystemClock, token => store.DeleteExpiredAsync(times.RetainedSince, token))
-                    .ConfigureAwait(false);
+                _mayHaveExpiredRows = await DeleteExpiredBatchAsync().ConfigureAwait(false);
             health.SyncSucceeded();
             return true;
         }
         catch (Exception error)
         {
-            _isOpen = false;
+            _isAvailable = false;
             var isFatal = error is InvalidStoreException && owner.TryAbortStartup(error.Message);
             if (!isFatal)
                 ReportFailure(error);
-            _firstAttempt.TrySetResult(error);
-            (banWrite ?? Interlocked.Exchange(ref _nextBanWrite, null))?.TrySetResult(error);
-            lastSeenWrite?.TrySetResult(error);
+            Startup.EndFirstAttempt(error);
+            (banFlush ?? _banFlushes.Take())?.TrySetResult(error);
+            lastSeenFlush?.TrySetResult(error);
             return !isFatal;
         }
     }
 
     // Bans are read again periodically, because a partitioned node may have stored one and then stopped for good.
-    private async Task ReadAsync(IStoreOwner owner)
+    private async Task OpenAndReadBansIfDueAsync(string clusterName)
     {
-        if (_isOpen && node.Clock.GetElapsedTime(_maintainedAt) < MaintenanceInterval)
+        if (_isAvailable && node.Clock.GetElapsedTime(_openedAt) < ReopenInterval)
             return;
 
-        await StoreCall.RunAsync(node.SystemClock, token => store.OpenAsync(owner.ClusterName, token)).ConfigureAwait(false);
+        await StoreCall.RunAsync(node.SystemClock, token => store.OpenAsync(clusterName, token)).ConfigureAwait(false);
         await Bans.LoadAsync().ConfigureAwait(false);
-        _hasReadBans = true;
-        (_isOpen, _mayHaveExpiredRows, _maintainedAt) = (true, true, node.Clock.GetTimestamp());
+        (_isAvailable, _mayHaveExpiredRows, _openedAt) = (true, true, node.Clock.GetTimestamp());
     }
 
+    /// <returns>Whether more expired rows may remain.</returns>
+    private Task<bool> DeleteExpiredBatchAsync() =>
+        StoreCall.RunAsync(node.SystemClock, token => store.DeleteExpiredAsync(times.RetainedSince, token));
+
+    // Startup does not wait longer for a slow store. That is a failure only if the bans have not been read yet.
     private void OnStartupTimeout()
     {
-        if (_firstAttempt.Task.IsCompleted)
+        if (FirstAttempt.IsCompleted)
             return;
 
         // The failure is reported first, because callers that wait for the first attempt then check the store's health.
-        var error = _hasReadBans ? null : NoAnswer();
+        var error = Bans.HasLoaded ? null : StoreCall.TimedOut(WaitTimeout);
         if (error is not null)
             ReportFailure(error);
-        _firstAttempt.TrySetResult(error);
+        Startup.EndFirstAttempt(error);
     }
 
     private void ReportFailure(Exception error)
     {
         health.SyncFailed(error);
-        if (!_hasReadBans)
+        if (!Bans.HasLoaded)
             Bans.ReportUnavailable();
     }
 
-    private async Task<Exception?> FlushAsync(Task<Exception?> outcome, CancellationToken cancellationToken)
+    private async Task<Exception?> FlushAsync(FlushRequests flushes, CancellationToken cancellationToken)
     {
-        WakeUp();
+        var outcome = flushes.Add();
+        RequestRound();
         try
         {
             return await outcome.WaitAsync(WaitTimeout, node.SystemClock, cancellationToken).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
-            return NoAnswer();
+            return StoreCall.TimedOut(WaitTimeout);
         }
     }
 
-    private void WakeUp() => _wakeUps.Writer.TryWrite(true);
-
-    private static Task<Exception?> NextOutcome(ref TaskCompletionSource<Exception?>? next)
-    {
-        var created = NewOutcome();
-        return (Interlocked.CompareExchange(ref next, created, null) ?? created).Task;
-    }
-
-    private static TimeoutException NoAnswer() => new($"The store did not answer within {WaitTimeout.TotalSeconds} s.");
-
-    private static TaskCompletionSource<Exception?> NewOutcome() => new(TaskCreationOptions.RunContinuationsAsynchronously);
-}
-
-/// <summary>What the store's loop needs from the layers above it.</summary>
-internal interface IStoreOwner
-{
-    string ClusterName { get; }
-
-    Task ActorsStarted { get; }
-
-    /// <summary>Adds the most recent stored rows to the last-seen table.</summary>
-    Task LoadAsync(List<StoredLastSeen> rows);
-
-    /// <summary>Stops the node with an error, unless it has become ready.</summary>
-    bool TryAbortStartup(string reason);
+    private void RequestRound() => _roundRequests.Writer.TryWrite(true);
 }

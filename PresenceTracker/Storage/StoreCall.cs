@@ -22,7 +22,9 @@ internal static class StoreCall
         }
         catch (OperationCanceledException) when (token.IsCancellationRequested)
         {
-            throw new TimeoutException($"The store did not answer within {limit.TotalSeconds} s.");
+            throw TimedOut(limit);
         }
     }
+
+    public static TimeoutException TimedOut(TimeSpan limit) => new($"The store did not answer within {limit.TotalSeconds} s.");
 }
