@@ -70,7 +70,7 @@ internal static partial class PostgreSqlConnectionString
     {
         var parameters = new PostgreSqlParameters(isLibpq: true);
         foreach (var (name, value) in keywords.Groups["name"].Captures.Zip(keywords.Groups["value"].Captures))
-            parameters.Set(name.Value, Escaped().Replace(value.Value, "$1"), parameters.HasPassword);
+            parameters.Set(name.Value, PostgreSqlParameters.Unescape(value.Value), parameters.HasPassword);
         return parameters.ToSettings();
     }
 
@@ -112,7 +112,4 @@ internal static partial class PostgreSqlConnectionString
 
     [GeneratedRegex(@"^([a-z_]+|Host|Server)\s*=")]
     private static partial Regex FirstKeyword();
-
-    [GeneratedRegex(@"\\(.)")]
-    private static partial Regex Escaped();
 }

@@ -46,6 +46,8 @@ internal sealed partial class PostgreSqlParameters(bool isLibpq)
 
     public bool HasPassword => _settings.Password is not null || _settings.SslPassword is not null;
 
+    public static string Unescape(string text) => Escaped().Replace(text, "$1");
+
     /// <param name="followsPassword">Whether an unknown name could be the rest of a password that lacks quotes.</param>
     public void Set(string name, string value, bool followsPassword = false)
     {
@@ -185,7 +187,7 @@ internal sealed partial class PostgreSqlParameters(bool isLibpq)
         if (SearchPathOption().Matches(_settings.Options ?? "") is not [.., var last])
             return;
 
-        _settings.SearchPath ??= Escaped().Replace(last.Groups["path"].Value, "$1");
+        _settings.SearchPath ??= Unescape(last.Groups["path"].Value);
         SetKeyword("options", SearchPathOption().Replace(_settings.Options!, "").Trim());
     }
 

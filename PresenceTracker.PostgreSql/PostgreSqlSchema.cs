@@ -11,6 +11,8 @@ internal static class PostgreSqlSchema
     // "presence" in ASCII.
     private const long AdvisoryLock = 0x70726573656E6365;
 
+    private const string ExistingTables = "SELECT tablename FROM pg_tables WHERE schemaname = current_schema() AND tablename = ANY($1)";
+
     // Fails if a column is missing.
     private const string AnyRow = """
         SELECT 1 WHERE EXISTS (SELECT key, topic, topic_hash, stamp, until, reason, keep_until, unstamped_until FROM presence_bans)
@@ -41,21 +43,14 @@ internal static class PostgreSqlSchema
     {
         // Nodes that start together take turns.
         await transaction.ExecuteAsync("SELECT pg_advisory_xact_lock($1)", AdvisoryLock).ConfigureAwait(false);
-        var tables = await transaction
-            .QueryAsync(
-                "SELECT tablename FROM pg_tables WHERE schemaname = current_schema() AND tablename = ANY($1)",
-                row => row.GetString(0),
-                [Names]
-            )
-            .ConfigureAwait(false);
+        var tables = await transaction.QueryAsync(ExistingTables, row => row.GetString(0), [Names]).ConfigureAwait(false);
         if (tables.Count == 0)
             await CreateAsync(transaction).ConfigureAwait(false);
         else if (await HasIdentityAsync(transaction, tables, clusterName).ConfigureAwait(false))
             return false;
 
-        await transaction
-            .ExecuteAsync("INSERT INTO presence_schema VALUES ($1, $2)", Version, Encoding.UTF8.GetBytes(clusterName))
-            .ConfigureAwait(false);
+        var cluster = Encoding.UTF8.GetBytes(clusterName);
+        await transaction.ExecuteAsync("INSERT INTO presence_schema VALUES ($1, $2)", Version, cluster).ConfigureAwait(false);
         return true;
     }
 
@@ -98,11 +93,7 @@ internal static class PostgreSqlSchema
         try
         {
             var identities = tables.Contains("presence_schema")
-                ? await transaction
-                    .QueryAsync("SELECT version, cluster FROM presence_schema", row =>
-                        (row.GetInt64(0), Encoding.UTF8.GetString(row.GetFieldValue<byte[]>(1)))
-                    )
-                    .ConfigureAwait(false)
+                ? await transaction.QueryAsync("SELECT version, cluster FROM presence_schema", ReadIdentity).ConfigureAwait(false)
                 : [];
             foreach (var identity in identities)
                 StoreIdentity.Validate(store, identity, (Version, clusterName));
@@ -118,6 +109,9 @@ internal static class PostgreSqlSchema
         {
             throw Damaged(error);
         }
+
+        static (long, string) ReadIdentity(NpgsqlDataReader row) =>
+            (row.GetInt64(0), Encoding.UTF8.GetString(row.GetFieldValue<byte[]>(1)));
 
         InvalidStoreException Damaged(Exception? cause = null) =>
             new(

@@ -57,20 +57,16 @@ internal static class SqliteSchema
 
         // Closing a writable connection would copy an existing write-ahead log into the file. A read-only one would leave a new log behind.
         var mode = File.Exists(file.FullName + "-wal") ? SqliteOpenMode.ReadOnly : SqliteOpenMode.ReadWrite;
-        using var connection = new SqliteConnection(
-            new SqliteConnectionStringBuilder
-            {
-                DataSource = file.FullName,
-                Mode = mode,
-                Pooling = false,
-            }.ConnectionString
-        );
+        var settings = new SqliteConnectionStringBuilder
+        {
+            DataSource = file.FullName,
+            Mode = mode,
+            Pooling = false,
+        };
+        using var connection = new SqliteConnection(settings.ConnectionString);
         connection.Open();
-        if (
-            HasValidSchema(connection, clusterName)
-            && file.Length <= FullCheckBytesMax
-            && connection.Query("PRAGMA quick_check(1)", row => row.GetString(0)) is not ["ok"]
-        )
+        var needsFullCheck = HasValidSchema(connection, clusterName) && file.Length <= FullCheckBytesMax;
+        if (needsFullCheck && connection.Query("PRAGMA quick_check(1)", row => row.GetString(0)) is not ["ok"])
             throw Damaged(file.FullName);
     }
 
@@ -83,13 +79,12 @@ internal static class SqliteSchema
             return false;
         if (!tables.Contains("presence_schema"))
             throw new InvalidStoreException($"The file {path} is the database of another application. Give the store a file of its own.");
-        if (
-            connection.Query("SELECT version, cluster FROM presence_schema", row => (row.GetInt64(0), row.GetText(1)))
-            is not [var (version, cluster)]
-        )
+
+        var identities = connection.Query("SELECT version, cluster FROM presence_schema", row => (row.GetInt64(0), row.GetText(1)));
+        if (identities is not [var identity])
             throw Damaged(path);
 
-        StoreIdentity.Validate(path, (version, cluster), (Version, clusterName));
+        StoreIdentity.Validate(path, identity, (Version, clusterName));
         return tables.Intersect(["presence_bans", "presence_nodes", "presence_last_seen"]).Count() == 3 ? true : throw Damaged(path);
     }
 }

@@ -48,10 +48,7 @@ public sealed class SqliteTrackerStore : ITrackerStore
         );
 
     Task<IReadOnlyList<StoredBan>> ITrackerStore.ReadBansAsync(long since, CancellationToken cancellationToken) =>
-        ReadAsync(
-            connection => connection.Query($"SELECT {BanColumns} FROM presence_bans WHERE max(stamp, keep_until) >= $1", ReadBan, since),
-            cancellationToken
-        );
+        QueryAsync($"SELECT {BanColumns} FROM presence_bans WHERE max(stamp, keep_until) >= $1", ReadBan, since, cancellationToken);
 
     Task<IReadOnlyList<StoredBan>> ITrackerStore.MergeBansAsync(IReadOnlyList<StoredBan> bans, CancellationToken cancellationToken) =>
         WriteAsync<IReadOnlyList<StoredBan>>(connection => [.. bans.Select(ban => Merge(connection, ban))], cancellationToken);
@@ -64,7 +61,7 @@ public sealed class SqliteTrackerStore : ITrackerStore
             WHERE key IN (SELECT unhex(value) FROM json_each(CAST($1 AS TEXT)))
             """;
         var list = $"[{string.Join(',', keys.Select(key => $"\"{Convert.ToHexString(Encoding.UTF8.GetBytes(key))}\""))}]";
-        return ReadAsync(connection => connection.Query(Sql, ReadLastSeen, list), cancellationToken);
+        return QueryAsync(Sql, ReadLastSeen, list, cancellationToken);
     }
 
     Task<IReadOnlyList<StoredLastSeen>> ITrackerStore.ReadRecentLastSeenAsync(int count, CancellationToken cancellationToken)
@@ -76,7 +73,7 @@ public sealed class SqliteTrackerStore : ITrackerStore
             SELECT * FROM (
                 SELECT {LastSeenColumns} FROM presence_nodes CROSS JOIN presence_last_seen USING (node) ORDER BY heartbeat DESC LIMIT $1)
             """;
-        return ReadAsync(connection => connection.Query(Sql, ReadLastSeen, count), cancellationToken);
+        return QueryAsync(Sql, ReadLastSeen, count, cancellationToken);
     }
 
     Task ITrackerStore.MergeLastSeenAsync(
@@ -84,19 +81,17 @@ public sealed class SqliteTrackerStore : ITrackerStore
         long heartbeat,
         IReadOnlyList<StoredLastSeen> rows,
         CancellationToken cancellationToken
-    ) =>
-        WriteAsync(
-            connection =>
-            {
-                Merge(connection, node, rows);
-                return connection.Execute(
-                    "INSERT INTO presence_nodes VALUES ($1, $2) ON CONFLICT DO UPDATE SET heartbeat = max(heartbeat, $2)",
-                    node,
-                    heartbeat
-                );
-            },
-            cancellationToken
-        );
+    )
+    {
+        const string Sql = "INSERT INTO presence_nodes VALUES ($1, $2) ON CONFLICT DO UPDATE SET heartbeat = max(heartbeat, $2)";
+        return WriteAsync(Write, cancellationToken);
+
+        int Write(SqliteConnection connection)
+        {
+            Merge(connection, node, rows);
+            return connection.Execute(Sql, node, heartbeat);
+        }
+    }
 
     Task<bool> ITrackerStore.DeleteExpiredAsync(long before, CancellationToken cancellationToken)
     {
@@ -163,13 +158,18 @@ public sealed class SqliteTrackerStore : ITrackerStore
     private static StoredLastSeen ReadLastSeen(SqliteDataReader row) =>
         new(row.GetText(0), row.GetInt64(1), row.GetInt64(2), row.GetBoolean(3));
 
-    private Task<IReadOnlyList<T>> ReadAsync<T>(Func<SqliteConnection, List<T>> read, CancellationToken cancellationToken) =>
+    private Task<IReadOnlyList<T>> QueryAsync<T>(
+        string sql,
+        Func<SqliteDataReader, T> read,
+        object value,
+        CancellationToken cancellationToken
+    ) =>
         RunAsync<IReadOnlyList<T>>(
             () =>
             {
                 using var connection = new SqliteConnection(_connectionString);
                 connection.Open();
-                return read(connection);
+                return connection.Query(sql, read, value);
             },
             cancellationToken
         );
@@ -239,10 +239,9 @@ public sealed class SqliteTrackerStore : ITrackerStore
         const long FreeBytesMin = 64 * 1024;
         try
         {
-            return error.SqliteErrorCode is SQLITE_FULL
-                || (
-                    error.SqliteErrorCode is SQLITE_IOERR && new DriveInfo(Path.GetDirectoryName(_path)!).AvailableFreeSpace < FreeBytesMin
-                );
+            var code = error.SqliteErrorCode;
+            return code is SQLITE_FULL
+                || (code is SQLITE_IOERR && new DriveInfo(Path.GetDirectoryName(_path)!).AvailableFreeSpace < FreeBytesMin);
         }
         catch (Exception unknown) when (unknown is IOException or ArgumentException or UnauthorizedAccessException)
         {
