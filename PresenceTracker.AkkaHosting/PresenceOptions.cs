@@ -32,16 +32,10 @@ public sealed class PresenceOptions
     /// <summary>How long a presence stays listed after its connection is lost. At most 24 hours. Default: 3 seconds.</summary>
     public TimeSpan? LeaveGrace { get; set; }
 
-    /// <summary>
-    /// The options for reading and writing all typed metas and message payloads, such as those of a source-generated context. They are
-    /// copied at startup. Default: the web defaults, which use camelCase.
-    /// </summary>
+    /// <inheritdoc cref="PresenceTrackerOptions.JsonSerializerOptions"/>
     public JsonSerializerOptions? JsonSerializerOptions { get; set; }
 
-    /// <summary>
-    /// Where bans and last-seen times are kept across restarts, such as a <c>SqliteTrackerStore</c> or a <c>PostgreSqlTrackerStore</c>.
-    /// Default: null, which keeps them only in memory.
-    /// </summary>
+    /// <inheritdoc cref="PresenceTrackerOptions.Store"/>
     public ITrackerStore? Store { get; set; }
 
     /// <summary>Whether the tracker or Akka.Cluster decides which nodes are in the cluster. Must be the same on all nodes.</summary>

@@ -17,12 +17,10 @@ internal sealed class NewsPublisher : ReceiveActor
 
     private readonly IActorRef _mediator = DistributedPubSub.Get(Context.System).Mediator;
     private readonly Tracker _tracker;
-    private readonly NodeDirectory _nodes;
 
-    public NewsPublisher(Tracker tracker, NodeDirectory nodes)
+    public NewsPublisher(Tracker tracker)
     {
         _tracker = tracker;
-        _nodes = nodes;
         var log = Context.GetLogger().AsLogger();
         Receive<Status.Failure>(failure =>
         {
@@ -75,8 +73,8 @@ internal sealed class NewsPublisher : ReceiveActor
     // One node publishes all topics. Spreading them would cause duplicates whenever a node joins, which subscribers cannot detect.
     private bool IsPublisher()
     {
-        var self = _nodes.Self;
-        var others = _nodes.Nodes.Where(node => node.State != MemberState.Down).Select(node => node.Record.Node);
+        var self = _tracker.Self;
+        var others = _tracker.Directory.Nodes.Where(node => node.State != MemberState.Down).Select(node => node.Record.Node);
         return ActingNode.Choose(others.Append(self)) == self;
     }
 }

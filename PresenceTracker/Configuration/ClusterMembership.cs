@@ -32,23 +32,15 @@ internal static class ClusterMembership
         var isInCluster = hasProvider && settings.MembershipKind != "own" && !hasOwnDiscovery;
         if (!hasProvider && settings.MembershipKind == "akka-cluster")
         {
-            faults.Add(
-                new ConfigurationFault("presence.membership.kind", settings.MembershipKind, $"auto or own, unless {Provider} is cluster")
-            );
+            faults.Add("presence.membership.kind", settings.MembershipKind, $"auto or own, unless {Provider} is cluster");
         }
 
+        var allowed = isInCluster
+            ? $"no value, because {Provider} is cluster: Akka.Cluster provides the peers, unless presence.membership.kind is own"
+            : $"no value, unless {Provider} is cluster and presence.membership.kind is not own";
         foreach (var (key, value) in isInCluster ? settings.DiscoverySettings() : settings.AkkaClusterSettings())
         {
-            faults.Add(
-                new ConfigurationFault(
-                    key,
-                    value,
-                    isInCluster
-                        ? $"no value, because {Provider} is cluster: Akka.Cluster provides the peers, unless "
-                            + $"presence.membership.kind is own"
-                        : $"no value, unless {Provider} is cluster and presence.membership.kind is not own"
-                )
-            );
+            faults.Add(key, value, allowed);
         }
 
         if (isInCluster)
@@ -56,7 +48,7 @@ internal static class ClusterMembership
             CheckSeedNodes(config, settings, system, faults);
             if (settings.ClusterRole is { Length: > 0 } role && !config.GetStringList(Roles, []).Contains(role))
             {
-                faults.Add(new ConfigurationFault("presence.cluster.role", role, $"no value, or one of {Roles} of this node"));
+                faults.Add("presence.cluster.role", role, $"no value, or one of {Roles} of this node");
             }
         }
 
@@ -69,12 +61,8 @@ internal static class ClusterMembership
         var hasTls = settings.TlsCertificate is not null || settings.IsAkkaTlsEnabled;
         var allowed =
             $"{(hasTls ? "akka.ssl.tcp" : "akka.tcp")}://{system ?? "SYSTEM"}@HOST:PORT{(hasTls ? ", because the nodes speak TLS" : "")}";
-        faults.AddRange(
-            config
-                .GetStringList(SeedNodes, [])
-                .Where(seed => !CanAnswer(seed))
-                .Select(seed => new ConfigurationFault(SeedNodes, seed, allowed))
-        );
+        foreach (var seed in config.GetStringList(SeedNodes, []).Where(seed => !CanAnswer(seed)))
+            faults.Add(SeedNodes, seed, allowed);
 
         bool CanAnswer(string seed) =>
             ActorPath.TryParseAddress(seed, out var address)

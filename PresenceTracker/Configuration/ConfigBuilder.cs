@@ -14,7 +14,7 @@ internal sealed class ConfigBuilder
         var config = new ConfigBuilder();
         foreach (var (key, _, text, items) in values)
         {
-            config.Set($"presence.{key}", text is null ? ListOf(items) : Literal(text));
+            config.Set($"presence.{key}", text is null ? ListOf(items.Select(Literal)) : Literal(text));
         }
 
         return config.Build();
@@ -46,12 +46,12 @@ internal sealed class ConfigBuilder
 
     public Config Build() => new(new HoconRoot(_root));
 
-    private static HoconValue ListOf(IEnumerable<string> items)
+    public static HoconValue ListOf(IEnumerable<HoconValue> items)
     {
         var array = new HoconArray();
-        array.AddRange(items.Select(Literal));
+        array.AddRange(items);
         return ValueOf(array);
     }
 
-    private static HoconValue Literal(string? text) => ValueOf(new HoconLiteral { Value = text ?? "null" });
+    public static HoconValue Literal(string? text) => ValueOf(new HoconLiteral { Value = text ?? "null" });
 }

@@ -12,53 +12,39 @@ internal static class Contradictions
 
     /// <summary>Checks an actor system that we create, in which no application code can join a cluster.</summary>
     /// <param name="userConfig">The user's configuration, without defaults.</param>
-    public static IEnumerable<ConfigurationFault> In(RemotingAddress address, Config userConfig, PresenceSettings settings)
+    public static void Check(RemotingAddress address, Config userConfig, PresenceSettings settings, List<ConfigurationFault> faults)
     {
-        var host = userConfig.GetString(PresenceConfig.PublicHost, address.PublicHost ?? address.BindHost);
-        foreach (var fault in OfAddress(host, settings))
-            yield return fault;
-
-        if (
-            settings.IsInAkkaCluster
-            && userConfig.GetStringList(ClusterMembership.SeedNodes, []).Count == 0
-            && userConfig.GetStringList(Extensions, []).Count == 0
-        )
+        CheckAdvertisedHost(userConfig.GetString(PresenceConfig.PublicHost, address.PublicHost ?? address.BindHost), settings, faults);
+        if (settings.IsInAkkaCluster && IsEmpty(ClusterMembership.SeedNodes) && IsEmpty(Extensions))
         {
-            yield return new ConfigurationFault(
-                ClusterMembership.SeedNodes,
-                "empty",
-                "at least one seed node (this node, if it is the first), because akka.actor.provider is cluster"
-            );
+            const string allowed = "at least one seed node (this node, if it is the first), because akka.actor.provider is cluster";
+            faults.Add(ClusterMembership.SeedNodes, "empty", allowed);
         }
 
         if (settings is { TlsCertificate: not null, IsAkkaTlsEnabled: false } && userConfig.HasPath(PresenceConfig.EnableTls))
         {
-            yield return new ConfigurationFault(
-                PresenceConfig.EnableTls,
-                userConfig.GetString(PresenceConfig.EnableTls),
-                "on or no value, because presence.tls has a certificate"
-            );
+            const string allowed = "on or no value, because presence.tls has a certificate";
+            faults.Add(PresenceConfig.EnableTls, userConfig.GetString(PresenceConfig.EnableTls), allowed);
         }
+
+        bool IsEmpty(string list) => userConfig.GetStringList(list, []).Count == 0;
     }
 
     /// <summary>
     /// Reports a file that would override a port or host set elsewhere, which would make the node listen at an unexpected address.
     /// </summary>
-    public static IEnumerable<ConfigurationFault> OfFile(Hocon.HoconDocument file, RemotingAddress address)
+    public static void CheckFile(Hocon.HoconDocument file, RemotingAddress address, List<ConfigurationFault> faults)
     {
         var defaults = new PresenceTrackerOptions();
-        foreach (
-            var (key, given, byDefault, name) in new[]
-            {
-                (PresenceConfig.BindPort, $"{address.BindPort}", $"{defaults.NodePort}", nameof(defaults.NodePort)),
-                (PresenceConfig.BindHost, address.BindHost, defaults.NodeHost, nameof(defaults.NodeHost)),
-            }
-        )
+        Compare(PresenceConfig.BindPort, $"{address.BindPort}", $"{defaults.NodePort}", nameof(defaults.NodePort));
+        Compare(PresenceConfig.BindHost, address.BindHost, defaults.NodeHost, nameof(defaults.NodeHost));
+
+        void Compare(string key, string given, string byDefault, string name)
         {
             // The container image sets 0.0.0.0, and a file may narrow that to one address.
             if (given != byDefault && given != $"{IPAddress.Any}" && file.Config.GetString(key, given) is var written && written != given)
             {
-                yield return new ConfigurationFault(key, written, $"no value, because {name} is {given}") { Source = file.SourceOf(key) };
+                faults.Add(key, written, $"no value, because {name} is {given}", file.SourceOf(key));
             }
         }
     }
@@ -67,15 +53,11 @@ internal static class Contradictions
     /// The host that this node advertises. It identifies the node to its peers, and on another machine a loopback address refers to a
     /// different node.
     /// </param>
-    public static IEnumerable<ConfigurationFault> OfAddress(string host, PresenceSettings settings)
+    public static void CheckAdvertisedHost(string host, PresenceSettings settings, List<ConfigurationFault> faults)
     {
         if (IsLoopback(host) && FirstRemoteAddress(settings.Seeds) is { } seed)
         {
-            yield return new ConfigurationFault(
-                PresenceConfig.PublicHost,
-                host,
-                $"an address of this machine that the seed {seed} can reach"
-            );
+            faults.Add(PresenceConfig.PublicHost, host, $"an address of this machine that the seed {seed} can reach");
         }
     }
 

@@ -41,7 +41,7 @@ internal sealed class ListenAddress(Func<string, IPAddress[]> resolve, Func<IPAd
             var expected =
                 $"0.0.0.0 or an address of {publicHost}, which other nodes connect to "
                 + "(if a proxy forwards their connections, set the public port too)";
-            throw new PresenceConfigurationException([new ConfigurationFault(PresenceConfig.BindHost, bindHost, expected)]);
+            throw new PresenceConfigurationException(PresenceConfig.BindHost, bindHost, expected);
         }
 
         if (advertised.Length > 0 && !advertised.Any(IsIpv6))

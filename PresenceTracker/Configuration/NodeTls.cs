@@ -13,18 +13,13 @@ namespace PresenceTracker.Security;
 /// TLS between nodes that trust only their own certificate authority. The operating system's trust store would admit anyone who can buy a
 /// certificate. Both sides of a connection present a certificate and validate the other's. Immutable and thread-safe.
 /// </summary>
-internal sealed class NodeTls
+/// <param name="own">This node's certificate, with its private key.</param>
+/// <param name="intermediates">From this node's certificate file. They validate peers too, because Akka.Remote sends only the leaf.</param>
+internal sealed class NodeTls(X509Certificate2 own, X509Certificate2Collection authorities, X509Certificate2Collection intermediates)
 {
+    private const string CertificateKey = "presence.tls.certificate";
+
     private static readonly TimeSpan ExpiryWarningPeriod = TimeSpan.FromDays(30);
-
-    private readonly X509Certificate2 _certificate;
-    private readonly X509Certificate2Collection _authorities;
-
-    // Akka.Remote sends only the leaf certificate, so a node validates its peers with the intermediates from its own certificate file.
-    private readonly X509Certificate2Collection _intermediates;
-
-    private NodeTls(X509Certificate2 certificate, X509Certificate2Collection authorities, X509Certificate2Collection intermediates) =>
-        (_certificate, _authorities, _intermediates) = (certificate, authorities, intermediates);
 
     /// <summary>Reads the files that the settings name.</summary>
     /// <param name="faults">Receives an error for each unusable file.</param>
@@ -36,30 +31,40 @@ internal sealed class NodeTls
             return null;
         }
 
-        var certificateText = Read("presence.tls.certificate", certificateFile, faults);
+        var certificateText = Read(CertificateKey, certificateFile, faults);
         var keyText = Read("presence.tls.key", keyFile, faults);
         var authorityText = Read("presence.tls.authority", authorityFile, faults);
         var authorities = authorityText is null ? null : AuthoritiesIn(authorityText, authorityFile, faults);
-        if (
-            certificateText is null
-            || keyText is null
-            || authorities is null
-            || CertificatesIn(certificateText, keyText, certificateFile, keyFile, faults) is not var (certificate, intermediates)
-        )
+        if (certificateText is null || keyText is null || authorities is null)
         {
             return null;
         }
 
-        if (ValidationErrorOf(certificate, authorities, intermediates) is { } untrusted)
+        X509Certificate2 certificate;
+        X509Certificate2Collection intermediates = [];
+        try
+        {
+            certificate = CertificateWithKey(certificateText, keyText);
+            intermediates.ImportFromPem(certificateText);
+        }
+        catch (Exception unusable) when (unusable is CryptographicException or ArgumentException)
+        {
+            const string allowed = "a PEM certificate file, with its unencrypted PEM private key in presence.tls.key";
+            faults.Add(CertificateKey, $"{certificateFile} with {keyFile} ({unusable.Message})", allowed);
+            return null;
+        }
+
+        var tls = new NodeTls(certificate, authorities, intermediates);
+        if (tls.ValidationErrorOf(certificate, sent: null) is { } untrusted)
         {
             const string allowed =
                 "a currently valid certificate signed by a certificate authority in presence.tls.authority; intermediate certificates can "
                 + "be in either file";
-            faults.Add(new ConfigurationFault("presence.tls.certificate", $"{certificateFile} ({untrusted})", allowed));
+            faults.Add(CertificateKey, $"{certificateFile} ({untrusted})", allowed);
             return null;
         }
 
-        return new NodeTls(certificate, authorities, intermediates);
+        return tls;
     }
 
     /// <summary>Checks that the certificate file in Akka.Remote's own TLS settings can be loaded.</summary>
@@ -88,13 +93,8 @@ internal sealed class NodeTls
         }
         catch (Exception unusable) when (unusable is IOException or UnauthorizedAccessException or CryptographicException)
         {
-            faults.Add(
-                new ConfigurationFault(
-                    $"{certificate}.path",
-                    $"{file} ({unusable.Message})",
-                    "a PKCS #12 file that can be read with ssl.certificate.password, or a folder"
-                )
-            );
+            const string allowed = "a PKCS #12 file that can be read with ssl.certificate.password, or a folder";
+            faults.Add($"{certificate}.path", $"{file} ({unusable.Message})", allowed);
         }
     }
 
@@ -105,8 +105,8 @@ internal sealed class NodeTls
     /// <param name="stopped">The warnings stop when this task completes.</param>
     public async Task WarnBeforeExpiryAsync(ActorSystem system, Task stopped)
     {
-        using var chain = NewChain(_authorities, _intermediates);
-        chain.Build(_certificate);
+        using var chain = NewChain();
+        chain.Build(own);
         var firstToExpire = chain.ChainElements.Select(link => link.Certificate).MinBy(certificate => certificate.NotAfter)!;
         var (subject, expiry) = (firstToExpire.Subject, firstToExpire.NotAfter);
         var log = Logging.GetLogger(system, typeof(NodeTls)).AsLogger();
@@ -122,12 +122,28 @@ internal sealed class NodeTls
         }
     }
 
-    public DotNettySslSetup ToSetup() => new(_certificate, suppressValidation: false, requireMutualAuthentication: true, IsTrusted);
+    public DotNettySslSetup ToSetup() => new(own, suppressValidation: false, requireMutualAuthentication: true, IsTrusted);
 
     /// <summary>Returns why a peer's certificate is not trusted, or null if it is.</summary>
     /// <param name="sent">The chain that the peer sent with its certificate.</param>
-    public string? ValidationErrorOf(X509Certificate2 certificate, X509Chain? sent) =>
-        ValidationErrorOf(certificate, _authorities, [.. _intermediates, .. sent?.ChainPolicy.ExtraStore ?? []]);
+    public string? ValidationErrorOf(X509Certificate2 certificate, X509Chain? sent)
+    {
+        using var chain = NewChain();
+        chain.ChainPolicy.ExtraStore.AddRange(sent?.ChainPolicy.ExtraStore ?? []);
+        if (chain.Build(certificate))
+            return null;
+
+        // Report each failing link, because it may be an authority that expired. For an incomplete chain, Windows marks no link.
+        var faulty = chain.ChainElements.Where(link => link.ChainElementStatus.Length > 0).DefaultIfEmpty(chain.ChainElements[^1]);
+        return string.Join("; ", faulty.Select(link => $"{Describe(link.Certificate)}: {string.Join(", ", StatusesOf(link))}"));
+
+        IEnumerable<X509ChainStatusFlags> StatusesOf(X509ChainElement link) =>
+            (link.ChainElementStatus.Length > 0 ? link.ChainElementStatus : chain.ChainStatus).Select(status => status.Status);
+    }
+
+    public static string Describe(X509Certificate2 certificate) =>
+        $"{certificate.Subject}, signed by {certificate.Issuer}, valid from {certificate.NotBefore.ToUniversalTime():u} "
+        + $"until {certificate.NotAfter.ToUniversalTime():u}";
 
     private static string? Read(string key, string file, List<ConfigurationFault> faults)
     {
@@ -137,7 +153,7 @@ internal sealed class NodeTls
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
         {
-            faults.Add(new ConfigurationFault(key, $"{file} ({unreadable.Message})", "a readable file"));
+            faults.Add(key, $"{file} ({unreadable.Message})", "a readable file");
             return null;
         }
     }
@@ -159,74 +175,30 @@ internal sealed class NodeTls
             return authorities;
         }
 
-        faults.Add(new ConfigurationFault("presence.tls.authority", file, "a PEM file with certificate authority certificates"));
+        faults.Add("presence.tls.authority", file, "a PEM file with certificate authority certificates");
         return null;
     }
 
-    /// <returns>The file's first certificate with its private key, and all certificates in the file. Null after an error.</returns>
-    private static (X509Certificate2 Own, X509Certificate2Collection All)? CertificatesIn(
-        string text,
-        string key,
-        string file,
-        string keyFile,
-        List<ConfigurationFault> faults
-    )
+    /// <returns>The first certificate in the text, with its private key.</returns>
+    private static X509Certificate2 CertificateWithKey(string text, string key)
     {
-        try
+        var certificate = X509Certificate2.CreateFromPem(text, key);
+        if (!OperatingSystem.IsWindows())
         {
-            var certificate = X509Certificate2.CreateFromPem(text, key);
-            var all = new X509Certificate2Collection();
-            all.ImportFromPem(text);
-            if (!OperatingSystem.IsWindows())
-            {
-                return (certificate, all);
-            }
-
-            // Schannel cannot use an ephemeral private key, so import the key again through PKCS #12.
-            using (certificate)
-            {
-                return (X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), password: null), all);
-            }
+            return certificate;
         }
-        catch (Exception unusable) when (unusable is CryptographicException or ArgumentException)
+
+        // Schannel cannot use an ephemeral private key, so import the key again through PKCS #12.
+        using (certificate)
         {
-            const string allowed = "a PEM certificate file, with its unencrypted PEM private key in presence.tls.key";
-            faults.Add(new ConfigurationFault("presence.tls.certificate", $"{file} with {keyFile} ({unusable.Message})", allowed));
-            return null;
+            return X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), password: null);
         }
     }
 
     private bool IsTrusted(X509Certificate2? certificate, X509Chain? sent, string peer, SslPolicyErrors errors, ILoggingAdapter log) =>
         certificate is not null && ValidationErrorOf(certificate, sent) is null;
 
-    /// <summary>Returns why the certificate has no currently valid chain to these authorities, or null if it has one.</summary>
-    /// <param name="intermediates">Candidates for the intermediate certificates of the chain.</param>
-    private static string? ValidationErrorOf(
-        X509Certificate2 certificate,
-        X509Certificate2Collection authorities,
-        X509Certificate2Collection intermediates
-    )
-    {
-        using var chain = NewChain(authorities, intermediates);
-        if (chain.Build(certificate))
-            return null;
-
-        // Report each failing link, because it may be an authority that expired. For an incomplete chain, Windows marks no link.
-        var faulty = chain.ChainElements.Where(link => link.ChainElementStatus.Length > 0).DefaultIfEmpty(chain.ChainElements[^1]);
-        return string.Join(
-            "; ",
-            faulty.Select(link =>
-                $"{link.Certificate.Subject}, signed by {link.Certificate.Issuer}, valid from "
-                + $"{link.Certificate.NotBefore.ToUniversalTime():u} until {link.Certificate.NotAfter.ToUniversalTime():u}: "
-                + string.Join(
-                    ", ",
-                    (link.ChainElementStatus is { Length: > 0 } own ? own : chain.ChainStatus).Select(status => status.Status)
-                )
-            )
-        );
-    }
-
-    private static X509Chain NewChain(X509Certificate2Collection authorities, X509Certificate2Collection intermediates)
+    private X509Chain NewChain()
     {
         var chain = new X509Chain();
         chain.ChainPolicy.TrustMode = X509ChainTrustMode.CustomRootTrust;

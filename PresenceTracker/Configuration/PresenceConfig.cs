@@ -15,10 +15,8 @@ public static class PresenceConfig
     /// <summary>The host that the node advertises.</summary>
     internal const string PublicHost = $"{Tcp}.public-hostname";
 
-    /// <summary>The host that the node listens on.</summary>
     internal const string BindHost = $"{Tcp}.hostname";
 
-    /// <summary>The port that the node listens on.</summary>
     internal const string BindPort = $"{Tcp}.port";
 
     /// <summary>The port that other nodes connect to; 0 for the port that the node listens on.</summary>
@@ -27,7 +25,6 @@ public static class PresenceConfig
     /// <summary>Whether Akka.Remote resolves host names to IPv6 addresses instead of IPv4 addresses.</summary>
     internal const string DnsUseIpv6 = $"{Tcp}.dns-use-ipv6";
 
-    /// <summary>Whether Akka.Remote uses TLS.</summary>
     internal const string EnableTls = $"{Tcp}.enable-ssl";
 
     /// <summary>The tracker's dispatcher. It has dedicated threads, because application code may block the thread pool.</summary>
@@ -67,7 +64,7 @@ public static class PresenceConfig
             .Set(BindPort, $"{address.BindPort}")
             .Set(PublicHost, address.PublicHost ?? address.BindHost)
             .Set(PublicPort, $"{address.PublicPort ?? address.BindPort}");
-        if (HasTls(own))
+        if (own?.GetString("presence.tls.certificate", "") is { Length: > 0 })
             computed.Set(EnableTls, "on");
         if (own?.GetString("presence.cluster.role", "") is { Length: > 0 } role)
             computed.Set(ReceptionistRole, role);
@@ -111,12 +108,7 @@ public static class PresenceConfig
     /// </remarks>
     /// <param name="config">The configuration of the running system, including Akka's defaults.</param>
     public static ImmutableArray<SettingDifference> DifferencesFrom(Config config) =>
-        [
-            .. RemotingSetting
-                .All.Where(setting => setting.IsRecommended)
-                .Select(setting => setting.DifferenceIn(config))
-                .OfType<SettingDifference>(),
-        ];
+        [.. RemotingSetting.All.Select(setting => setting.DifferenceIn(config)).OfType<SettingDifference>()];
 
     /// <summary>Reads a boolean setting. Reports an error and returns false if the value is invalid.</summary>
     internal static bool IsOn(Config config, string key, List<ConfigurationFault> faults)
@@ -127,7 +119,7 @@ public static class PresenceConfig
         }
         catch (Exception malformed) when (malformed is FormatException or NotSupportedException or ConfigurationException)
         {
-            faults.Add(new ConfigurationFault(key, config.GetString(key, ""), "on or off"));
+            faults.Add(key, config.GetString(key, ""), "on or off");
             return false;
         }
     }
@@ -178,36 +170,24 @@ public static class PresenceConfig
         }
         """;
 
-    /// <summary>Validates the hosts and ports of an address.</summary>
     internal static ImmutableArray<ConfigurationFault> FaultsOf(RemotingAddress address)
     {
         List<ConfigurationFault> faults = [];
         var host = address.PublicHost ?? address.BindHost;
         var port = address.PublicPort ?? address.BindPort;
-        Check(
-            NodeAddress.IsHost(address.BindHost) && !HasPort(address.BindHost),
-            "hostname",
-            address.BindHost,
-            "a host name or an IP address"
-        );
-        Check(address.BindPort is >= 0 and <= ushort.MaxValue, "port", $"{address.BindPort}", "a port from 0 (any free port) to 65535");
-        Check(NodeAddress.CanBeDialled(host) && !HasPort(host), "public-hostname", host, NodeAddress.HostForm);
-        Check(port is >= 0 and <= ushort.MaxValue, "public-port", $"{port}", "a port from 0 (the listen port) to 65535");
+        if (!NodeAddress.IsHost(address.BindHost) || HasPort(address.BindHost))
+            faults.Add(BindHost, address.BindHost, "a host name or an IP address");
+        if (address.BindPort is < 0 or > ushort.MaxValue)
+            faults.Add(BindPort, $"{address.BindPort}", "a port from 0 (any free port) to 65535");
+        if (!NodeAddress.CanBeDialled(host) || HasPort(host))
+            faults.Add(PublicHost, host, NodeAddress.HostForm);
+        if (port is < 0 or > ushort.MaxValue)
+            faults.Add(PublicPort, $"{port}", "a port from 0 (the listen port) to 65535");
         return [.. faults];
 
         static bool HasPort(string host) => host.Contains(':', StringComparison.Ordinal) && Uri.CheckHostName(host) != UriHostNameType.IPv6;
-
-        void Check(bool isValid, string key, string value, string allowed)
-        {
-            if (!isValid)
-            {
-                faults.Add(new ConfigurationFault($"{Tcp}.{key}", value, allowed));
-            }
-        }
     }
 
     /// <summary>The line of HOCON that a user adds so that clients are sent only to members that have a tracker.</summary>
     internal static string ReceptionistLine(string role) => $"{ReceptionistRole} = {JsonSerializer.Serialize(role)}";
-
-    private static bool HasTls(Config? own) => own?.GetString("presence.tls.certificate", "") is { Length: > 0 };
 }

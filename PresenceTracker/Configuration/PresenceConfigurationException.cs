@@ -6,6 +6,9 @@ namespace PresenceTracker.Configuration;
 public sealed class PresenceConfigurationException(ImmutableArray<ConfigurationFault> faults)
     : PresenceException("Invalid presence configuration: " + string.Join("; ", faults))
 {
+    internal PresenceConfigurationException(string key, string value, string allowed)
+        : this([new ConfigurationFault(key, value, allowed)]) { }
+
     /// <summary>The invalid settings.</summary>
     public ImmutableArray<ConfigurationFault> Faults { get; } = faults;
 

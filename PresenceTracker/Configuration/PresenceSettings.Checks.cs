@@ -87,6 +87,6 @@ public sealed partial class PresenceSettings
     internal static LimitExceededException TooLarge(string limit, int bytes, int bytesMax, string option) =>
         new(limit, Bytes(bytes), $"at most {Bytes(bytesMax)}", option) { Code = PresenceErrorCode.TooLarge };
 
-    private static LimitExceededException Exceeded(string limit, string value, string allowed, string? option = null) =>
+    private static LimitExceededException Exceeded(string limit, string value, string allowed, string? option) =>
         new(limit, value, allowed, option ?? $"presence.limits.{limit}");
 }

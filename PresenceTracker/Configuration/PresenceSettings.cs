@@ -330,7 +330,6 @@ public sealed partial class PresenceSettings
     /// <summary>The maximum size in bytes of the messages queued for one subscriber. 1 KiB to 1 GiB. Default: 4 MiB.</summary>
     public int MessageSubscriberQueueBytesMax { get; }
 
-    /// <summary>Whether TLS is enabled in Akka.Remote's settings.</summary>
     internal bool IsAkkaTlsEnabled { get; private set; }
 
     /// <summary>Whether membership comes from Akka.Cluster.</summary>
@@ -343,32 +342,27 @@ public sealed partial class PresenceSettings
     internal NodeTransport? Transport { get; private init; }
 
     /// <summary>Returns the seed and discovery settings that are set, with their values.</summary>
-    internal ImmutableArray<(string Key, string Value)> DiscoverySettings()
-    {
-        ImmutableArray<(string Key, string Value)> settings =
-        [
+    internal ImmutableArray<(string Key, string Value)> DiscoverySettings() =>
+        NonEmpty(
             ("presence.seeds", string.Join(", ", Seeds)),
             ("presence.discovery.dns", string.Join(", ", DiscoveryDns)),
             ("presence.discovery.file", DiscoveryFile ?? ""),
             ("presence.discovery.multicast", DiscoveryMulticast ? "on" : ""),
             ("presence.discovery.akka.service-name", DiscoveryServiceName),
             (nameof(DiscoveryCallback), DiscoveryCallback is null ? "" : "(a callback)"),
-            (TransportConfig.Option, Transport?.Name ?? ""),
-        ];
-        return settings.RemoveAll(setting => setting.Value.Length == 0);
-    }
+            (TransportConfig.Option, Transport?.Name ?? "")
+        );
 
     /// <summary>Returns the settings that are set and that require Akka.Cluster, with their values.</summary>
-    internal ImmutableArray<(string Key, string Value)> AkkaClusterSettings()
-    {
-        ImmutableArray<(string Key, string Value)> uses =
-        [
+    internal ImmutableArray<(string Key, string Value)> AkkaClusterSettings() =>
+        NonEmpty(
             ("presence.cluster.role", ClusterRole),
             ("presence.cluster.gateway", ClusterGateway ? "on" : ""),
-            ("presence.cluster.diffs", ClusterDiffs ? "on" : ""),
-        ];
-        return uses.RemoveAll(use => use.Value.Length == 0);
-    }
+            ("presence.cluster.diffs", ClusterDiffs ? "on" : "")
+        );
+
+    private static ImmutableArray<(string Key, string Value)> NonEmpty(params ImmutableArray<(string Key, string Value)> settings) =>
+        settings.RemoveAll(setting => setting.Value.Length == 0);
 
     /// <summary>Reads and validates the <c>presence</c> section. Missing settings take their defaults from <c>reference.conf</c>.</summary>
     /// <param name="config">The configuration of the actor system.</param>
@@ -400,13 +394,8 @@ public sealed partial class PresenceSettings
         var reader = new SettingsReader(key => HoconSource.ValueOf(withDefaults, key), faults);
         var settings = new PresenceSettings(reader) { DiscoveryCallback = discoveryCallback, Transport = transport };
         settings.IsAkkaTlsEnabled = PresenceConfig.IsOn(config, PresenceConfig.EnableTls, faults);
-        settings.IsInAkkaCluster = ClusterMembership.UsesAkkaCluster(
-            config,
-            settings,
-            system,
-            hasCluster ?? ClusterMembership.HasProvider(config),
-            faults
-        );
+        var hasProvider = hasCluster ?? ClusterMembership.HasProvider(config);
+        settings.IsInAkkaCluster = ClusterMembership.UsesAkkaCluster(config, settings, system, hasProvider, faults);
         return settings;
     }
 }

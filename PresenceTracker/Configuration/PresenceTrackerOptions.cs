@@ -218,7 +218,7 @@ public sealed class PresenceTrackerOptions
 
         var file = HoconDocument ?? (HoconFile is null ? null : Configuration.Hocon.HoconDocument.Load(HoconFile, faults));
         if (file is not null && hasPort)
-            faults.AddRange(Contradictions.OfFile(file, address));
+            Contradictions.CheckFile(file, address, faults);
 
         var text = Hocon is null ? null : Configuration.Hocon.HoconDocument.Parse(Hocon, nameof(Hocon), faults);
         var options = ConfigBuilder.From(values);
@@ -229,40 +229,32 @@ public sealed class PresenceTrackerOptions
             own = TransportConfig.Over(own, transport);
 
         List<ConfigurationFault> found = [];
-        var settings = PresenceSettings.Read(
-            own,
-            found,
-            SystemName,
-            discoveryCallback: InMemory ? null : DiscoveryCallback,
-            transport: transport
-        );
-        var tls = transport is null ? NodeTls.Load(settings, found) : null;
+        var callback = InMemory ? null : DiscoveryCallback;
+        var settings = PresenceSettings.Read(own, found, SystemName, discoveryCallback: callback, transport: transport);
+        NodeTls? tls = null;
         if (transport is null)
         {
+            tls = NodeTls.Load(settings, found);
             NodeTls.CheckAkkaCertificate(own, settings, found);
-            found.AddRange(Contradictions.In(address, own, settings));
+            Contradictions.Check(address, own, settings, found);
         }
         else
         {
-            found.AddRange(TransportConfig.Conflicts(own, settings, transport));
+            TransportConfig.Check(own, settings, transport, found);
         }
 
         // Add the file and line to an error only if the value came from the file.
-        faults.AddRange(
-            found.Select(fault =>
-                text?.SourceOf(fault.Key) is null && !options.HasPath(fault.Key) ? fault with { Source = file?.SourceOf(fault.Key) } : fault
-            )
-        );
-        return faults.Count > 0
-            ? null
-            : new NodeConfiguration(PresenceConfig.ForNewSystem(address, own), settings, tls)
-            {
-                HasConfiguredPort =
-                    _assigned.Contains(NodeSection.Port)
-                    || NodePublicPort is not null
-                    || own.HasPath(PresenceConfig.BindPort)
-                    || own.HasPath(PresenceConfig.PublicPort),
-            };
+        faults.AddRange(found.Select(fault => IsOverridden(fault.Key) ? fault : fault with { Source = file?.SourceOf(fault.Key) }));
+        if (faults.Count > 0)
+            return null;
+
+        var hasPortInCode = _assigned.Contains(NodeSection.Port) || NodePublicPort is not null;
+        return new NodeConfiguration(PresenceConfig.ForNewSystem(address, own), settings, tls)
+        {
+            HasConfiguredPort = hasPortInCode || own.HasPath(PresenceConfig.BindPort) || own.HasPath(PresenceConfig.PublicPort),
+        };
+
+        bool IsOverridden(string key) => text?.SourceOf(key) is not null || options.HasPath(key);
     }
 
     private RemotingAddress ReadAddress(List<ConfigurationFault> faults)
@@ -270,24 +262,14 @@ public sealed class PresenceTrackerOptions
         var publicHost = MachineAddress.IsAuto(NodePublicHost) ? MachineAddress.Find() : NodePublicHost;
         if (MachineAddress.IsAuto(NodePublicHost) && Contradictions.IsLoopback(NodeHost))
         {
-            faults.Add(
-                new ConfigurationFault(
-                    PresenceConfig.BindHost,
-                    NodeHost,
-                    "0.0.0.0, because other nodes must reach this node at the machine's address"
-                )
-            );
+            faults.Add(PresenceConfig.BindHost, NodeHost, "0.0.0.0, because other nodes must reach this node at the machine's address");
         }
 
         if (publicHost is null && NodePublicHost is not null)
         {
-            faults.Add(
-                new ConfigurationFault(
-                    PresenceConfig.PublicHost,
-                    NodePublicHost,
-                    "the address at which other nodes reach this node, because auto needs a machine with exactly one network"
-                )
-            );
+            const string allowed =
+                "the address at which other nodes reach this node, because auto needs a machine with exactly one network";
+            faults.Add(PresenceConfig.PublicHost, NodePublicHost, allowed);
             publicHost = IPAddress.Loopback.ToString();
         }
 

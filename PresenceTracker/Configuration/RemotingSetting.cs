@@ -24,18 +24,19 @@ internal enum SettingScope
 /// <summary>An Akka.NET setting for which the tracker prefers a non-default value.</summary>
 /// <param name="Key">The full key.</param>
 /// <param name="Value">The value in the actor systems that we create.</param>
-/// <param name="IsSatisfied">Whether the value in a given configuration is acceptable.</param>
+/// <param name="IsSatisfied">
+/// Whether the key's value in an application's own actor system is acceptable. Null if the tracker recommends nothing there.
+/// </param>
 /// <param name="Consequence">The effect of an unacceptable value, for the log.</param>
 internal sealed record RemotingSetting(
     SettingScope Scope,
     string Key,
     string Value,
-    Func<Config, string, bool> IsSatisfied,
-    string Consequence
+    Func<Config, string, bool>? IsSatisfied = null,
+    string Consequence = ""
 )
 {
     private const string Remote = "akka.remote";
-    private const string FrameSize = $"{Remote}.dot-netty.tcp.maximum-frame-size";
     private const string Serializers = "akka.actor.serializers";
 
     /// <summary>
@@ -46,64 +47,37 @@ internal sealed record RemotingSetting(
     /// </summary>
     public static readonly ImmutableArray<RemotingSetting> All =
     [
-        Exactly(
-            SettingScope.Ours,
-            $"{Serializers}.json",
-            HoconTypeNames.RefusingSerializer,
-            "any peer that reaches the port can make this process instantiate any type; the tracker does not need this serializer"
-        ),
-        Exactly(
-            SettingScope.Ours,
-            $"{Serializers}.proto",
-            HoconTypeNames.RefusingSerializer,
-            "any peer that reaches the port can make this process instantiate any type with a parameterless constructor"
-        ),
-        Exactly(
-            SettingScope.Ours,
-            $"{Serializers}.daemon-create",
-            HoconTypeNames.RefusingSerializer,
-            "any peer that reaches the port can start actors in this process"
-        ),
-        AtMost(
+        // With these serializers, any peer that reaches the port could instantiate any type, or start actors in this process.
+        new(SettingScope.Ours, $"{Serializers}.json", HoconTypeNames.RefusingSerializer),
+        new(SettingScope.Ours, $"{Serializers}.proto", HoconTypeNames.RefusingSerializer),
+        new(SettingScope.Ours, $"{Serializers}.daemon-create", HoconTypeNames.RefusingSerializer),
+        // An unanswered connection attempt, or a lost handshake on a transport other than TCP, blocks the next attempt for this long.
+        new(SettingScope.TrackerOnly, $"{Remote}.dot-netty.tcp.connection-timeout", "2000ms"),
+        new(SettingScope.TrackerOnly, $"{Remote}.handshake-timeout", "2000ms"),
+        // A connection that silently drops packets stays open for this long, and buffers its outgoing data in memory.
+        new(SettingScope.TrackerOnly, $"{Remote}.transport-failure-detector.heartbeat-interval", "1000ms"),
+        new(SettingScope.TrackerOnly, $"{Remote}.transport-failure-detector.acceptable-heartbeat-pause", "3000ms"),
+        new(
             SettingScope.Every,
             $"{Remote}.retry-gate-closed-for",
-            TimeSpan.FromMilliseconds(200),
+            "200ms",
+            (config, path) => config.GetTimeSpan(path, TimeSpan.MaxValue) <= TimeSpan.FromMilliseconds(200),
             "after a refused connection, messages to that node are dropped for this long, which delays recovery from a network partition"
         ),
-        AtMost(
-            SettingScope.TrackerOnly,
-            $"{Remote}.dot-netty.tcp.connection-timeout",
-            TimeSpan.FromSeconds(2),
-            "an unanswered connection attempt blocks the next one for this long, which delays recovery from a network partition"
-        ),
-        AtMost(
-            SettingScope.TrackerOnly,
-            $"{Remote}.handshake-timeout",
-            TimeSpan.FromSeconds(2),
-            "with a transport other than dot-netty.tcp, a lost handshake blocks the next connection attempt for this long"
-        ),
-        AtLeast(
+        new(
             SettingScope.Every,
             $"{Remote}.quarantine-after-silence",
-            TimeSpan.FromDays(3650),
+            "3650d",
+            (config, path) =>
+                config.GetTimeSpan(path, TimeSpan.Zero) is var time && (time.Days >= 3650 || time == Timeout.InfiniteTimeSpan),
             "a node that is silent for this long is quarantined until one of the two processes restarts"
         ),
-        AtMost(
+        // Other systems need this size only as a minimum. Setting it there would lower Akka's default.
+        new(
             SettingScope.TrackerOnly,
-            $"{Remote}.transport-failure-detector.heartbeat-interval",
-            TimeSpan.FromSeconds(1),
-            "a connection that silently drops packets is detected later"
-        ),
-        AtMost(
-            SettingScope.TrackerOnly,
-            $"{Remote}.transport-failure-detector.acceptable-heartbeat-pause",
-            TimeSpan.FromSeconds(3),
-            "a connection that silently drops packets stays open for this long, and outgoing data is buffered in memory"
-        ),
-        AtLeastBytes(
-            SettingScope.TrackerOnly,
-            FrameSize,
-            80_000,
+            $"{Remote}.dot-netty.tcp.maximum-frame-size",
+            "80000b",
+            (config, path) => config.GetByteSize(path) >= 80_000,
             "messages of up to 64 KiB plus their addresses do not fit in a frame and are dropped"
         ),
         // .NET's ReuseAddress option lets several processes share a port, on Unix too. A restarted node can rebind its port without it.
@@ -123,34 +97,8 @@ internal sealed record RemotingSetting(
         ),
     ];
 
-    /// <summary>
-    /// Whether the tracker recommends this setting for an application's own actor system. The frame size is recommended as a minimum,
-    /// because smaller frames lose messages. Its scope is not <c>Every</c>, because setting that value would lower Akka's default.
-    /// </summary>
-    public bool IsRecommended => Scope == SettingScope.Every || Key == FrameSize;
-
     public SettingDifference? DifferenceIn(Config config) =>
-        IsSatisfied(config, Key) ? null : new SettingDifference(Key, config.GetString(Key) ?? "not set", Value, Consequence);
-
-    private static RemotingSetting Exactly(SettingScope scope, string key, string value, string consequence) =>
-        new(scope, key, value, (config, path) => config.GetString(path) == value, consequence);
-
-    private static RemotingSetting AtMost(SettingScope scope, string key, TimeSpan value, string consequence) =>
-        new(scope, key, Hocon(value), (config, path) => config.GetTimeSpan(path, TimeSpan.MaxValue) <= value, consequence);
-
-    private static RemotingSetting AtLeast(SettingScope scope, string key, TimeSpan value, string consequence) =>
-        new(
-            scope,
-            key,
-            Hocon(value),
-            (config, path) => config.GetTimeSpan(path, TimeSpan.Zero) is var time && (time >= value || time == Timeout.InfiniteTimeSpan),
-            consequence
-        );
-
-    private static RemotingSetting AtLeastBytes(SettingScope scope, string key, long value, string consequence) =>
-        new(scope, key, $"{value}b", (config, path) => (config.GetByteSize(path) ?? 0) >= value, consequence);
-
-    private static string Hocon(TimeSpan time) => time.TotalDays >= 1 ? $"{time.TotalDays}d" : $"{time.TotalMilliseconds}ms";
+        IsSatisfied is null || IsSatisfied(config, Key) ? null : new(Key, config.GetString(Key) ?? "not set", Value, Consequence);
 }
 
 /// <summary>An Akka.NET setting in your actor system that differs from the value recommended for the tracker.</summary>

@@ -51,30 +51,25 @@ internal sealed class SectionSource(OptionNames names, List<ConfigurationFault> 
             if (Skips(key))
                 continue;
 
-            if (
-                !found.TryGetValue(key, out var earlier)
-                || (list is not null && earlier.Origin == origin && !earlier.IsList && string.IsNullOrWhiteSpace(earlier.Items[0]))
-            )
+            var isFirst = !found.TryGetValue(key, out var earlier);
+            var isItemOfEarlier = list is not null && earlier.Origin == origin;
+            if (isFirst || (isItemOfEarlier && !earlier.IsList && string.IsNullOrWhiteSpace(earlier.Items[0])))
             {
                 // .NET represents an empty list as empty text, and keeps that beside the items from another provider.
                 found[key] = (origin, list is not null, [text]);
             }
-            else if (list is not null && earlier.Origin == origin && earlier.IsList)
+            else if (isItemOfEarlier && earlier.IsList)
             {
                 earlier.Items.Add(text);
             }
             else
             {
                 // .NET merges a list from one provider with text from another, and does not reveal which has priority.
-                faults.Add(
-                    new ConfigurationFault(
-                        origin,
-                        SettingsReader.Hidden,
-                        earlier.Origin == origin
-                            ? "the same form in all sources: either a list or comma-separated text"
-                            : $"no value, because {earlier.Origin} is the same option"
-                    )
-                );
+                var allowed =
+                    earlier.Origin == origin
+                        ? "the same form in all sources: either a list or comma-separated text"
+                        : $"no value, because {earlier.Origin} is the same option";
+                faults.Add(origin, SettingsReader.Hidden, allowed);
             }
         }
 
@@ -91,9 +86,6 @@ internal sealed class SectionSource(OptionNames names, List<ConfigurationFault> 
     private static string? ListOf(string path) =>
         path.LastIndexOf(':') is > 0 and var colon && !path.AsSpan(colon + 1).ContainsAnyExceptInRange('0', '9') ? path[..colon] : null;
 
-    private ConfigurationFault Unknown(string origin, string path, string section)
-    {
-        var suggestion = names.Nearest(path) is { } nearest ? $"{section}:{nearest}" : null;
-        return Spelling.Unknown(origin, "a known option", suggestion);
-    }
+    private ConfigurationFault Unknown(string origin, string path, string section) =>
+        Spelling.Unknown(origin, "a known option", names.Nearest(path) is { } nearest ? $"{section}:{nearest}" : null);
 }

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Net;
 using System.Text;
 using Akka.Configuration;
-using Akka.Configuration.Hocon;
 using PresenceTracker.Diagnostics;
 
 namespace PresenceTracker.Configuration;
@@ -26,7 +25,7 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
 
     /// <summary>Creates a reader that adds its errors to a list.</summary>
     public SettingsReader(Func<string, SettingValue?> values, List<ConfigurationFault> faults)
-        : this(values, (value, shown, expected) => faults.Add(new ConfigurationFault(value.Origin, shown, expected))) { }
+        : this(values, (value, shown, expected) => faults.Add(value.Origin, shown, expected)) { }
 
     /// <param name="shown">The offending text, or a replacement for it.</param>
     /// <param name="expected">Describes the valid values.</param>
@@ -66,19 +65,13 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
         if (text is "")
             return null;
 
-        if (text is not null && HasBytes(text, SharedToken.BytesMin, SharedToken.BytesMax) && !PlainText.IsPlaceholder(text))
-        {
+        if (text is not null && PlainText.IsPlaceholder(text))
+            ReportError(key, text, PlainText.InPlaceOfPlaceholder);
+        else if (text is null || !HasBytes(text, SharedToken.BytesMin, SharedToken.BytesMax))
+            ReportError(key, Hidden, $"no value, or text of {SharedToken.BytesMin} to {SharedToken.BytesMax} bytes of UTF-8");
+        else
             return text;
-        }
 
-        var isPlaceholder = text is not null && PlainText.IsPlaceholder(text);
-        ReportError(
-            key,
-            isPlaceholder ? text! : Hidden,
-            isPlaceholder
-                ? PlainText.InPlaceOfPlaceholder
-                : $"no value, or text of {SharedToken.BytesMin} to {SharedToken.BytesMax} bytes of UTF-8"
-        );
         return null;
     }
 
@@ -113,28 +106,22 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
         Read(
             key,
             $"a whole number from {min} to {max}{(preset is null ? "" : $" or {AsPreset}")}",
-            text => PlainText.Whole(text) is { } given ? Within(given, min, max) : null,
+            text => Within(PlainText.Whole(text), min, max),
             preset?.ToString(CultureInfo.InvariantCulture)
         );
 
     public int Bytes(string key, int min, int max)
     {
         var bytes = Read(key, $"{min} b to {max} b, such as 512 b or 4 KiB", text =>
-            (PlainText.Whole(text) ?? SizeOf(text) ?? SizeOf(PlainText.NormalizeSizeUnit(text))) is { } given
-                ? Within(given, min, max)
-                : null
+            Within<long>(PlainText.Whole(text) ?? SizeOf(text) ?? SizeOf(PlainText.NormalizeSizeUnit(text)), min, max)
         );
         return (int)(bytes ?? min);
     }
 
     public TimeSpan Duration(string key, TimeSpan min, TimeSpan max, TimeSpan? preset = null)
     {
-        var time = Read(
-            key,
-            $"a duration from {TimeText.Write(min)} to {TimeText.Write(max)}, {TimeText.Forms}{(preset is null ? "" : $", or {AsPreset}")}",
-            text => TimeText.Parse(text) is { } given ? Within(given, min, max) : null,
-            preset is { } known ? TimeText.Write(known) : null
-        );
+        var expected = preset is null ? DurationRange(min, max) : $"{DurationRange(min, max)}, or {AsPreset}";
+        var time = Read(key, expected, text => Within(TimeText.Parse(text), min, max), preset is { } known ? TimeText.Write(known) : null);
 
         // Falls back to the preset, so that a setting whose limits depend on this one is not reported as invalid too.
         return time ?? preset ?? min;
@@ -144,9 +131,7 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
     public TimeSpan? DurationOrAuto(string key, TimeSpan min, TimeSpan max) =>
         Text(key) is { } value && PlainText.Unquoted(value).Equals(Auto, StringComparison.OrdinalIgnoreCase)
             ? null
-            : Read(key, $"a duration from {TimeText.Write(min)} to {TimeText.Write(max)}, {TimeText.Forms}, or {Auto}", text =>
-                TimeText.Parse(text) is { } given ? Within(given, min, max) : null
-            );
+            : Read(key, $"{DurationRange(min, max)}, or {Auto}", text => Within(TimeText.Parse(text), min, max));
 
     public bool Flag(string key) => Read(key, PlainText.Flags, PlainText.Flag) ?? false;
 
@@ -188,11 +173,10 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
     public void AllOrNone(params string[] keys)
     {
         var missing = keys.Where(key => Text(key) is "").ToList();
-        if (missing.Count < keys.Length)
+        var given = keys.Except(missing).Select(OriginOf).ToList();
+        if (given.Count > 0)
         {
-            missing.ForEach(key =>
-                ReportError(key, "", $"an absolute file path, because {string.Join(" or ", keys.Except(missing).Select(OriginOf))} is set")
-            );
+            missing.ForEach(key => ReportError(key, "", $"an absolute file path, because {string.Join(" or ", given)} is set"));
         }
     }
 
@@ -237,17 +221,20 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
     private static bool IsAbsoluteFile(string path) =>
         (path.StartsWith('/') || Path.IsPathFullyQualified(path)) && Path.GetFileName(path).Length > 0;
 
-    private static bool HasBytes(string text, int min, int max) => Within(Encoding.UTF8.GetByteCount(text), min, max) is not null;
+    private static bool HasBytes(string text, int min, int max) => Within<int>(Encoding.UTF8.GetByteCount(text), min, max) is not null;
+
+    private static string DurationRange(TimeSpan min, TimeSpan max) =>
+        $"a duration from {TimeText.Write(min)} to {TimeText.Write(max)}, {TimeText.Forms}";
 
     /// <returns>Null if the value is out of range.</returns>
-    private static T? Within<T>(T value, T min, T max)
-        where T : struct, IComparable<T> => value.CompareTo(min) >= 0 && value.CompareTo(max) <= 0 ? value : null;
+    private static T? Within<T>(T? value, T min, T max)
+        where T : struct, IComparable<T> => value?.CompareTo(min) >= 0 && value?.CompareTo(max) <= 0 ? value : null;
 
     private static long? SizeOf(string text)
     {
         try
         {
-            return ConfigBuilder.ValueOf(new HoconLiteral { Value = text }).GetByteSize();
+            return ConfigBuilder.Literal(text).GetByteSize();
         }
         catch (Exception malformed)
             when (malformed is FormatException or OverflowException or NotSupportedException or ConfigurationException)

@@ -36,7 +36,7 @@ internal static class SettingsShape
             if (merged.GetValue(section) is var value && !value.IsObject())
             {
                 var expected = $"a section, with keys such as {section}.{known.Keys.First()}";
-                faults.Add(new ConfigurationFault(section, HoconSource.Describe(value), expected));
+                faults.Add(section, HoconSource.Describe(value), expected);
                 merged = At(section, reference).WithFallback(merged);
             }
 

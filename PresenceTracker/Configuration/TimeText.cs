@@ -57,20 +57,10 @@ internal static partial class TimeText
 
     // Each regex group is named after a unit, and captures the numbers with that unit.
     private static TimeSpan Sum(Match match) =>
-        new(
-            Units.Sum(unit =>
-                match
-                    .Groups[unit.Name]
-                    .Captures.Sum(number =>
-                        checked(
-                            (long)(
-                                decimal.Parse(number.Value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture)
-                                * unit.Length.Ticks
-                            )
-                        )
-                    )
-            )
-        );
+        new(Units.Sum(unit => match.Groups[unit.Name].Captures.Sum(number => TicksOf(number.Value, unit.Length))));
+
+    private static long TicksOf(string number, TimeSpan unit) =>
+        checked((long)(decimal.Parse(number, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture) * unit.Ticks));
 
     [GeneratedRegex(
         """

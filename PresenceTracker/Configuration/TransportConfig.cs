@@ -25,18 +25,18 @@ internal static class TransportConfig
             .WithFallback(config);
 
     /// <param name="userConfig">The user's configuration, without defaults.</param>
-    public static IEnumerable<ConfigurationFault> Conflicts(Config userConfig, PresenceSettings settings, NodeTransport transport)
+    public static void Check(Config userConfig, PresenceSettings settings, NodeTransport transport, List<ConfigurationFault> faults)
     {
         var name = transport.Name;
         foreach (var (key, value) in settings.DiscoverySettings().Where(setting => setting.Key != Option))
-            yield return new ConfigurationFault(key, value, $"no value, because the nodes find each other through {name}");
+            faults.Add(key, value, $"no value, because the nodes find each other through {name}");
 
         var noTls = $"no value, because the nodes connect only to {name}. To encrypt their traffic, enable TLS for that connection";
         if (settings.TlsCertificate is { } certificate)
-            yield return new ConfigurationFault("presence.tls.certificate", certificate, noTls);
+            faults.Add("presence.tls.certificate", certificate, noTls);
         if (settings.IsAkkaTlsEnabled)
-            yield return new ConfigurationFault(PresenceConfig.EnableTls, "on", noTls);
+            faults.Add(PresenceConfig.EnableTls, "on", noTls);
         if (ClusterMembership.HasProvider(userConfig))
-            yield return new ConfigurationFault(ClusterMembership.Provider, "cluster", $"no value, because Akka.Cluster cannot use {name}");
+            faults.Add(ClusterMembership.Provider, "cluster", $"no value, because Akka.Cluster cannot use {name}");
     }
 }

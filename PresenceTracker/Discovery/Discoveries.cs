@@ -9,59 +9,41 @@ internal static class Discoveries
 {
     /// <param name="self">The address that the node advertises.</param>
     /// <param name="system">The actor system that provides Akka.Discovery.</param>
-    /// <param name="bindHost">The host that the node listens on.</param>
     /// <exception cref="PresenceConfigurationException">Akka.Discovery is enabled, but its method cannot be loaded.</exception>
-    public static ImmutableArray<IDiscovery> From(PresenceSettings settings, string self, ActorSystem system, string bindHost)
+    public static IEnumerable<IDiscovery> From(PresenceSettings settings, string self, ActorSystem system)
     {
+        const int countMax = WireLimits.NodesMax;
         var clock = ClockSetup.SystemClockOf(system);
-        var all = ImmutableArray.CreateBuilder<IDiscovery>();
-        all.AddRange(
-            settings
-                .DiscoveryDns.Distinct(StringComparer.Ordinal)
-                .Select<string, IDiscovery>(name =>
-                    SrvName.IsValid(name)
-                        ? new SrvDiscovery(
-                            name,
-                            self,
-                            WireLimits.NodesMax,
-                            new LookupClient(new LookupClientOptions { UseCache = false }),
-                            ResolveAsync
-                        )
-                        : new DnsDiscovery(name, self, WireLimits.NodesMax, ResolveAsync)
-                )
-        );
+        foreach (var name in settings.DiscoveryDns.Distinct(StringComparer.Ordinal))
+        {
+            yield return SrvName.IsValid(name)
+                ? new SrvDiscovery(name, self, countMax, NewDnsClient(), Dns.GetHostAddressesAsync)
+                : new DnsDiscovery(name, self, countMax, Dns.GetHostAddressesAsync);
+        }
+
         if (settings.DiscoveryFile is { } file)
         {
-            all.Add(new FileDiscovery(file, WireLimits.NodesMax));
+            yield return new FileDiscovery(file, countMax);
         }
 
         if (settings.DiscoveryMulticast)
         {
-            all.Add(
-                new MulticastDiscovery(
-                    settings.DiscoveryMulticastGroup,
-                    bindHost,
-                    settings.ClusterName,
-                    self,
-                    settings.Token,
-                    WireLimits.NodesMax,
-                    clock
-                )
-            );
+            var (group, bindHost) = (settings.DiscoveryMulticastGroup, system.Settings.Config.GetString(PresenceConfig.BindHost, ""));
+            yield return new MulticastDiscovery(group, bindHost, settings.ClusterName, self, settings.Token, countMax, clock);
         }
 
         if (settings.DiscoveryServiceName.Length > 0)
         {
-            all.Add(new AkkaDiscovery(MethodOf(system), settings, self, WireLimits.NodesMax, ResolveAsync, clock));
+            yield return new AkkaDiscovery(MethodOf(system), settings, self, countMax, Dns.GetHostAddressesAsync, clock);
         }
 
         if (settings.DiscoveryCallback is { } callback)
         {
-            all.Add(new CallbackDiscovery(callback, self, WireLimits.NodesMax, clock));
+            yield return new CallbackDiscovery(callback, self, countMax, clock);
         }
-
-        return all.DrainToImmutable();
     }
+
+    private static LookupClient NewDnsClient() => new(new LookupClientOptions { UseCache = false });
 
     private static Akka.Discovery.ServiceDiscovery MethodOf(ActorSystem system)
     {
@@ -73,18 +55,9 @@ internal static class Discoveries
         // A misconfigured plugin can throw any type of exception.
         catch (Exception unusable)
         {
-            var text = system.Settings.Config.GetString(method, "");
-            throw new PresenceConfigurationException([
-                new ConfigurationFault(
-                    method,
-                    text,
-                    "a working Akka.Discovery method, because presence.discovery.akka.service-name is set "
-                        + $"({unusable.GetBaseException().Message})"
-                ),
-            ]);
+            var cause = unusable.GetBaseException().Message;
+            var allowed = $"a working Akka.Discovery method, because presence.discovery.akka.service-name is set ({cause})";
+            throw new PresenceConfigurationException(method, system.Settings.Config.GetString(method, ""), allowed);
         }
     }
-
-    private static Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancellation) =>
-        Dns.GetHostAddressesAsync(host, cancellation);
 }

@@ -113,10 +113,7 @@ internal sealed class DiscoveryActor : ReceiveActor, IWithTimers
 
     private void ReportToMonitor()
     {
-        ImmutableArray<string> all =
-        [
-            .. _methods.SelectMany(method => method.Found ?? []).Distinct(StringComparer.Ordinal).Take(_options.AddressesMax),
-        ];
+        var all = _methods.SelectMany(method => method.Found ?? []).Distinct().Take(_options.AddressesMax).ToImmutableArray();
         var hasOthers = all.Any(address => address != _options.Self);
         var found = new Discovered(all, AwaitsMore: !hasOthers && _methods.Any(method => method.Found is null));
         if (found.AwaitsMore == _reported.AwaitsMore && found.Addresses.SequenceEqual(_reported.Addresses, StringComparer.Ordinal))

@@ -25,14 +25,7 @@ internal sealed record DiscoveryFault(DiscoveryFaultKind Kind, long Count, strin
     /// <summary>Returns one error if the count exceeds the limit, and none otherwise.</summary>
     public static ImmutableArray<DiscoveryFault> IfOverLimit(int countMax, int count, string what) =>
         count > countMax
-            ?
-            [
-                new DiscoveryFault(
-                    DiscoveryFaultKind.TooMany,
-                    count - countMax,
-                    $"it has {count} {what}, of which only {countMax} are used"
-                ),
-            ]
+            ? [new(DiscoveryFaultKind.TooMany, count - countMax, $"it has {count} {what}, of which only {countMax} are used")]
             : [];
 }
 

@@ -42,7 +42,14 @@ internal sealed class FileDiscovery(string path, int countMax) : IDiscovery
     private async Task<DiscoveryResult> ReadAsync(CancellationToken cancellation)
     {
         // Watch before reading, so that no change is missed in between.
-        Watch();
+        lock (_lock)
+        {
+            if (!_isDisposed)
+            {
+                _watcher ??= NewWatcher();
+            }
+        }
+
         try
         {
             var file = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, 4096, useAsync: true);
@@ -89,13 +96,8 @@ internal sealed class FileDiscovery(string path, int countMax) : IDiscovery
         if (bad.Count > 0)
         {
             var rest = bad.Count > InvalidLinesLogged ? $", and {bad.Count - InvalidLinesLogged} more" : "";
-            faults.Add(
-                new DiscoveryFault(
-                    DiscoveryFaultKind.BadLine,
-                    bad.Count,
-                    $"invalid address (expected {NodeAddress.Form}): {string.Join("; ", bad.Take(InvalidLinesLogged))}{rest}"
-                )
-            );
+            var detail = $"invalid address (expected {NodeAddress.Form}): {string.Join("; ", bad.Take(InvalidLinesLogged))}{rest}";
+            faults.Add(new DiscoveryFault(DiscoveryFaultKind.BadLine, bad.Count, detail));
         }
 
         faults.AddRange(DiscoveryFault.IfOverLimit(countMax, addresses.Count + overLimit, "addresses"));
@@ -105,17 +107,6 @@ internal sealed class FileDiscovery(string path, int countMax) : IDiscovery
         }
 
         return new DiscoveryResult([.. addresses], faults.DrainToImmutable());
-    }
-
-    private void Watch()
-    {
-        lock (_lock)
-        {
-            if (_watcher is null && !_isDisposed)
-            {
-                _watcher = NewWatcher();
-            }
-        }
     }
 
     private FileSystemWatcher? NewWatcher()

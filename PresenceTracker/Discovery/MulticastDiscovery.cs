@@ -8,7 +8,19 @@ namespace PresenceTracker.Discovery;
 /// Discovers nodes on a LAN. Each poll multicasts one <see cref="Beacon"/> and returns the recently announced addresses. Datagrams
 /// without this cluster's name and token proof are only counted.
 /// </summary>
-internal sealed class MulticastDiscovery : IDiscovery
+/// <param name="group">The IPv4 multicast group and port.</param>
+/// <param name="bindHost">The host that this node listens on. An IPv4 address selects the interface; otherwise routing does.</param>
+/// <param name="self">The address that this node advertises.</param>
+/// <param name="countMax">How many addresses are remembered.</param>
+internal sealed class MulticastDiscovery(
+    IPEndPoint group,
+    string bindHost,
+    string clusterName,
+    string self,
+    SharedToken? token,
+    int countMax,
+    TimeProvider clock
+) : IDiscovery
 {
     // Twice the peak rate of the largest cluster. Excess datagrams stay in the socket's buffer, or are dropped there.
     private const int DatagramsPerSecondMax = 2_000;
@@ -16,50 +28,18 @@ internal sealed class MulticastDiscovery : IDiscovery
     // Three beacons at the longest discovery interval.
     private static readonly TimeSpan Retention = TimeSpan.FromMinutes(3);
 
-    private readonly IPEndPoint _group;
-    private readonly IPAddress _interface;
-    private readonly byte[] _clusterName;
-    private readonly string _self;
-    private readonly TimeProvider _clock;
-    private readonly SharedToken? _token;
-    private readonly Func<byte[]> _beacon;
-    private readonly AnnouncedNodes _announced;
+    private readonly IPAddress _interface =
+        IPAddress.TryParse(bindHost, out var own) && own.AddressFamily == AddressFamily.InterNetwork ? own : IPAddress.Any;
+
+    private readonly byte[] _clusterNameUtf8 = Encoding.UTF8.GetBytes(clusterName);
+    private readonly AnnouncedNodes _announced = new(countMax, Retention, clock);
     private readonly long[] _faults = new long[Enum.GetValues<DiscoveryFaultKind>().Length];
     private readonly CancellationTokenSource _stopping = new();
     private Action _changed = () => { };
     private volatile Socket? _socket;
     private volatile Exception? _receiveError;
 
-    /// <param name="group">The IPv4 multicast group and port.</param>
-    /// <param name="bindHost">
-    /// The host that this node listens on. An IPv4 address selects the interface; otherwise the system's routing table does.
-    /// </param>
-    /// <param name="self">The address that this node advertises.</param>
-    /// <param name="countMax">How many addresses are remembered.</param>
-    public MulticastDiscovery(
-        IPEndPoint group,
-        string bindHost,
-        string clusterName,
-        string self,
-        SharedToken? token,
-        int countMax,
-        TimeProvider clock
-    )
-    {
-        _group = group;
-        _clusterName = Encoding.UTF8.GetBytes(clusterName);
-        _self = self;
-        _token = token;
-        _clock = clock;
-
-        // Written for each send, because the token can be rotated.
-        _beacon = () => Beacon.Write(clusterName, self, token);
-        _announced = new AnnouncedNodes(countMax, Retention, clock);
-        _interface = IPAddress.TryParse(bindHost, out var own) && own.AddressFamily == AddressFamily.InterNetwork ? own : IPAddress.Any;
-        Name = $"the multicast group {group}";
-    }
-
-    public string Name { get; }
+    public string Name => $"the multicast group {group}";
 
     public DiscoverySource Source => DiscoverySource.Multicast;
 
@@ -78,7 +58,9 @@ internal sealed class MulticastDiscovery : IDiscovery
             }
 
             var socket = _socket ??= Join();
-            await socket.SendToAsync(_beacon(), SocketFlags.None, _group, cancellation).ConfigureAwait(false);
+
+            // Written for each send, because the token can be rotated.
+            await socket.SendToAsync(Beacon.Write(clusterName, self, token), SocketFlags.None, group, cancellation).ConfigureAwait(false);
         }
         catch (SocketException failed)
         {
@@ -106,12 +88,7 @@ internal sealed class MulticastDiscovery : IDiscovery
     private static DiscoveryFault Unreachable(Exception fault) =>
         new(DiscoveryFaultKind.Unreachable, 1, $"the group is unreachable: {fault.Message}");
 
-    private void Leave()
-    {
-        var socket = _socket;
-        _socket = null;
-        socket?.Dispose();
-    }
+    private void Leave() => Interlocked.Exchange(ref _socket, null)?.Dispose();
 
     private Socket Join()
     {
@@ -120,8 +97,8 @@ internal sealed class MulticastDiscovery : IDiscovery
         {
             // Lets several nodes on one machine share the port. Each receives every datagram.
             socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.ReuseAddress, true);
-            socket.Bind(new IPEndPoint(IPAddress.Any, _group.Port));
-            socket.SetSocketOption(SocketOptionLevel.IP, SocketOptionName.AddMembership, new MulticastOption(_group.Address, _interface));
+            socket.Bind(new IPEndPoint(IPAddress.Any, group.Port));
+            socket.SetSocketOption(SocketOptionLevel.IP, SocketOptionName.AddMembership, new MulticastOption(group.Address, _interface));
             socket.SetSocketOption(SocketOptionLevel.IP, SocketOptionName.MulticastInterface, _interface.GetAddressBytes());
 
             // A TTL of 1 keeps beacons on the local network.
@@ -142,7 +119,7 @@ internal sealed class MulticastDiscovery : IDiscovery
     {
         // The extra byte reveals an oversized datagram.
         var buffer = new byte[Beacon.BytesMax + 1];
-        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1), _clock);
+        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1), clock);
         try
         {
             while (true)
@@ -183,8 +160,8 @@ internal sealed class MulticastDiscovery : IDiscovery
 
     private void OnDatagram(ReadOnlySpan<byte> datagram)
     {
-        var (address, fault) = Beacon.Read(datagram, _clusterName, _token);
-        if (address is not null && address != _self)
+        var (address, fault) = Beacon.Read(datagram, _clusterNameUtf8, token);
+        if (address is not null && address != self)
         {
             var isNew = _announced.Record(address);
             fault = isNew is null ? DiscoveryFaultKind.TooMany : null;

@@ -70,19 +70,12 @@ internal sealed class SeedAliases(ImmutableArray<string> seeds, string self, int
 
         var port = int.Parse(seed.AsSpan(seed.LastIndexOf(':') + 1), CultureInfo.InvariantCulture);
         List<IPAddress> found = [.. addresses];
-        var isSelf = true;
-        if (IsOwnName(found, port))
+        var isOwnName = IsOwnName(found, port);
+        var isSelf = isOwnName || found.RemoveAll(address => AliasOf(address, port) == self) > 0;
+        if (isSelf)
         {
-            found.Clear();
-        }
-        else if (found.RemoveAll(address => AliasOf(address, port) == self) > 0)
-        {
-            // The name includes this node. An address of the other family is probably this machine too, such as ::1 for localhost.
-            found.RemoveAll(address => address.AddressFamily != _ownAddress!.AddressFamily);
-        }
-        else
-        {
-            isSelf = false;
+            // If the name includes this node, an address of the other family is probably this machine too, such as ::1 for localhost.
+            found.RemoveAll(address => isOwnName || address.AddressFamily != _ownAddress!.AddressFamily);
         }
 
         // Skip scoped addresses such as fe80::1%2, which no node advertises.
@@ -91,10 +84,7 @@ internal sealed class SeedAliases(ImmutableArray<string> seeds, string self, int
 
         // If the seed has advertised an IP address before, assume that it still does. Also contacting it by name could delay it for
         // seconds, because the two connections would keep replacing each other.
-        ImmutableArray<string> next =
-        [
-            .. (isSelf || _answered.Contains(seed) ? aliases : aliases.Prepend(seed)).Distinct(StringComparer.Ordinal),
-        ];
+        var next = (isSelf || _answered.Contains(seed) ? aliases : aliases.Prepend(seed)).Distinct().ToImmutableArray();
         if (next.IsEmpty && !isSelf)
         {
             return false;

@@ -52,11 +52,8 @@ internal sealed class SeedResolver(
         var advertisesName = !IPAddress.TryParse(NodeAddress.HostOf(self), out _);
         if (advertisesName && resolved.Addresses.All(address => address.AddressFamily != family) && _warnedOfFamily.Add(resolved.Seed))
         {
-            log.SeedAddressFamilyMismatch(
-                resolved.Seed,
-                family == AddressFamily.InterNetwork ? "IPv4" : "IPv6",
-                Configuration.PresenceConfig.DnsUseIpv6
-            );
+            var familyName = family == AddressFamily.InterNetwork ? "IPv4" : "IPv6";
+            log.SeedAddressFamilyMismatch(resolved.Seed, familyName, Configuration.PresenceConfig.DnsUseIpv6);
         }
     }
 

@@ -30,13 +30,8 @@ internal sealed class SrvDiscovery(
         try
         {
             var answer = await dns.QueryAsync(service, QueryType.SRV, cancellationToken: cancellation).ConfigureAwait(false);
-            nodes =
-            [
-                .. answer
-                    .Answers.SrvRecords()
-                    .Select(record => $"{record.Target.Value.TrimEnd('.')}:{record.Port}".ToLowerInvariant())
-                    .Order(StringComparer.Ordinal),
-            ];
+            var targets = answer.Answers.SrvRecords().Select(record => $"{record.Target.Value.TrimEnd('.')}:{record.Port}");
+            nodes = [.. targets.Select(target => target.ToLowerInvariant()).Order(StringComparer.Ordinal)];
         }
         catch (ArgumentException)
         {

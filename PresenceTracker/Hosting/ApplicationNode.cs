@@ -71,23 +71,18 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
         }
     }
 
-    /// <summary>Checks that an actor system may start a tracker.</summary>
     /// <exception cref="PresenceConfigurationException">The application that the system belongs to has a tracker already.</exception>
     public static void CheckMayStartTracker(ActorSystem system)
     {
         if (WithoutTracker.TryGetValue(system, out _))
         {
-            throw new PresenceConfigurationException([
-                new ConfigurationFault(
-                    "akka.extensions",
-                    string.Join(", ", system.Settings.Config.GetStringList("akka.extensions", [])),
-                    $"a list with \"{typeof(PresenceTrackerExtensionProvider).FullName}, {nameof(PresenceTracker)}\", which "
-                        + ".WithPresenceTracker() in AddAkka(...) adds. The tracker "
-                        + $"of {system.Name} starts after AddPresenceTracker() or AddPresence() has already started a separate "
-                        + $"one, so the two "
-                        + "would not share presences"
-                ),
-            ]);
+            throw new PresenceConfigurationException(
+                "akka.extensions",
+                string.Join(", ", system.Settings.Config.GetStringList("akka.extensions", [])),
+                $"a list with \"{typeof(PresenceTrackerExtensionProvider).FullName}, {nameof(PresenceTracker)}\", which "
+                    + $".WithPresenceTracker() in AddAkka(...) adds. The tracker of {system.Name} starts after AddPresenceTracker() or "
+                    + "AddPresence() has already started a separate one, so the two would not share presences"
+            );
         }
     }
 
@@ -134,13 +129,10 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
     // .NET's binder assigns every property, including those that have no key in the section.
     private static PresenceTrackerOptions WithoutBoundDefaults(PresenceTrackerOptions options, IConfiguration configuration)
     {
+        var names = configuration.AsEnumerable().Select(entry => ConfigurationPath.GetSectionKey(entry.Key));
         var hasPort =
             options.NodePort != new PresenceTrackerOptions().NodePort
-            || configuration
-                .AsEnumerable()
-                .Any(entry =>
-                    ConfigurationPath.GetSectionKey(entry.Key).Equals(nameof(options.NodePort), StringComparison.OrdinalIgnoreCase)
-                );
+            || names.Contains(nameof(options.NodePort), StringComparer.OrdinalIgnoreCase);
         return hasPort ? options.Unassigned(NodeSection.InMemory) : options.Unassigned(NodeSection.InMemory, NodeSection.Port);
     }
 
@@ -188,12 +180,10 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
             .Select(service => service.IsKeyedService ? null : service.ImplementationFactory?.Method)
             .Select(factory => (factory?.Module, factory?.MetadataToken))
             .ToHashSet();
-        return factories.Count > 0
-            && new StackTrace()
-                .GetFrames()
-                .Any(frame =>
-                    frame.GetMethod() is { DeclaringType: not null } method && factories.Contains((method.Module, method.MetadataToken))
-                );
+        return factories.Count > 0 && new StackTrace().GetFrames().Any(IsFactory);
+
+        bool IsFactory(StackFrame frame) =>
+            frame.GetMethod() is { DeclaringType: not null } method && factories.Contains((method.Module, method.MetadataToken));
     }
 
     // The options only apply to an actor system that we create. Reject them instead of silently ignoring them.
@@ -202,37 +192,33 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
         // This option has no equivalent in an application's system, and the remedy makes all other options apply.
         if (options.Transport is { Name: var server })
         {
-            throw new PresenceConfigurationException([
-                new ConfigurationFault(
-                    $"{nameof(PresenceTrackerOptions)}.{nameof(options.Transport)}",
-                    server,
-                    $"no value, because the tracker runs in the actor system {system.Name}, and can use {server} only in an actor system "
-                        + "of its own. Remove .WithPresenceTracker() from AddAkka(...), or the tracker from akka.extensions, so that it "
-                        + "starts its own system. Otherwise, remove this option and connect the nodes with Akka.Remote"
-                ),
-            ]);
+            throw new PresenceConfigurationException(
+                $"{nameof(PresenceTrackerOptions)}.{nameof(options.Transport)}",
+                server,
+                $"no value, because the tracker runs in the actor system {system.Name}, and can use {server} only in an actor system "
+                    + "of its own. Remove .WithPresenceTracker() from AddAkka(...), or the tracker from akka.extensions, so that it "
+                    + "starts its own system. Otherwise, remove this option and connect the nodes with Akka.Remote"
+            );
         }
 
         var defaults = new PresenceTrackerOptions();
-        var set = typeof(PresenceTrackerOptions)
+        var allowed =
+            $"no value, because the tracker runs in the actor system {system.Name}: set it in AddAkka(...) with "
+            + ".WithPresenceTracker(options => ...) or in HOCON";
+        var faults = typeof(PresenceTrackerOptions)
             .GetProperties()
-            .Where(option =>
-                option.GetValue(options) is var value
-                && (value is ICollection<string> list ? list.Count > 0 : !Equals(value, option.GetValue(defaults)))
-            )
+            .Where(option => IsSet(option.GetValue(options), option.GetValue(defaults)))
             .Select(option => $"{nameof(PresenceTrackerOptions)}.{option.Name}")
             .Concat(options.SectionValues.Select(value => value.Origin))
-            .Select(option => new ConfigurationFault(
-                option,
-                SettingsReader.Hidden,
-                $"no value, because the tracker runs in the actor system {system.Name}: set it in AddAkka(...) with "
-                    + ".WithPresenceTracker(options => ...) or in HOCON"
-            ))
+            .Select(option => new ConfigurationFault(option, SettingsReader.Hidden, allowed))
             .Concat(options.SectionFaults)
-            .ToList();
-        if (set.Count > 0)
+            .ToImmutableArray();
+        if (!faults.IsEmpty)
         {
-            throw new PresenceConfigurationException([.. set]);
+            throw new PresenceConfigurationException(faults);
         }
+
+        static bool IsSet(object? value, object? byDefault) =>
+            value is ICollection<string> list ? list.Count > 0 : !Equals(value, byDefault);
     }
 }

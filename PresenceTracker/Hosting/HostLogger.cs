@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Transport;
 using AkkaLevel = Akka.Event.LogLevel;
+using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 
 namespace PresenceTracker.Hosting;
 
@@ -33,27 +34,17 @@ internal sealed class HostLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
         {
             var warning = _rejections.ThrottledWarningFor(log);
             log = warning ?? log;
-            var level = warning is null ? LevelOf(log) : Microsoft.Extensions.Logging.LogLevel.Warning;
+            var level = warning is null ? LevelOf(log) : LogLevel.Warning;
 
             // A failed start throws one exception with the cause. Akka.Remote would also log it several times, with stack traces.
             var category = CategoryOf(log);
-            var isStartFailure =
-                !setup.HasStarted
-                && (
-                    log.LogClass == typeof(CoordinatedShutdown)
-                    || (log is Error && category.StartsWith("Akka.Remote", StringComparison.Ordinal))
-                );
+            var isRemotingError = log is Error && category.StartsWith("Akka.Remote", StringComparison.Ordinal);
+            if (!setup.HasStarted && (isRemotingError || log.LogClass == typeof(CoordinatedShutdown)))
+                level = LogLevel.Debug;
+
+            var logger = setup.Factory.CreateLogger(category);
 #pragma warning disable CA1848 // The event id differs with each entry.
-            setup
-                .Factory.CreateLogger(category)
-                .Log(
-                    isStartFailure ? Microsoft.Extensions.Logging.LogLevel.Debug : level,
-                    AkkaLogger.EventIdOf(log),
-                    log.Cause,
-                    "{Source}: {Message}",
-                    log.LogSource,
-                    log.Message
-                );
+            logger.Log(level, AkkaLogger.EventIdOf(log), log.Cause, "{Source}: {Message}", log.LogSource, log.Message);
 #pragma warning restore CA1848
         }
         catch (ObjectDisposedException)
@@ -68,14 +59,14 @@ internal sealed class HostLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
         : log.LogSource.StartsWith("remoting", StringComparison.Ordinal) ? $"{nameof(Akka)}.{nameof(Akka.Remote)}"
         : nameof(Akka);
 
-    private static Microsoft.Extensions.Logging.LogLevel LevelOf(LogEvent log) =>
+    private static LogLevel LevelOf(LogEvent log) =>
         log.LogLevel() switch
         {
-            AkkaLevel.ErrorLevel or AkkaLevel.WarningLevel when IsConnectionNoise(log) => Microsoft.Extensions.Logging.LogLevel.Debug,
-            AkkaLevel.ErrorLevel => Microsoft.Extensions.Logging.LogLevel.Error,
-            AkkaLevel.WarningLevel => Microsoft.Extensions.Logging.LogLevel.Warning,
-            AkkaLevel.InfoLevel => Microsoft.Extensions.Logging.LogLevel.Information,
-            _ => Microsoft.Extensions.Logging.LogLevel.Debug,
+            AkkaLevel.ErrorLevel or AkkaLevel.WarningLevel when IsConnectionNoise(log) => LogLevel.Debug,
+            AkkaLevel.ErrorLevel => LogLevel.Error,
+            AkkaLevel.WarningLevel => LogLevel.Warning,
+            AkkaLevel.InfoLevel => LogLevel.Information,
+            _ => LogLevel.Debug,
         };
 
     /// <summary>
@@ -99,16 +90,10 @@ internal sealed class HostLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
 /// <summary>Passes the host's logger factory to <see cref="HostLogger"/>, which Akka.NET creates by its type name.</summary>
 internal sealed class LoggerFactorySetup(ILoggerFactory factory) : Setup
 {
-    private volatile bool _hasStarted;
+    /// <summary>Whether the actor system was created. It stays false if the start fails.</summary>
+    public volatile bool HasStarted;
 
     public ILoggerFactory Factory { get; } = factory;
-
-    /// <summary>Whether the actor system was created. It stays false if the start fails.</summary>
-    public bool HasStarted
-    {
-        get => _hasStarted;
-        set => _hasStarted = value;
-    }
 }
 
 /// <summary>

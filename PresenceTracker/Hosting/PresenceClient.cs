@@ -50,23 +50,17 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
         system.Settings.InjectTopLevelFallback(DistributedPubSub.DefaultConfig());
         PresenceSerializer.Of((ExtendedActorSystem)system);
         var protocol = ((ExtendedActorSystem)system).Provider.DefaultAddress.Protocol;
-        var contacts = options
-            .ContactPoints.Select(contact =>
-                ActorPath.Parse($"{protocol}://{options.SystemName}@{PlainText.Address(contact)}/system/receptionist")
-            )
-            .ToImmutableHashSet();
+        var prefix = $"{protocol}://{options.SystemName}@";
+        var contacts = options.ContactPoints.Select(contact =>
+            ActorPath.Parse($"{prefix}{PlainText.Address(contact)}/system/receptionist")
+        );
 
         // ClusterClient never returns to the contact points once it knows other nodes. So let it stop when all of those are gone, and
         // restart it.
-        var client = ClusterClient.Props(
-            ClusterClientSettings.Create(system).WithInitialContacts(contacts).WithReconnectTimeout(ContactTimeout)
-        );
-        var cluster = system.ActorOf(
-            BackoffSupervisor.Props(
-                Backoff.OnStop(client, "client", RestartBackoffMin, RestartBackoffMax, randomFactor: 0.2, maxNrOfRetries: -1)
-            ),
-            "cluster"
-        );
+        var clientSettings = ClusterClientSettings.Create(system).WithInitialContacts(contacts.ToImmutableHashSet());
+        var client = ClusterClient.Props(clientSettings.WithReconnectTimeout(ContactTimeout));
+        var restarts = Backoff.OnStop(client, "client", RestartBackoffMin, RestartBackoffMax, randomFactor: 0.2, maxNrOfRetries: -1);
+        var cluster = system.ActorOf(BackoffSupervisor.Props(restarts), "cluster");
         _leasing = system.ActorOf(Props.Create(() => new LeasingActor(cluster, options.Lease, settings.Token)), "leasing");
         _following = system.ActorOf(Props.Create(() => new FollowingActor(cluster, settings.Token)), "following");
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "presence-leave", LeaveAsync);
@@ -95,12 +89,8 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
         }
 
         var configuration = nodeOptions.Read();
-        return new PresenceClient(
-            PresenceNode.StartActorSystem(nodeOptions, configuration, loggers: null),
-            configuration.Settings,
-            options,
-            owner
-        );
+        var system = PresenceNode.StartActorSystem(nodeOptions, configuration, loggers: null);
+        return new PresenceClient(system, configuration.Settings, options, owner);
     }
 
     /// <summary>Tracks a key in a topic for as long as this program runs, or updates the meta if the program already tracks it.</summary>
@@ -230,11 +220,8 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
 
     private CancellationTokenRegistration WhenStopped(Action<Exception> callback) =>
         _stopped.Token.Register(() =>
-            callback(
-                new TrackerStoppedException(ClientCall.DisposedReason)
-                {
-                    HostClock = ProcessEnd.IsHostHandlingSignal(_system) ? ClockSetup.SystemClockOf(_system) : null,
-                }
-            )
-        );
+        {
+            var hostClock = ProcessEnd.IsHostHandlingSignal(_system) ? ClockSetup.SystemClockOf(_system) : null;
+            callback(new TrackerStoppedException(ClientCall.DisposedReason) { HostClock = hostClock });
+        });
 }

@@ -134,18 +134,11 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
         var config = configuration.Config;
         try
         {
-            var nodeSetup = ActorSystemSetup.Create(new SystemSetup(configuration.Settings, options.ForwardingTimeout));
-            if (options.JsonSerializerOptions is { } json)
-                nodeSetup = nodeSetup.WithSetup(new PresenceJsonSetup(json));
-            if (options.Store is { } store)
-                nodeSetup = nodeSetup.WithSetup(new TrackerStoreSetup(store));
-            if (options.SystemClock is { } systemClock)
-                nodeSetup = nodeSetup.WithSetup(new ClockSetup(systemClock));
             var system = (options.TimeProvider ?? options.SystemClock) is { } clock
-                ? TimeProviderScheduler.CreateSystem(clock, schedulerConfig =>
-                    Create(schedulerConfig.WithFallback(config), configuration, nodeSetup, loggers)
+                ? TimeProviderScheduler.CreateSystem(clock, scheduler =>
+                    Create(scheduler.WithFallback(config), options, configuration, loggers)
                 )
-                : Create(config, configuration, nodeSetup, loggers);
+                : Create(config, options, configuration, loggers);
             ProcessEnd.ExitAfterSignal(system);
             return system;
         }
@@ -165,7 +158,12 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
         }
     }
 
-    private static ActorSystem Create(Config config, NodeConfiguration configuration, ActorSystemSetup nodeSetup, ILoggerFactory? loggers)
+    private static ActorSystem Create(
+        Config config,
+        PresenceTrackerOptions options,
+        NodeConfiguration configuration,
+        ILoggerFactory? loggers
+    )
     {
         // By default, each DotNetty thread that has served a connection keeps a 16 MB buffer arena, which counts toward a container's
         // memory limit. DotNetty reads this variable on first use.
@@ -173,40 +171,30 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
             Environment.SetEnvironmentVariable(HeapArenasVariable, "1");
 
         var logger = ConfigurationFactory.ParseString(loggers is null ? ConsoleLogger.Config : HostLogger.Config);
-        var setup = nodeSetup.WithSetup(BootstrapSetup.Create().WithConfig(config.WithFallback(logger)));
         var logging = loggers is null ? null : new LoggerFactorySetup(loggers);
-        if (logging is not null)
-        {
-            setup = setup.WithSetup(logging);
-        }
-
-        if (configuration.Tls is { } tls)
-        {
-            setup = setup.WithSetup(tls.ToSetup());
-        }
-
-        var system = ActorSystem.Create(PresenceTrackerOptions.SystemName, setup);
+        Setup?[] setups =
+        [
+            new SystemSetup(configuration.Settings, options.ForwardingTimeout),
+            options.JsonSerializerOptions is { } json ? new PresenceJsonSetup(json) : null,
+            options.Store is { } store ? new TrackerStoreSetup(store) : null,
+            options.SystemClock is { } clock ? new ClockSetup(clock) : null,
+            BootstrapSetup.Create().WithConfig(config.WithFallback(logger)),
+            logging,
+            configuration.Tls?.ToSetup(),
+        ];
+        var system = ActorSystem.Create(PresenceTrackerOptions.SystemName, ActorSystemSetup.Create([.. setups.OfType<Setup>()]));
         logging?.HasStarted = true;
         return system;
     }
 
-    private static SocketException? FindSocketException(Exception exception)
-    {
-        for (var cause = exception; cause is not null; cause = cause.InnerException)
+    private static SocketException? FindSocketException(Exception? exception) =>
+        exception switch
         {
-            if (cause is AggregateException { InnerExceptions: var inner })
-            {
-                return inner.Select(FindSocketException).FirstOrDefault(socketError => socketError is not null);
-            }
-
-            if (cause is SocketException socketError)
-            {
-                return socketError;
-            }
-        }
-
-        return null;
-    }
+            null => null,
+            SocketException socketError => socketError,
+            AggregateException all => all.InnerExceptions.Select(FindSocketException).FirstOrDefault(found => found is not null),
+            _ => FindSocketException(exception.InnerException),
+        };
 
     /// <summary>
     /// Marks an actor system that <see cref="PresenceNode"/> created, and carries the settings that HOCON cannot express.

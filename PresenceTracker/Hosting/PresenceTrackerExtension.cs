@@ -55,71 +55,31 @@ public sealed class PresenceTrackerExtension : IExtension
     internal static PresenceTrackerExtension Start(ExtendedActorSystem system)
     {
         ApplicationNode.CheckMayStartTracker(system);
-        var settings = ReadSettings(system);
-        var nodeSetup = system.Settings.Setup.Get<PresenceNode.SystemSetup>();
-        var hasRemoting = HasRemoting(system);
+
+        // Null in an actor system that the application created.
+        var nodeSetup = system.Settings.Setup.Get<PresenceNode.SystemSetup>() is { HasValue: true } setup ? setup.Value : null;
+        var settings = ReadSettings(system, nodeSetup?.Settings);
         system.Settings.InjectTopLevelFallback(PresenceConfig.Reference);
-        if (hasRemoting)
+        if (HasRemoting(system))
         {
             LogSettings(system, settings);
         }
 
-        LocalSerializer.Register(system);
-        var serializer = PresenceSerializer.Of(system);
-        var address = AddressOf(system);
-        var clock = ClockSetup.SystemClockOf(system);
-        var self = new NodeId(address, NewIncarnation(system, settings, clock));
-        var link = nodeSetup.HasValue ? nodeSetup.Value.Link : null;
-        var runtime = new NodeRuntime(settings, self, clock, new SchedulerClock(system), TrackerStoreSetup.StoreOf(system))
-        {
-            Ports = new PeerPorts(clock, HandshakeTrial.For(system)) { Resolver = PeerResolver.For(system.Settings.Config), Link = link },
-            Json = PresenceJsonSetup.Of(system),
-            ForwardingTimeout = nodeSetup.HasValue ? nodeSetup.Value.ForwardingTimeout : LeaseActor.Options.AnswerWait,
-        };
-        runtime.Ports.DialFailed = error => runtime.Background.ReportFailure("port-probe", error);
-        runtime.Gauges.Observe(serializer);
-        link?.Observe(runtime.Metrics.Meter, PresenceMetrics.Tag("node", address));
+        var runtime = CreateRuntime(system, settings, nodeSetup);
 
         // Load the last-seen times before reporting ready, because a rolling upgrade may then stop the last node that has them.
-        var legacyLastSeen = new LegacyLastSeenExchange(runtime.LastSeen, clock);
+        var legacyLastSeen = new LegacyLastSeenExchange(runtime.LastSeen, runtime.SystemClock);
         runtime.DelayReady(Task.WhenAll(runtime.LastSeen.Loaded.Task, legacyLastSeen.Loaded));
         runtime.DelayReady(runtime.Bans.Enforced.Task);
         if (runtime.Store is not null)
             runtime.DelayReady(runtime.Store.Startup.WaitForTimesAsync());
-        var discoveries = link is null
-            ? Discoveries.From(settings, address, system, system.Settings.Config.GetString(PresenceConfig.BindHost, ""))
-            : [new LinkDiscovery(link)];
-        var options = NodeOptions.From(settings, discoveries, RandomUInt64(), PresenceConfig.Dispatcher);
-        var supervisor = system.SystemActorOf(
-            Props.Create(() => new PresenceSupervisor(runtime, options)).WithDispatcher(options.Dispatcher),
-            ActorPaths.RootName
-        );
-        if (hasRemoting && !PresenceConfig.RefusesSystemMessages(system.Settings.Config))
-        {
-            system.SystemActorOf(
-                Props.Create(() => new QuarantineActor(runtime.Directory, runtime.Ports, runtime.Quarantines)),
-                $"{ActorPaths.RootName}-{QuarantineActor.Name}"
-            );
-        }
 
+        var supervisor = StartActors(system, runtime);
         var tracker = new Tracker(runtime, supervisor);
-        if (!nodeSetup.HasValue)
+        if (nodeSetup is null)
             SeparateTrackers.Add(system, tracker, isHosted: false);
 
-        // The loops run on the thread pool, because the first caller may be an actor that stops later.
-        runtime.Background.StartLoop("legacy-last-seen", () => legacyLastSeen.RunAsync(tracker));
-        runtime.Background.StartLoop("ban-listing", new BanLeaseFeed(tracker, runtime).RunAsync);
-        runtime.Background.StartLoop(
-            "ban-enforcement",
-            new BanEnforcer(tracker, runtime, Logging.GetLogger(system, typeof(BanEnforcer)).AsLogger()).RunAsync
-        );
-        if (runtime.Store is { } store)
-        {
-            runtime.StoreHealth.Log = Logging.GetLogger(system, store.GetType()).AsLogger();
-            tracker.Leaving += store.StopAsync;
-            runtime.Background.Observe("store", Task.Run(() => store.RunAsync(new StoreOwner(tracker, runtime))));
-        }
-
+        StartLoops(system, runtime, tracker, legacyLastSeen);
         if (settings.ClusterGateway)
         {
             system.ActorOf(Props.Create(() => new ClientGatewayActor(tracker)).WithDeploy(Deploy.Local), ClientGatewayActor.Name);
@@ -127,24 +87,73 @@ public sealed class PresenceTrackerExtension : IExtension
 
         if (settings.ClusterDiffs)
         {
-            system.SystemActorOf(Props.Create(() => new NewsPublisher(tracker, runtime.Directory)), NewsPublisher.Name);
+            system.SystemActorOf(Props.Create(() => new NewsPublisher(tracker)), NewsPublisher.Name);
         }
 
-        CoordinatedShutdown
-            .Get(system)
-            .AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "presence-leave", async () =>
-            {
-                if (CoordinatedShutdown.Get(system).ShutdownReason is { ExitCode: TlsHandshakeFailed } reason)
-                    supervisor.Tell(new PresenceSupervisor.Failing($"{reason}"), ActorRefs.NoSender);
-                await (ProcessEnd.IsHostHandlingSignal(system) ? tracker.LeaveWithHostAsync(clock) : tracker.LeaveAsync()).ConfigureAwait(
-                    false
-                );
-                return Akka.Done.Instance;
-            });
-        return new PresenceTrackerExtension(
-            tracker,
-            system.SystemActorOf(Props.Create(() => new GatewayActor(tracker)), GatewayActor.Name)
-        );
+        CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, "presence-leave", LeaveAsync);
+        var gateway = system.SystemActorOf(Props.Create(() => new GatewayActor(tracker)), GatewayActor.Name);
+        return new PresenceTrackerExtension(tracker, gateway);
+
+        async Task<Akka.Done> LeaveAsync()
+        {
+            if (CoordinatedShutdown.Get(system).ShutdownReason is { ExitCode: TlsHandshakeFailed } reason)
+                supervisor.Tell(new PresenceSupervisor.Failing($"{reason}"), ActorRefs.NoSender);
+            var leaving = ProcessEnd.IsHostHandlingSignal(system) ? tracker.LeaveWithHostAsync(runtime.SystemClock) : tracker.LeaveAsync();
+            await leaving.ConfigureAwait(false);
+            return Akka.Done.Instance;
+        }
+    }
+
+    private static NodeRuntime CreateRuntime(ExtendedActorSystem system, PresenceSettings settings, PresenceNode.SystemSetup? nodeSetup)
+    {
+        LocalSerializer.Register(system);
+        var serializer = PresenceSerializer.Of(system);
+        var clock = ClockSetup.SystemClockOf(system);
+        var self = new NodeId(AddressOf(system), NewIncarnation(system, settings, clock));
+        var link = nodeSetup?.Link;
+        var runtime = new NodeRuntime(settings, self, clock, new SchedulerClock(system), TrackerStoreSetup.StoreOf(system))
+        {
+            Ports = new PeerPorts(clock, HandshakeTrial.For(system)) { Resolver = PeerResolver.For(system.Settings.Config), Link = link },
+            Json = PresenceJsonSetup.Of(system),
+            ForwardingTimeout = nodeSetup?.ForwardingTimeout ?? LeaseActor.Options.AnswerWait,
+        };
+        runtime.Ports.DialFailed = error => runtime.Background.ReportFailure("port-probe", error);
+        runtime.Gauges.Observe(serializer);
+        link?.Observe(runtime.Metrics.Meter, PresenceMetrics.Tag("node", self.Address));
+        return runtime;
+    }
+
+    /// <returns>The supervisor of the node's actors.</returns>
+    private static IActorRef StartActors(ExtendedActorSystem system, NodeRuntime runtime)
+    {
+        var discoveries = runtime.Ports.Link is { } link
+            ? [new LinkDiscovery(link)]
+            : Discoveries.From(runtime.Settings, runtime.StartedAs.Address, system).ToImmutableArray();
+        var options = NodeOptions.From(runtime.Settings, discoveries, RandomUInt64(), PresenceConfig.Dispatcher);
+        var props = Props.Create(() => new PresenceSupervisor(runtime, options)).WithDispatcher(options.Dispatcher);
+        var supervisor = system.SystemActorOf(props, ActorPaths.RootName);
+        if (HasRemoting(system) && !PresenceConfig.RefusesSystemMessages(system.Settings.Config))
+        {
+            var quarantines = Props.Create(() => new QuarantineActor(runtime.Directory, runtime.Ports, runtime.Quarantines));
+            system.SystemActorOf(quarantines, $"{ActorPaths.RootName}-{QuarantineActor.Name}");
+        }
+
+        return supervisor;
+    }
+
+    // The loops run on the thread pool, because the first caller may be an actor that stops later.
+    private static void StartLoops(ActorSystem system, NodeRuntime runtime, Tracker tracker, LegacyLastSeenExchange legacyLastSeen)
+    {
+        runtime.Background.StartLoop("legacy-last-seen", () => legacyLastSeen.RunAsync(tracker));
+        runtime.Background.StartLoop("ban-listing", new BanLeaseFeed(tracker, runtime).RunAsync);
+        var enforcer = new BanEnforcer(tracker, runtime, Logging.GetLogger(system, typeof(BanEnforcer)).AsLogger());
+        runtime.Background.StartLoop("ban-enforcement", enforcer.RunAsync);
+        if (runtime.Store is { } store)
+        {
+            runtime.StoreHealth.Log = Logging.GetLogger(system, store.GetType()).AsLogger();
+            tracker.Leaving += store.StopAsync;
+            runtime.Background.Observe("store", Task.Run(() => store.RunAsync(new StoreOwner(tracker, runtime))));
+        }
     }
 
     // Settings.HasCluster recognizes only one spelling of the provider's type name.
@@ -152,36 +161,22 @@ public sealed class PresenceTrackerExtension : IExtension
 
     private static bool HasRemoting(ExtendedActorSystem system) => system.Provider.DefaultAddress.Port is not null;
 
-    private static PresenceSettings ReadSettings(ExtendedActorSystem system)
+    /// <param name="inCode">Provides the settings that HOCON cannot express.</param>
+    private static PresenceSettings ReadSettings(ExtendedActorSystem system, PresenceSettings? inCode)
     {
         List<ConfigurationFault> faults = [];
-        var setup = system.Settings.Setup.Get<PresenceNode.SystemSetup>();
-        var inCode = setup.HasValue ? setup.Value.Settings : null;
-        var settings = PresenceSettings.Read(
-            system.Settings.Config,
-            faults,
-            system.Name,
-            HasCluster(system),
-            inCode?.DiscoveryCallback,
-            inCode?.Transport
-        );
+        var config = system.Settings.Config;
+        var settings = PresenceSettings.Read(config, faults, system.Name, HasCluster(system), inCode?.DiscoveryCallback, inCode?.Transport);
         if (!HasRemoting(system))
         {
-            faults.AddRange(
-                settings
-                    .DiscoverySettings()
-                    .Select(setting => new ConfigurationFault(
-                        setting.Key,
-                        setting.Value,
-                        "no value, unless akka.actor.provider is remote or cluster"
-                    ))
-            );
+            foreach (var (key, value) in settings.DiscoverySettings())
+                faults.Add(key, value, "no value, unless akka.actor.provider is remote or cluster");
         }
         else if (system.Provider.DefaultAddress.Host is { } host)
         {
             if (!NodeAddress.CanBeDialled(host))
-                faults.Add(new ConfigurationFault(PresenceConfig.PublicHost, host, NodeAddress.HostForm));
-            faults.AddRange(Contradictions.OfAddress(host, settings));
+                faults.Add(PresenceConfig.PublicHost, host, NodeAddress.HostForm);
+            Contradictions.CheckAdvertisedHost(host, settings, faults);
         }
 
         // Fail instead of silently running without the configured TLS.
@@ -190,7 +185,7 @@ public sealed class PresenceTrackerExtension : IExtension
         {
             const string allowed =
                 $"no value, unless the actor system was created with {nameof(PresenceConfig)}.{nameof(PresenceConfig.TlsFor)}";
-            faults.Add(new ConfigurationFault("presence.tls.certificate", certificate, allowed));
+            faults.Add("presence.tls.certificate", certificate, allowed);
         }
 
         return faults.Count == 0 ? settings : throw new PresenceConfigurationException([.. faults]);

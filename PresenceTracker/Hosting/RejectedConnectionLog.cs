@@ -35,23 +35,16 @@ internal sealed class RejectedConnectionLog(TimeProvider time)
             var host = (log.Message as LogMessage)?.Parameters().OfType<IPEndPoint>().LastOrDefault()?.Address;
             if (host is { IsIPv4MappedToIPv6: true })
                 host = host.MapToIPv4();
-            return _logThrottle.ShouldLog($"{host}")
-                ? new Warning(
-                    log.LogSource,
-                    log.LogClass,
-                    $"Closed a connection from {host} that is not using the Akka protocol, or has a different "
-                        + $"akka.remote.dot-netty.tcp.maximum-frame-size: {log.Cause.Message}"
-                )
-                : null;
+            var warning =
+                $"Closed a connection from {host} that is not using the Akka protocol, or has a different "
+                + $"akka.remote.dot-netty.tcp.maximum-frame-size: {log.Cause.Message}";
+            return _logThrottle.ShouldLog($"{host}") ? new Warning(log.LogSource, log.LogClass, warning) : null;
         }
 
         // Throttle by host only, because each connection has a different source port.
-        return
-            $"{log.Message}" is var text
-            && text.StartsWith(RejectedPrefix, StringComparison.Ordinal)
-            && _logThrottle.ShouldLog(text[..Math.Max(text.LastIndexOf(':'), 0)])
-            ? log
-            : null;
+        var text = $"{log.Message}";
+        var upToHost = text[..Math.Max(text.LastIndexOf(':'), 0)];
+        return text.StartsWith(RejectedPrefix, StringComparison.Ordinal) && _logThrottle.ShouldLog(upToHost) ? log : null;
     }
 
     // The first four bytes of another protocol are read as an invalid frame length.

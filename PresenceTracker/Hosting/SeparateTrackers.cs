@@ -13,7 +13,6 @@ internal static class SeparateTrackers
 {
     private static readonly ConcurrentDictionary<ActorSystem, Entry> Running = new();
 
-    /// <summary>Registers a tracker that has started.</summary>
     /// <param name="isHosted">Whether a host started it in an actor system of its own.</param>
     public static void Add(ActorSystem system, Tracker tracker, bool isHosted)
     {
@@ -37,10 +36,8 @@ internal static class SeparateTrackers
         await Task.WhenAll(added.Tracker.Ready, other.Tracker.Ready).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (added.IsRunning && other.IsRunning && !added.Nodes.Intersect(other.Nodes).Any())
         {
-            Logging
-                .GetLogger(added.System, typeof(PresenceTrackerExtension))
-                .AsLogger()
-                .SeparateTrackers((added.IsHosted ? other : added).System.Name);
+            var log = Logging.GetLogger(added.System, typeof(PresenceTrackerExtension)).AsLogger();
+            log.SeparateTrackers((added.IsHosted ? other : added).System.Name);
         }
     }
 

@@ -119,28 +119,24 @@ internal sealed class TimeProviderScheduler : SchedulerBase, IDateTimeOffsetNowT
         if (delay.TotalMilliseconds > uint.MaxValue - 1)
             return;
 
-        ITimer? timer = null;
-
         // The callback captures the timer, which keeps it from being garbage collected.
-        timer = _clock.CreateTimer(
-            _ =>
-            {
-                if (interval == Timeout.InfiniteTimeSpan || _isDisposed)
-                {
-                    timer!.Dispose();
-                }
-
-                if (!_isDisposed && cancelable is not { IsCancellationRequested: true })
-                {
-                    Run(action);
-                }
-            },
-            state: null,
-            Timeout.InfiniteTimeSpan,
-            Timeout.InfiniteTimeSpan
-        );
+        ITimer? timer = null;
+        timer = _clock.CreateTimer(OnDue, state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         cancelable?.Token.Register(timer.Dispose);
         timer.Change(delay, interval);
+
+        void OnDue(object? _)
+        {
+            if (interval == Timeout.InfiniteTimeSpan || _isDisposed)
+            {
+                timer!.Dispose();
+            }
+
+            if (!_isDisposed && cancelable is not { IsCancellationRequested: true })
+            {
+                Run(action);
+            }
+        }
     }
 
     private void Run(Action action)

@@ -110,8 +110,7 @@ internal sealed class HandshakeTrial(DotNettySslSetup setup, string system, Time
     private string ValidationErrorOf(X509Certificate2 certificate, X509Chain? chain, SslPolicyErrors errors) =>
         setup.CustomValidator?.Target is NodeTls tls && tls.ValidationErrorOf(certificate, chain) is { } failure
             ? $"{failure}. It must be currently valid and signed by a certificate authority in this node's presence.tls.authority"
-            : $"{certificate.Subject}, signed by {certificate.Issuer}, valid from {certificate.NotBefore.ToUniversalTime():u} "
-                + $"until {certificate.NotAfter.ToUniversalTime():u}: {errors}";
+            : $"{NodeTls.Describe(certificate)}: {errors}";
 
     // Mirrors the validation in Akka.Remote.
     private bool IsTrusted(X509Certificate2? certificate, X509Chain? chain, string address, SslPolicyErrors errors) =>

@@ -64,12 +64,7 @@ internal sealed class HoconDocument
         // A file that is already being parsed is a circular include.
         if (!_inProgress.Add(file) || ++_includes > IncludesMax)
         {
-            _faults.Add(
-                new ConfigurationFault(Key, $"include {file}", $"at most {IncludesMax} included files, without circular includes")
-                {
-                    Source = location,
-                }
-            );
+            _faults.Add(Key, $"include {file}", $"at most {IncludesMax} included files, without circular includes", location);
             return null;
         }
 
@@ -80,16 +75,8 @@ internal sealed class HoconDocument
         catch (Exception unreadable)
             when (unreadable is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
         {
-            _faults.Add(
-                new ConfigurationFault(
-                    location is null ? nameof(PresenceTrackerOptions.HoconFile) : Key,
-                    $"{(location is null ? "" : "include ")}{file} ({unreadable.Message})",
-                    "a readable file"
-                )
-                {
-                    Source = location,
-                }
-            );
+            var (key, shown) = location is null ? (nameof(PresenceTrackerOptions.HoconFile), file) : (Key, $"include {file}");
+            _faults.Add(key, $"{shown} ({unreadable.Message})", "a readable file", location);
             return null;
         }
         finally

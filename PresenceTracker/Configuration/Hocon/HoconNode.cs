@@ -40,4 +40,12 @@ internal sealed class HoconField
 
     /// <summary>The file and line of the last assignment.</summary>
     public string Source { get; set; } = "";
+
+    /// <summary>Returns the last value if it is a section, and otherwise assigns a new section.</summary>
+    public SectionNode OpenSection()
+    {
+        if (Values is not [.., SectionNode])
+            Values.Add(new SectionNode());
+        return (SectionNode)Values[^1];
+    }
 }

@@ -6,45 +6,29 @@ namespace PresenceTracker.Configuration.Hocon;
 /// Parses HOCON like Akka.NET, but reports the mistakes that its parser silently ignores, such as an extra <c>}</c>, an unclosed quote
 /// or a key without a value. It continues after an error, so that one run finds them all.
 /// </summary>
-internal sealed partial class HoconParser
+/// <param name="textName">Identifies the text in error messages.</param>
+/// <param name="rootPath">The section into which the text is included; empty for the root.</param>
+/// <param name="include">Parses an included file, given its name, the including section and the location of the include.</param>
+internal sealed partial class HoconParser(
+    string hocon,
+    string textName,
+    string rootPath,
+    List<ConfigurationFault> faults,
+    Func<string, string, string, SectionNode?> include
+)
 {
     private const int DepthMax = 64;
     private const int FaultsMax = 20;
     private const string Include = "include";
 
-    private readonly HoconScanner _scanner;
-    private readonly string _name;
-    private readonly List<ConfigurationFault> _faults;
-    private readonly string _section;
-    private readonly Func<string, string, string, SectionNode?> _include;
-    private readonly int _faultsBefore;
+    private readonly HoconScanner _scanner = new(hocon);
+    private readonly int _faultsBefore = faults.Count;
     private int _depth;
     private bool _isTooDeep;
 
-    /// <param name="name">Identifies the text in error messages.</param>
-    /// <param name="section">The section into which the text is included; empty for the root.</param>
-    /// <param name="include">Parses an included file, given its name, the including section and the location of the include.</param>
-    public HoconParser(
-        string text,
-        string name,
-        string section,
-        List<ConfigurationFault> faults,
-        Func<string, string, string, SectionNode?> include
-    )
-    {
-        (_scanner, _name, _section, _faults, _include, _faultsBefore) = (
-            new HoconScanner(text),
-            name,
-            section,
-            faults,
-            include,
-            faults.Count
-        );
-    }
+    private string Location => $"{textName}, line {_scanner.Line}";
 
-    private string Location => $"{_name}, line {_scanner.Line}";
-
-    private bool IsAborted => _isTooDeep || _faults.Count - _faultsBefore >= FaultsMax;
+    private bool IsAborted => _isTooDeep || faults.Count - _faultsBefore >= FaultsMax;
 
     public SectionNode Parse()
     {
@@ -52,10 +36,10 @@ internal sealed partial class HoconParser
         _scanner.SkipToText();
         if (_scanner.Take("{"))
         {
-            ParseFields(root, _section, Location);
+            ParseFields(root, rootPath, Location);
         }
 
-        ParseFields(root, _section, openedAt: null);
+        ParseFields(root, rootPath, openedAt: null);
         return root;
     }
 
@@ -127,20 +111,13 @@ internal sealed partial class HoconParser
 
         foreach (var name in names.SkipLast(1))
         {
-            var field = section.Field(name, source);
-            section = field.Values.LastOrDefault() as SectionNode ?? AddSection(field, new SectionNode());
+            section = section.Field(name, source).OpenSection();
         }
 
         if (ParseValue(key, source) is { } value)
         {
             section.Field(names[^1], source).Values.Add(value);
         }
-    }
-
-    private static SectionNode AddSection(HoconField field, SectionNode section)
-    {
-        field.Values.Add(section);
-        return section;
     }
 
     /// <returns>The dot-separated parts of the key, or null after an error.</returns>
@@ -224,12 +201,8 @@ internal sealed partial class HoconParser
                 return null;
             if (!isLiteral && Substitution().IsMatch(text))
             {
-                ReportError(
-                    key,
-                    SettingsReader.Hidden,
-                    "${NAME} outside the quotes, because substitutions do not work inside them",
-                    location
-                );
+                const string allowed = "${NAME} outside the quotes, because substitutions do not work inside them";
+                ReportError(key, SettingsReader.Hidden, allowed, location);
             }
             return new TextNode(text);
         }
@@ -237,7 +210,7 @@ internal sealed partial class HoconParser
         if (_scanner.TakeSingleQuoted() is { } singleQuoted)
         {
             // Report once per line, because a list can have many single-quoted items.
-            if (_faults.LastOrDefault()?.Source != location)
+            if (faults.LastOrDefault()?.Source != location)
             {
                 ReportError(key, SettingsReader.Hidden, "double quotes, because HOCON treats single quotes as part of the text", location);
             }
@@ -255,7 +228,7 @@ internal sealed partial class HoconParser
             if (ParseKey() is not { } names)
                 return null;
             if (_scanner.Take("}"))
-                return new SubstitutionNode(string.Join('.', names), isOptional, _section, location);
+                return new SubstitutionNode(string.Join('.', names), isOptional, rootPath, location);
             ReportError(key, "unclosed ${", "${NAME} or ${?NAME}");
             return null;
         }
@@ -330,18 +303,15 @@ internal sealed partial class HoconParser
         }
 
         var parentheses = prefix.Count(character => character == '(');
-        if (
-            prefix.Contains("url", StringComparison.Ordinal)
-            || prefix.Contains("classpath", StringComparison.Ordinal)
-            || !_scanner.Take(new string(')', parentheses))
-        )
+        var isFile = !prefix.Contains("url", StringComparison.Ordinal) && !prefix.Contains("classpath", StringComparison.Ordinal);
+        if (!isFile || !_scanner.Take(new string(')', parentheses)))
         {
             ReportError("", prefix + file, "include \"FILE\"", location);
             _scanner.SkipLine();
             return;
         }
 
-        foreach (var (name, included) in _include(file, path, location)?.Fields ?? [])
+        foreach (var (name, included) in include(file, path, location)?.Fields ?? [])
         {
             section.Field(name, included.Source).Values.AddRange(included.Values);
         }
@@ -372,5 +342,5 @@ internal sealed partial class HoconParser
 
     /// <param name="key">Empty if the error does not belong to a setting.</param>
     private void ReportError(string key, string value, string allowed, string? location = null) =>
-        _faults.Add(new ConfigurationFault(key.Length == 0 ? HoconDocument.Key : key, value, allowed) { Source = location ?? Location });
+        faults.Add(key.Length == 0 ? HoconDocument.Key : key, value, allowed, location ?? Location);
 }

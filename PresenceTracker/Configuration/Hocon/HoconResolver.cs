@@ -45,8 +45,8 @@ internal sealed class HoconResolver(SectionNode root, Dictionary<string, string>
             value = node switch
             {
                 SectionNode section => Merge(value, section, path),
-                ListNode list => ConfigBuilder.ValueOf(Items(list, path)),
-                _ => ConfigBuilder.ValueOf(new HoconLiteral { Value = ((TextNode)node).Text }),
+                ListNode list => ConfigBuilder.ListOf(list.Items.Select(item => ValueOf([item], path, before: null)).OfType<HoconValue>()),
+                _ => ConfigBuilder.Literal(((TextNode)node).Text),
             };
         }
 
@@ -74,13 +74,6 @@ internal sealed class HoconResolver(SectionNode root, Dictionary<string, string>
         }
 
         return merged;
-    }
-
-    private HoconArray Items(ListNode list, string path)
-    {
-        var items = new HoconArray();
-        items.AddRange(list.Items.Select(item => ValueOf([item], path, before: null)).OfType<HoconValue>());
-        return items;
     }
 
     /// <summary>Resolves substitutions and concatenations, so that only sections, lists and text remain.</summary>
@@ -142,11 +135,9 @@ internal sealed class HoconResolver(SectionNode root, Dictionary<string, string>
 
         if (!substitution.IsOptional)
         {
-            ReportError(
-                substitution,
-                "",
-                $"the name of a setting in this file or of an environment variable, or ${{?{substitution.Name}}} if it is optional"
-            );
+            var allowed =
+                $"the name of a setting in this file or of an environment variable, or ${{?{substitution.Name}}} if it is optional";
+            ReportError(substitution, "", allowed);
         }
 
         return [];
@@ -190,13 +181,13 @@ internal sealed class HoconResolver(SectionNode root, Dictionary<string, string>
     }
 
     private void ReportError(SubstitutionNode substitution, string what, string allowed) =>
-        faults.Add(new ConfigurationFault(HoconDocument.Key, $"${{{substitution.Name}}}{what}", allowed) { Source = substitution.Source });
+        faults.Add(HoconDocument.Key, $"${{{substitution.Name}}}{what}", allowed, substitution.Source);
 
     private void Abort(string path)
     {
         if (!_isAborted)
         {
-            faults.Add(new ConfigurationFault(path, "(too large)", $"at most {DepthMax} nested sections and {ValuesMax} values"));
+            faults.Add(path, "(too large)", $"at most {DepthMax} nested sections and {ValuesMax} values");
         }
         _isAborted = true;
     }

@@ -127,7 +127,7 @@ internal sealed partial class HoconScanner(string text)
                 : throw new FormatException($"\\{escaped}");
         }
 
-        var digits = _text.AsSpan(Math.Min(_index, _text.Length), Math.Min(4, Math.Max(0, _text.Length - _index)));
+        var digits = _text.AsSpan(Math.Min(_index, _text.Length), Math.Clamp(_text.Length - _index, 0, 4));
         _index += digits.Length;
         return ushort.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var code) && digits.Length == 4
             ? (char)code
