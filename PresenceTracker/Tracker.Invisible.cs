@@ -105,18 +105,11 @@ public sealed partial class Tracker
     }
 
     /// <summary>Tracks or updates one presence, with the visibility that the request specifies.</summary>
-    internal Task<TrackResult> TrackOrUpdateAsync(TrackRequest request, CancellationToken cancellationToken = default) =>
-        TrackAsync(
-            request.Topic,
-            request.Key,
-            request.Owner,
-            request.Meta,
-            request.LeaveGrace,
-            orUpdate: true,
-            cancellationToken,
-            request.IsInvisible,
-            request.Attempt
-        );
+    internal Task<TrackResult> TrackOrUpdateAsync(TrackRequest request, CancellationToken cancellationToken = default)
+    {
+        var (topic, key, owner, meta, leaveGrace) = request;
+        return TrackAsync(topic, key, owner, meta, leaveGrace, orUpdate: true, cancellationToken, request.IsInvisible, request.Attempt);
+    }
 
     private IEnumerable<Presence> GetInvisibleByOwner(string owner) =>
         InvisibleTopics().SelectMany(topic => topic).Where(presence => presence.IsOwnedBy(owner));

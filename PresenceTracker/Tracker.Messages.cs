@@ -49,10 +49,8 @@ public sealed partial class Tracker
     {
         try
         {
-            return PublishAsync(
-                new TopicMessage(topic, name, MessageCheck.Serialize(payload, JsonSerializerOptions), sender),
-                cancellationToken
-            );
+            var json = MessageCheck.Serialize(payload, JsonSerializerOptions);
+            return PublishAsync(new TopicMessage(topic, name, json, sender), cancellationToken);
         }
         catch (InvalidPayloadException invalid)
         {
@@ -75,12 +73,8 @@ public sealed partial class Tracker
         var id = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
 
         // Queue for the other nodes first, so that a message that is rejected there is not delivered locally either.
-        var remoteSend = _runtime.Messages.SendAsync(
-            MessageCodec.Encode(message, id),
-            to: null,
-            [LocalGroups.HashOf("", message.Topic)],
-            cancellationToken
-        );
+        var content = MessageCodec.Encode(message, id);
+        var remoteSend = _runtime.Messages.SendAsync(content, to: null, [LocalGroups.HashOf("", message.Topic)], cancellationToken);
         if (remoteSend.IsFaulted)
             await remoteSend.ConfigureAwait(false);
 

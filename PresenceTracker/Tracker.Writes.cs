@@ -136,12 +136,8 @@ public sealed partial class Tracker
     {
         var id = _check.Id(topic, key, owner);
         Settings.CheckMeta(meta);
-        return await WriteAsync(
-                owner,
-                _shards.UpdateOf(id, meta, expectedRef: null, (owner as Owner.LeaseOwner)?.Duration ?? TimeSpan.Zero),
-                cancellationToken
-            )
-            .ConfigureAwait(false);
+        var update = _shards.UpdateOf(id, meta, expectedRef: null, (owner as Owner.LeaseOwner)?.Duration ?? TimeSpan.Zero);
+        return await WriteAsync(owner, update, cancellationToken).ConfigureAwait(false);
     }
 
     /// <inheritdoc cref="UpdateAsync(string, string, Owner, Meta, CancellationToken)"/>
@@ -192,9 +188,8 @@ public sealed partial class Tracker
         var id = _check.Id(topic, key, owner);
         while (true)
         {
-            var self = Self;
-            var presence = GetAllByKey(topic, key)
-                .FirstOrDefault(presence => presence.IsOwnedBy(id.Owner) && presence.Node.Address == self.Address);
+            var address = Self.Address;
+            var presence = GetAllByKey(topic, key).Find(presence => presence.IsOwnedBy(id.Owner) && presence.Node.Address == address);
             if (presence is null)
             {
                 return new TrackResult(TrackStatus.NotTracked, null);
@@ -390,15 +385,8 @@ public sealed partial class Tracker
         );
         if (added > 0 && held + added > Settings.PresencesMax)
         {
-            throw new LimitExceededException(
-                "presences",
-                $"{held + added} on this node",
-                $"at most {Settings.PresencesMax}",
-                "presence.limits.presences"
-            )
-            {
-                IsTemporary = true,
-            };
+            var (value, allowed) = ($"{held + added} on this node", $"at most {Settings.PresencesMax}");
+            throw new LimitExceededException("presences", value, allowed, "presence.limits.presences") { IsTemporary = true };
         }
     }
 }

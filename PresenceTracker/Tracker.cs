@@ -100,10 +100,7 @@ public sealed partial class Tracker
     /// <summary>
     /// Returns the presences of a key in a topic. Each meta is deserialized as <typeparamref name="TMeta"/> during enumeration.
     /// </summary>
-    /// <exception cref="System.Text.Json.JsonException">
-    /// Thrown during enumeration if a meta cannot be deserialized as <typeparamref name="TMeta"/>. To skip such metas, use
-    /// <see cref="Metas.OfMeta"/>.
-    /// </exception>
+    /// <inheritdoc cref="List{TMeta}" path="/exception"/>
     public IEnumerable<Presence<TMeta>> GetByKey<TMeta>(string topic, string key) =>
         GetByKey(topic, key).Select(presence => new Presence<TMeta>(presence, presence.Meta.As<TMeta>()!));
 

@@ -92,11 +92,8 @@ public static class Metas
         }
         catch (Exception unserializable) when (unserializable is JsonException or NotSupportedException or ArgumentException)
         {
-            throw new InvalidMetaException(
-                Excerpt.Of($"a value of {value?.GetType() ?? typeof(TMeta)}"),
-                unserializable.Message,
-                parameter
-            );
+            var shown = Excerpt.Of($"a value of {value?.GetType() ?? typeof(TMeta)}");
+            throw new InvalidMetaException(shown, unserializable.Message, parameter);
         }
     }
 }

@@ -18,10 +18,8 @@ public sealed record PresenceBan(DateTimeOffset Until, string Reason, string? To
     public override string ToString()
     {
         var minutes = (Until.UtcTicks + TimeSpan.TicksPerMinute - 1) / TimeSpan.TicksPerMinute;
-        var until = new DateTime(Math.Min(minutes * TimeSpan.TicksPerMinute, DateTime.MaxValue.Ticks)).ToString(
-            "yyyy-MM-dd HH:mm 'UTC'",
-            CultureInfo.InvariantCulture
-        );
+        var roundedUp = new DateTime(Math.Min(minutes * TimeSpan.TicksPerMinute, DateTime.MaxValue.Ticks));
+        var until = roundedUp.ToString("yyyy-MM-dd HH:mm 'UTC'", CultureInfo.InvariantCulture);
         return string.IsNullOrEmpty(Reason) ? $"banned until {until}" : $"banned until {until}: {Reason}";
     }
 }

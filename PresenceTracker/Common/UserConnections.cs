@@ -37,13 +37,9 @@ internal static class UserConnections
     public static bool IsReauthorize(PresenceId id) => id.Owner == ReauthorizeOwner;
 
     // Only the node, the key and the owner matter. The topic, the restart count (epoch) and the sequence number (dot) are filler.
-    private static Presence Placeholder(NodeId node, string userId, string owner) =>
-        new(
-            new ReplicaId(node, Shard: 0, Epoch: 0),
-            dot: 0,
-            new PresenceId(ReservedTopics.Bans, userId, owner),
-            @ref: "",
-            Meta.Empty,
-            TimeSpan.Zero
-        );
+    private static Presence Placeholder(NodeId node, string userId, string owner)
+    {
+        var id = new PresenceId(ReservedTopics.Bans, userId, owner);
+        return new Presence(new ReplicaId(node, Shard: 0, Epoch: 0), dot: 0, id, @ref: "", Meta.Empty, TimeSpan.Zero);
+    }
 }

@@ -8,128 +8,112 @@ namespace PresenceTracker.Diagnostics;
 /// <summary>
 /// The meter <c>PresenceTracker</c> of a node, and its counters. The gauges are in <see cref="Actors.NodeGauges"/>. Thread-safe.
 /// </summary>
-internal sealed class PresenceMetrics : IDisposable
+internal sealed class PresenceMetrics(NodeDirectory nodes, Meter meter) : IDisposable
 {
     public const string MeterName = "PresenceTracker";
 
     // The peer tag for all senders that are not members. They can claim any address, which would create unbounded time series.
     public const string UnknownPeer = "unknown";
 
-    private readonly NodeDirectory _nodes;
-    private readonly KeyValuePair<string, object?> _node;
-    private readonly Counter<long> _gossipSent;
-    private readonly Counter<long> _gossipReceived;
-    private readonly Counter<long> _membershipSent;
-    private readonly Counter<long> _membershipReceived;
-    private readonly Counter<long> _overlaySent;
-    private readonly Counter<long> _overlayReceived;
-    private readonly Counter<long> _replicationMessages;
-    private readonly Counter<long> _replicatedPresences;
-    private readonly Counter<long> _violations;
-    private readonly Counter<long> _leases;
-    private readonly Counter<long> _discoveryFaults;
-    private readonly Counter<long> _leaseEndsForgotten;
-    private readonly Counter<long> _lagged;
-    private readonly Counter<long> _shardsDown;
-    private readonly Counter<long> _backgroundFailures;
-    private readonly Counter<long> _messagesDropped;
-    private readonly Counter<long> _messagesUnread;
-    private readonly Counter<long> _bansRejected;
+    private readonly KeyValuePair<string, object?> _node = Tag("node", nodes.Self.Address);
+    private readonly Counter<long> _gossipSent = meter.CreateCounter<long>(
+        "presence.gossip.sent",
+        "{message}",
+        "Presence replication (gossip) messages sent to other nodes, by kind and peer."
+    );
+    private readonly Counter<long> _gossipReceived = meter.CreateCounter<long>(
+        "presence.gossip.received",
+        "{message}",
+        "Presence replication (gossip) messages received from other nodes, by kind and peer."
+    );
+    private readonly Counter<long> _membershipSent = meter.CreateCounter<long>(
+        "presence.membership.sent",
+        "{message}",
+        "Cluster join and failure detection messages sent to other nodes, by kind."
+    );
+    private readonly Counter<long> _membershipReceived = meter.CreateCounter<long>(
+        "presence.membership.received",
+        "{message}",
+        "Cluster join and failure detection messages received from other nodes, by kind."
+    );
+    private readonly Counter<long> _overlaySent = meter.CreateCounter<long>(
+        "presence.overlay.sent",
+        "{message}",
+        "Messages sent on the overlay network that relays changes in a large cluster, by kind."
+    );
+    private readonly Counter<long> _overlayReceived = meter.CreateCounter<long>(
+        "presence.overlay.received",
+        "{message}",
+        "Messages received on the overlay network that relays changes in a large cluster, by kind."
+    );
+    private readonly Counter<long> _replicationMessages = meter.CreateCounter<long>(
+        "presence.dots.messages",
+        "{message}",
+        "Number of replication messages received from other nodes, by outcome (such as Applied or Stale)."
+    );
+    private readonly Counter<long> _replicatedPresences = meter.CreateCounter<long>(
+        "presence.dots.entries",
+        "{presence}",
+        "Presences received in replication messages from other nodes."
+    );
+    private readonly Counter<long> _violations = meter.CreateCounter<long>(
+        "presence.violations",
+        "{message}",
+        "Messages from other nodes that violated the cluster protocol, by kind."
+    );
+    private readonly Counter<long> _leases = meter.CreateCounter<long>(
+        "presence.leases.forwarded",
+        "{request}",
+        "Requests to change a presence that were forwarded to the node that holds it, by outcome."
+    );
+    private readonly Counter<long> _discoveryFaults = meter.CreateCounter<long>(
+        "presence.discovery.faults",
+        "{fault}",
+        "DNS names, file lines and multicast datagrams that node discovery could not use."
+    );
+    private readonly Counter<long> _leaseEndsForgotten = meter.CreateCounter<long>(
+        "presence.leases.ends.forgotten",
+        "{lease}",
+        "Records of ended leases that this node discarded early because there were too many. "
+            + "A node that missed the end of such a lease may list its presences until the lease expires."
+    );
+    private readonly Counter<long> _lagged = meter.CreateCounter<long>(
+        "presence.subscriptions.lagged",
+        "{subscription}",
+        "Times that a slow subscriber's queue overflowed, so that it skipped to the current presence list."
+    );
+    private readonly Counter<long> _bansRejected = meter.CreateCounter<long>(
+        "presence.bans.rejected",
+        "{ban}",
+        "Bans rejected because the ban table is full."
+    );
+    private readonly Counter<long> _backgroundFailures = meter.CreateCounter<long>(
+        "presence.background.failures",
+        "{failure}",
+        "Unexpected exceptions in background tasks, by task. A failed loop is restarted."
+    );
+    private readonly Counter<long> _shardsDown = meter.CreateCounter<long>(
+        "presence.shards.down",
+        "{shard}",
+        "Shards that stay down after repeated crashes."
+    );
+    private readonly Counter<long> _messagesDropped = meter.CreateCounter<long>(
+        "presence.delivery.dropped",
+        "{message}",
+        "Application messages dropped because the destination node was unreachable or this node stopped."
+    );
+    private readonly Counter<long> _messagesUnread = meter.CreateCounter<long>(
+        "presence.delivery.unread",
+        "{message}",
+        "Application messages dropped because a subscriber on this node read too slowly."
+    );
 
+    // The tag distinguishes several nodes in one process. Each measurement repeats it, because the Prometheus exporter renames a meter's
+    // tags.
     public PresenceMetrics(NodeDirectory nodes)
-    {
-        _nodes = nodes;
-        _node = Tag("node", nodes.Self.Address);
+        : this(nodes, new Meter(new MeterOptions(MeterName) { Tags = [Tag("node", nodes.Self.Address)] })) { }
 
-        // The tag distinguishes several nodes in one process. Each measurement repeats it, because the Prometheus exporter renames a
-        // meter's tags.
-        Meter = new Meter(new MeterOptions(MeterName) { Tags = [_node] });
-        _gossipSent = Meter.CreateCounter<long>(
-            "presence.gossip.sent",
-            "{message}",
-            "Presence replication (gossip) messages sent to other nodes, by kind and peer."
-        );
-        _gossipReceived = Meter.CreateCounter<long>(
-            "presence.gossip.received",
-            "{message}",
-            "Presence replication (gossip) messages received from other nodes, by kind and peer."
-        );
-        _membershipSent = Meter.CreateCounter<long>(
-            "presence.membership.sent",
-            "{message}",
-            "Cluster join and failure detection messages sent to other nodes, by kind."
-        );
-        _membershipReceived = Meter.CreateCounter<long>(
-            "presence.membership.received",
-            "{message}",
-            "Cluster join and failure detection messages received from other nodes, by kind."
-        );
-        _overlaySent = Meter.CreateCounter<long>(
-            "presence.overlay.sent",
-            "{message}",
-            "Messages sent on the overlay network that relays changes in a large cluster, by kind."
-        );
-        _overlayReceived = Meter.CreateCounter<long>(
-            "presence.overlay.received",
-            "{message}",
-            "Messages received on the overlay network that relays changes in a large cluster, by kind."
-        );
-        _replicationMessages = Meter.CreateCounter<long>(
-            "presence.dots.messages",
-            "{message}",
-            "Number of replication messages received from other nodes, by outcome (such as Applied or Stale)."
-        );
-        _replicatedPresences = Meter.CreateCounter<long>(
-            "presence.dots.entries",
-            "{presence}",
-            "Presences received in replication messages from other nodes."
-        );
-        _violations = Meter.CreateCounter<long>(
-            "presence.violations",
-            "{message}",
-            "Messages from other nodes that violated the cluster protocol, by kind."
-        );
-        _leases = Meter.CreateCounter<long>(
-            "presence.leases.forwarded",
-            "{request}",
-            "Requests to change a presence that were forwarded to the node that holds it, by outcome."
-        );
-        _discoveryFaults = Meter.CreateCounter<long>(
-            "presence.discovery.faults",
-            "{fault}",
-            "DNS names, file lines and multicast datagrams that node discovery could not use."
-        );
-        _leaseEndsForgotten = Meter.CreateCounter<long>(
-            "presence.leases.ends.forgotten",
-            "{lease}",
-            "Records of ended leases that this node discarded early because there were too many. "
-                + "A node that missed the end of such a lease may list its presences until the lease expires."
-        );
-        _lagged = Meter.CreateCounter<long>(
-            "presence.subscriptions.lagged",
-            "{subscription}",
-            "Times that a slow subscriber's queue overflowed, so that it skipped to the current presence list."
-        );
-        _bansRejected = Meter.CreateCounter<long>("presence.bans.rejected", "{ban}", "Bans rejected because the ban table is full.");
-        _backgroundFailures = Meter.CreateCounter<long>(
-            "presence.background.failures",
-            "{failure}",
-            "Unexpected exceptions in background tasks, by task. A failed loop is restarted."
-        );
-        _shardsDown = Meter.CreateCounter<long>("presence.shards.down", "{shard}", "Shards that stay down after repeated crashes.");
-        _messagesDropped = Meter.CreateCounter<long>(
-            "presence.delivery.dropped",
-            "{message}",
-            "Application messages dropped because the destination node was unreachable or this node stopped."
-        );
-        _messagesUnread = Meter.CreateCounter<long>(
-            "presence.delivery.unread",
-            "{message}",
-            "Application messages dropped because a subscriber on this node read too slowly."
-        );
-    }
-
-    public Meter Meter { get; }
+    public Meter Meter { get; } = meter;
 
     public void MessagesDropped(NodeId to, int count) => _messagesDropped.Add(count, _node, Peer(to));
 
@@ -165,10 +149,9 @@ internal sealed class PresenceMetrics : IDisposable
         _violations.Add(1, _node, Tag("kind", violation.ToString()), Peer(from));
 
     public void LeaseViolated(LeaseViolation violation, NodeId from) =>
-        _violations.Add(1, _node, new KeyValuePair<string, object?>("kind", violation.ToString()), Peer(from));
+        _violations.Add(1, _node, Tag("kind", violation.ToString()), Peer(from));
 
-    public void LeaseForwarded(LeaseOutcome outcome) =>
-        _leases.Add(1, _node, new KeyValuePair<string, object?>("outcome", outcome.ToString()));
+    public void LeaseForwarded(LeaseOutcome outcome) => _leases.Add(1, _node, Tag("outcome", outcome.ToString()));
 
     public void BackgroundTaskFailed(string task) => _backgroundFailures.Add(1, _node, new("task", task));
 
@@ -179,7 +162,7 @@ internal sealed class PresenceMetrics : IDisposable
             1,
             _node,
             Tag("kind", violation.Kind.ToString()),
-            Tag("peer", violation.Address is { } address && _nodes.Knows(address) ? address : UnknownPeer)
+            Tag("peer", violation.Address is { } address && nodes.Knows(address) ? address : UnknownPeer)
         );
 
     public void DiscoveryFailed(string source, string kind, long count) =>
@@ -191,7 +174,7 @@ internal sealed class PresenceMetrics : IDisposable
 
     public void Dispose() => Meter.Dispose();
 
-    private KeyValuePair<string, object?> Peer(NodeId node) => Tag("peer", _nodes.Knows(node) ? node.Address : UnknownPeer);
+    private KeyValuePair<string, object?> Peer(NodeId node) => Tag("peer", nodes.Knows(node) ? node.Address : UnknownPeer);
 
     public static KeyValuePair<string, object?> Tag(string name, object value) => new(name, value);
 

@@ -86,21 +86,14 @@ internal sealed class SilentPeers(string self, int peersMax)
                 _silent.Clear();
             }
 
-            _silent[address] = new Silence(
-                Requests: 1,
-                now,
-                string.CompareOrdinal(self, address) < 0 ? SilenceMin : SilenceMin + TieBreakDelay
-            );
+            var firstWait = string.CompareOrdinal(self, address) < 0 ? SilenceMin : SilenceMin + TieBreakDelay;
+            _silent[address] = new Silence(Requests: 1, now, firstWait);
             return false;
         }
 
         var isDue = silence.Requests >= RequestsMin && now - silence.Since >= silence.WaitTimeout;
-        _silent[address] = isDue
-            ? new Silence(Requests: 1, now, silence.WaitTimeout * 2 < SilenceMax ? silence.WaitTimeout * 2 : SilenceMax)
-            : silence with
-            {
-                Requests = silence.Requests + 1,
-            };
+        var nextWait = silence.WaitTimeout * 2 < SilenceMax ? silence.WaitTimeout * 2 : SilenceMax;
+        _silent[address] = isDue ? new Silence(Requests: 1, now, nextWait) : silence with { Requests = silence.Requests + 1 };
         return isDue;
     }
 

@@ -157,13 +157,8 @@ internal sealed class PeerPorts(TimeProvider time, HandshakeTrial? tls = null)
             // Inside the try block, because this throws if the process is out of handles.
             using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
             var port = int.Parse(address.AsSpan(address.LastIndexOf(':') + 1), CultureInfo.InvariantCulture);
-            await socket
-                .ConnectAsync(
-                    await Resolver.ResolveAsync(NodeAddress.HostOf(address), timeout.Token).ConfigureAwait(false),
-                    port,
-                    timeout.Token
-                )
-                .ConfigureAwait(false);
+            var host = await Resolver.ResolveAsync(NodeAddress.HostOf(address), timeout.Token).ConfigureAwait(false);
+            await socket.ConnectAsync(host, port, timeout.Token).ConfigureAwait(false);
             return tls is null || await tls.SucceedsAsync(socket, address, timeout.Token).ConfigureAwait(false)
                 ? SocketError.Success
                 : SocketError.ConnectionAborted;
