@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Hubs.Calls;
 
 namespace PresenceTracker.SignalR.Hubs;
 
@@ -39,7 +40,10 @@ internal sealed class PresenceHubConnectionHandler<THub> : GatedConnectionHandle
         )
     {
         if (typeof(THub).IsAssignableTo(typeof(PresenceHub)))
+        {
+            services.GetRequiredService<SignalRInternals>().Check(loggerFactory.CreateLogger<SignalRInternals>());
             AuthorizerNotice.EndpointMapped(services);
+        }
     }
 
     // AddHubOptions copies the global options, including the protocols, into those of the hub. Without it SignalR ignores the latter.

@@ -1,5 +1,3 @@
-using System.Reflection;
-using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
@@ -14,17 +12,16 @@ internal sealed class ApplicationFilters
 {
     private readonly IHubFilter[] _filters;
 
-    public ApplicationFilters(Type hubType, IServiceProvider services)
+    public ApplicationFilters(Type hubType, IServiceProvider services, SignalRInternals internals)
     {
         // SignalR uses the options of a hub only if AddHubOptions has copied the global ones into them, including our filter.
         var ownType = typeof(IOptions<>).MakeGenericType(typeof(HubOptions<>).MakeGenericType(hubType));
         var own = ((IOptions<HubOptions>)services.GetRequiredService(ownType)).Value;
-        Options =
-            FiltersOf(own)?.Exists(filter => filter is PresenceCallFilter) == true
-                ? own
-                : services.GetRequiredService<IOptions<HubOptions>>().Value;
-        _filters = [.. FiltersOf(Options)!.Where(filter => filter is not PresenceCallFilter)];
-        InterceptCalls = _filters.Any(Intercepts);
+        Options = internals.FiltersOf(own).Any(filter => filter is PresenceCallFilter)
+            ? own
+            : services.GetRequiredService<IOptions<HubOptions>>().Value;
+        _filters = [.. internals.FiltersOf(Options).Where(filter => filter is not PresenceCallFilter)];
+        InterceptCalls = _filters.Select(internals.TypeOf).Any(Intercepts);
     }
 
     /// <summary>The options that are in effect for the hub.</summary>
@@ -40,16 +37,8 @@ internal sealed class ApplicationFilters
             .Aggregate(method, (next, filter) => context => filter.InvokeMethodAsync(context, next))(call)
             .ConfigureAwait(false);
 
-    // SignalR has no public way to read the filters.
-    [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "get_HubFilters")]
-    private static extern List<IHubFilter>? FiltersOf(HubOptions options);
-
-    private static bool Intercepts(IHubFilter filter)
+    private static bool Intercepts(Type type)
     {
-        // A filter that was added by type is wrapped in a factory. If the type cannot be read, the factory counts as intercepting.
-        var type = filter.GetType();
-        if (type.Assembly == typeof(IHubFilter).Assembly)
-            type = type.GetField("_filterType", BindingFlags.Instance | BindingFlags.NonPublic)?.GetValue(filter) as Type ?? type;
         if (type.IsAssignableTo(typeof(IPassiveHubFilter)))
             return false;
 

@@ -31,7 +31,7 @@ internal sealed class ConnectionCalls(HubClient client)
 
     public static ConnectionCalls Of(HubCallerContext connection) => connection.Features.GetRequiredFeature<ConnectionCalls>();
 
-    public void UpdateUser() => _user.Update(client.Caller.User);
+    public void UpdateUser(SignalRInternals internals) => _user.Update(client.Caller.User, internals);
 
     public OlderCallCheck NewCheck(HubCall[] olderCalls)
     {

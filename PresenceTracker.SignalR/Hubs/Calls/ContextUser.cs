@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Security.Claims;
 using Microsoft.AspNetCore.SignalR;
 
@@ -13,7 +12,7 @@ internal sealed class ContextUser(HubConnectionContext connection, bool renewsIn
     // The claims of Context.User, before any hub code saw it.
     private Claim[] _issued = [.. connection.User.Claims];
 
-    public void Update(ClaimsPrincipal? latest)
+    public void Update(ClaimsPrincipal? latest, SignalRInternals internals)
     {
         if (latest is null || latest == connection.User)
             return;
@@ -26,13 +25,12 @@ internal sealed class ContextUser(HubConnectionContext connection, bool renewsIn
 
             // A client must not be able to shed a restriction that hub code has added, such as a "muted" claim.
             if (renewsInPlace || connection.User.Claims.SequenceEqual(_issued))
-                (_issued, UserOf(connection)) = ([.. latest.Claims], latest);
+            {
+                _issued = [.. latest.Claims];
+                internals.SetUser(connection, latest);
+            }
         }
     }
 
     private static (string Type, string Value) ContentOf(Claim claim) => (claim.Type, claim.Value);
-
-    // A filter can replace the whole context instead, but SignalR then fails to find a method that has a HubMethodName attribute.
-    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_user")]
-    private static extern ref ClaimsPrincipal? UserOf(HubConnectionContext connection);
 }

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Options;
 namespace PresenceTracker.SignalR.Hubs.Calls;
 
 /// <summary>The outermost hub filter. It runs each call of a <see cref="PresenceHub"/> as its <see cref="HubRoute"/> says.</summary>
-internal sealed class PresenceCallFilter(IServiceProvider services) : IHubFilter, IConfigureOptions<HubOptions>
+internal sealed class PresenceCallFilter(IServiceProvider services, SignalRInternals internals) : IHubFilter, IConfigureOptions<HubOptions>
 {
     private readonly ConcurrentDictionary<Type, HubRoutes> _hubs = [];
 
@@ -18,6 +18,7 @@ internal sealed class PresenceCallFilter(IServiceProvider services) : IHubFilter
 
         // Filters run in the order of their registration.
         services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<HubOptions>, PresenceCallFilter>());
+        services.AddSingleton(SignalRInternals.Current);
         services.AddScoped<ConnectionCalls.CallScope>();
     }
 
@@ -30,8 +31,8 @@ internal sealed class PresenceCallFilter(IServiceProvider services) : IHubFilter
             return next(call);
 
         var calls = ConnectionCalls.Of(call.Context);
-        calls.UpdateUser();
-        var hub = _hubs.GetOrAdd(call.HubMethod.ReflectedType!, CreateRoutes, services);
+        calls.UpdateUser(internals);
+        var hub = _hubs.GetOrAdd(call.HubMethod.ReflectedType!, static (type, filter) => filter.CreateRoutes(type), this);
         var route = hub.Find(call.HubMethod);
         var run = route?.Run ?? next;
         if (!calls.MayOverlap || (route is null && !hub.IsSequential))
@@ -43,6 +44,10 @@ internal sealed class PresenceCallFilter(IServiceProvider services) : IHubFilter
             : calls.RunInOrderAsync(call, subjects, run);
     }
 
-    private static HubRoutes CreateRoutes(Type hubType, IServiceProvider services) =>
-        new(hubType, new ApplicationFilters(hubType, services), services.GetRequiredService<IOptions<PresenceHubOptions>>().Value);
+    private HubRoutes CreateRoutes(Type hubType) =>
+        new(
+            hubType,
+            new ApplicationFilters(hubType, services, internals),
+            services.GetRequiredService<IOptions<PresenceHubOptions>>().Value
+        );
 }
