@@ -3,11 +3,17 @@ using Microsoft.AspNetCore.SignalR;
 
 namespace PresenceTracker.SignalR.Hubs.Calls;
 
-/// <summary>How the calls of one method run in one hub.</summary>
-/// <param name="Run">Null to run SignalR's own pipeline.</param>
+/// <summary>How the calls of one <see cref="PresenceHub"/> method run in one hub class.</summary>
+/// <param name="MayOverlap">Whether a call may run while the connection's calls about other topics are still in progress.</param>
+/// <param name="Run">Runs a call, including the application's filters if they apply. Null to leave that to SignalR.</param>
 internal sealed record HubRoute(PresenceMethod Method, bool MayOverlap, HubPipeline? Run);
 
-/// <summary>Applies <see cref="PresenceMethods"/> to the filters and overrides of one hub.</summary>
+/// <summary>Chooses a <see cref="HubRoute"/> for each method that one hub class inherits from <see cref="PresenceHub"/>.</summary>
+/// <remarks>
+/// An application guards presence with hub filters, or by overriding methods such as <c>Join</c>. Later releases have added methods that
+/// give the same access, such as <c>TrackPresence</c>. An application that predates them does not guard them, so clients could use them to
+/// bypass its checks. The routes prevent that. <see cref="PresenceMethods"/> lists the older methods that each newer one stands for.
+/// </remarks>
 internal sealed class HubRoutes
 {
     private readonly Dictionary<string, MethodInfo> _methods;
@@ -18,15 +24,16 @@ internal sealed class HubRoutes
     {
         _filters = filters;
         _methods = hubType.GetMethods().Where(IsPresenceMethod).ToDictionary(method => method.Name);
-        _routes = _methods.Values.ToDictionary(method => method, method => CreateRoute(method, options));
+        _routes = _methods.Values.ToDictionary(method => method, method => ConnectionRouteOf(method) ?? GuardedRouteOf(method, options));
     }
 
-    /// <summary>Whether the application expects a connection's calls to run one at a time.</summary>
+    /// <summary>Whether the application expects a connection's calls to run one at a time, which is SignalR's default.</summary>
     public bool IsSequential => _filters.Options.MaximumParallelInvocationsPerClient == 1;
 
+    /// <summary>Whether <see cref="PresenceHub"/> declares the method, or the method that it overrides.</summary>
     public static bool IsPresenceMethod(MethodInfo method) => method.GetBaseDefinition().DeclaringType == typeof(PresenceHub);
 
-    /// <summary>Calls the hub's method directly. SignalR cannot find an aliased method after a filter has replaced the context.</summary>
+    /// <summary>Calls the hub's method without any filter, and returns the result of its task.</summary>
     public static async ValueTask<object?> InvokeAsync(HubInvocationContext call)
     {
         var task = (Task)call.HubMethod.Invoke(call.Hub, BindingFlags.DoNotWrapExceptions, null, [.. call.HubMethodArguments], null)!;
@@ -34,48 +41,56 @@ internal sealed class HubRoutes
         return call.HubMethod.ReturnType.GetProperty(nameof(Task<>.Result))?.GetValue(task);
     }
 
-    /// <returns>Null for a method of the application.</returns>
+    /// <returns>Null for a method that the application has added.</returns>
     public HubRoute? Find(MethodInfo method) => _routes.GetValueOrDefault(method);
 
+    /// <summary>The methods that manage the connection are like its handshake: they give no access, and filters do not see them.</summary>
+    /// <returns>Null for any other method.</returns>
+    private static HubRoute? ConnectionRouteOf(MethodInfo method) =>
+        method.Name switch
+        {
+            nameof(PresenceHub.RenewPresenceToken) => new(PresenceMethods.ByName[method.Name], MayOverlap: true, RenewTokenAsync),
+            nameof(PresenceHub.EnableConcurrentPresenceCalls)
+            or nameof(PresenceHub.IdentifyPresenceClient)
+            or nameof(PresenceHub.FlushPresenceMessages) => new(PresenceMethods.ByName[method.Name], MayOverlap: false, InvokeAsync),
+            _ => null,
+        };
+
+    // The token arrives in a wrapper that keeps it out of SignalR's log.
     private static async ValueTask<object?> RenewTokenAsync(HubInvocationContext call) =>
         await ((PresenceHub)call.Hub).RenewPresenceToken(MethodAliasProtocol.TokenOf(call.HubMethodArguments[0])).ConfigureAwait(false);
 
-    private HubRoute CreateRoute(MethodInfo method, PresenceHubOptions options)
+    private HubRoute GuardedRouteOf(MethodInfo method, PresenceHubOptions options)
     {
-        // These belong to the connection, like its handshake, so filters do not see them.
-        var row = PresenceMethods.ByName[method.Name];
-        if (method.Name == nameof(PresenceHub.RenewPresenceToken))
-            return new(row, MayOverlap: true, RenewTokenAsync);
-        if (
-            method.Name
-            is nameof(PresenceHub.EnableConcurrentPresenceCalls)
-                or nameof(PresenceHub.IdentifyPresenceClient)
-                or nameof(PresenceHub.FlushPresenceMessages)
-        )
-            return new(row, MayOverlap: false, InvokeAsync);
-
         // Code written for one call at a time can be bypassed by concurrent calls, for example if it counts a connection's rooms.
         var runsApplicationCode = _filters.InterceptCalls || IsOverridden(method.Name);
-        return new(row, !runsApplicationCode || options.AllowConcurrentHubCode, PipelineOf(method, row));
+        var mayOverlap = !runsApplicationCode || options.AllowConcurrentHubCode;
+        var rules = PresenceMethods.ByName[method.Name];
+        return new(rules, mayOverlap, OlderGuardsOf(method.Name, rules) ?? OwnFiltersOf(method));
     }
 
-    private HubPipeline? PipelineOf(MethodInfo method, PresenceMethod row)
+    /// <summary>Protects a newer method with what the application has put in front of the older methods that it stands for.</summary>
+    /// <returns>Null if there is nothing to apply.</returns>
+    private HubPipeline? OlderGuardsOf(string name, PresenceMethod rules)
     {
         // A hub that overrides a newer method knows about it, and guards it itself.
-        if (!IsOverridden(method.Name) && row.ToOlderCalls is not null)
-        {
-            // An override cannot be run without its effects. This also covers [Authorize], which needs an override to be applied to.
-            if (Array.Find(row.StandsFor, IsOverridden) is { } older)
-                return _ =>
-                    throw Refusal
-                        .Invalid($"This hub overrides {older}, so it must also override {method.Name} to offer it.")
-                        .ToHubException();
-            if (_filters.InterceptCalls)
-                return call => new(new StandInCall(call, row, _filters, _methods).RunAsync());
-        }
+        if (rules.ToOlderCalls is null || IsOverridden(name))
+            return null;
 
-        return MethodAliasProtocol.HasAlias(method) ? call => new(_filters.RunAsync(call, InvokeAsync)) : null;
+        // The checks in an override cannot be run without its effects, so reject the call. This also covers [Authorize] on an override.
+        if (Array.Find(rules.StandsFor, IsOverridden) is { } older)
+            return _ => throw Refusal.Invalid($"This hub overrides {older}, so it must also override {name} to offer it.").ToHubException();
+
+        // Filters can be asked without running the older methods: they see the older calls first, and then the call itself.
+        return _filters.InterceptCalls ? call => new(new StandInCall(call, rules, _filters, _methods).RunAsync()) : null;
     }
+
+    /// <summary>
+    /// Runs the filters in place of SignalR for a method that has an alias (a <see cref="HubMethodNameAttribute"/>). SignalR would not find
+    /// such a method after a filter has replaced the call's context.
+    /// </summary>
+    private HubPipeline? OwnFiltersOf(MethodInfo method) =>
+        MethodAliasProtocol.HasAlias(method) ? call => new(_filters.RunAsync(call, InvokeAsync)) : null;
 
     private bool IsOverridden(string name) => _methods[name].DeclaringType != typeof(PresenceHub);
 }

@@ -10,19 +10,19 @@ internal sealed class KeyParts
 
     /// <returns>The keys of the call and, if it completes the list, those of the earlier parts.</returns>
     public List<string> KeysToCheck(HubInvocationContext call) =>
-        call.HubMethodArguments is not [IReadOnlyList<string> keys, int offset, int total] ? []
-        : offset > 0 && keys.Count == total - offset ? [.. _accepted, .. keys]
-        : [.. keys];
+        call.HubMethodArguments switch
+        {
+            [IReadOnlyList<string> keys, int offset and > 0, int total] when keys.Count == total - offset => [.. _accepted, .. keys],
+            [IReadOnlyList<string> keys, int, int] => [.. keys],
+            _ => [],
+        };
 
     /// <summary>Records a call that has succeeded, if it is a part of a list.</summary>
     public void Record(HubInvocationContext call)
     {
         if (
-            call is
-            {
-                HubMethodName: nameof(PresenceHub.WatchPresenceKeys),
-                HubMethodArguments: [IReadOnlyList<string> keys, int offset, int total]
-            }
+            call.HubMethodName == nameof(PresenceHub.WatchPresenceKeys)
+            && call.HubMethodArguments is [IReadOnlyList<string> keys, int offset, int total]
         )
             _accepted = keys.Count == total - offset ? [] : (offset == 0 ? [] : _accepted).AddRange(keys);
     }

@@ -1,3 +1,4 @@
+// The rest of a hub call: the remaining filters, and then the method.
 global using HubPipeline = System.Func<Microsoft.AspNetCore.SignalR.HubInvocationContext, System.Threading.Tasks.ValueTask<object?>>;
 using System.Collections.Concurrent;
 using Microsoft.AspNetCore.SignalR;
@@ -6,14 +7,22 @@ using Microsoft.Extensions.Options;
 
 namespace PresenceTracker.SignalR.Hubs.Calls;
 
-/// <summary>The outermost hub filter. It runs each call of a <see cref="PresenceHub"/> as its <see cref="HubRoute"/> says.</summary>
+/// <summary>
+/// The outermost hub filter, through which every call of a <see cref="PresenceHub"/> passes before the application's filters. It decides
+/// how a call is guarded, and when it starts. Calls of other hubs pass unchanged. Thread-safe.
+/// </summary>
+/// <remarks>
+/// SignalR runs a connection's calls one at a time, so one slow join would delay all others. A client can ask for its presence calls to
+/// overlap. They then wait only for earlier calls with the same subject, such as the same topic.
+/// </remarks>
 internal sealed class PresenceCallFilter(IServiceProvider services, SignalRInternals internals) : IHubFilter, IConfigureOptions<HubOptions>
 {
-    private readonly ConcurrentDictionary<Type, HubRoutes> _hubs = [];
+    private readonly ConcurrentDictionary<Type, HubRoutes> _routesByHub = [];
 
+    /// <summary>Registers the filter for all hubs. Can be called repeatedly.</summary>
     public static void AddTo(IServiceCollection services)
     {
-        if (services.Any(service => service.ServiceType == typeof(ConnectionCalls.CallScope)))
+        if (services.Any(service => service.ImplementationType == typeof(PresenceCallFilter)))
             return;
 
         // Filters run in the order of their registration.
@@ -30,18 +39,28 @@ internal sealed class PresenceCallFilter(IServiceProvider services, SignalRInter
         if (call.Hub is not PresenceHub)
             return next(call);
 
-        var calls = ConnectionCalls.Of(call.Context);
-        calls.UpdateUser(internals);
-        var hub = _hubs.GetOrAdd(call.HubMethod.ReflectedType!, static (type, filter) => filter.CreateRoutes(type), this);
-        var route = hub.Find(call.HubMethod);
+        // Filters and hub methods must check the claims of the connection's latest token.
+        var connection = ConnectionCalls.Of(call.Context);
+        connection.UpdateUser(internals);
+
+        // A route can replace SignalR's pipeline, so that guards written for older methods also apply to newer ones.
+        var routes = _routesByHub.GetOrAdd(call.HubMethod.ReflectedType!, static (hub, filter) => filter.CreateRoutes(hub), this);
+        var route = routes.Find(call.HubMethod);
         var run = route?.Run ?? next;
-        if (!calls.MayOverlap || (route is null && !hub.IsSequential))
+
+        // Unless the client has asked for overlapping calls, SignalR alone decides when a call starts.
+        if (!connection.MayOverlap)
             return run(call);
 
-        var subjects = route?.Method.Subjects?.Invoke(call.HubMethodArguments);
-        return subjects is not null && route!.MayOverlap
-            ? calls.RunOverlappingAsync(call, subjects, run)
-            : calls.RunInOrderAsync(call, subjects, run);
+        // The application's own methods have no route. If they expect to run alone, they wait for all presence calls in progress.
+        if (route is null)
+            return routes.IsSequential ? connection.RunInOrderAsync(call, subjects: null, run) : run(call);
+
+        // A presence call waits for the earlier calls that share a subject with it. If it may overlap, later calls can start meanwhile.
+        var subjects = route.Method.Subjects?.Invoke(call.HubMethodArguments);
+        return subjects is not null && route.MayOverlap
+            ? connection.RunOverlappingAsync(call, subjects, run)
+            : connection.RunInOrderAsync(call, subjects, run);
     }
 
     private HubRoutes CreateRoutes(Type hubType) =>
