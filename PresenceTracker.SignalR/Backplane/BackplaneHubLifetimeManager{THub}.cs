@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.AspNetCore.SignalR.Protocol;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using PresenceTracker.Protocol.Identity;
@@ -16,9 +15,7 @@ namespace PresenceTracker.SignalR.Backplane;
 internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THub>, IDisposable
     where THub : Hub
 {
-    private readonly Lazy<BackplaneBudget> _budget;
     private readonly LocalConnections _connections;
-    private readonly ClientResults _results = new();
     private readonly HubMessageCodec _codec;
     private readonly HubNodes _nodes;
     private readonly ClientInvocations _invocations;
@@ -32,11 +29,9 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
     )
     {
         _codec = new HubMessageCodec(protocols, hubOptions.Value.SupportedProtocols ?? options.Value.SupportedProtocols);
-        _budget = new Lazy<BackplaneBudget>(services.GetRequiredService<BackplaneBudget>, LazyThreadSafetyMode.PublicationOnly);
-        var tracker = new Lazy<Tracker>(services.GetRequiredService<Tracker>, LazyThreadSafetyMode.PublicationOnly);
-        _nodes = new HubNodes(HubName.Of(typeof(THub)), tracker, _budget, Receive, logger);
+        _nodes = new HubNodes(typeof(THub), services, Receive, logger);
         _connections = new LocalConnections(_nodes);
-        _invocations = new ClientInvocations(_connections, _nodes, _codec, _results);
+        _invocations = new ClientInvocations(_connections, _nodes, _codec);
     }
 
     public void Dispose() => _nodes.Dispose();
@@ -44,7 +39,7 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
     public override async Task OnConnectedAsync(HubConnectionContext connection)
     {
         await _nodes.OpenAsync().ConfigureAwait(false);
-        _connections.Add(new BackplaneClient(connection, _budget.Value));
+        _connections.Add(new BackplaneClient(connection, _nodes.Budget));
     }
 
     public override Task OnDisconnectedAsync(HubConnectionContext connection)
@@ -53,28 +48,23 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
         return Task.CompletedTask;
     }
 
-    public override Task AddToGroupAsync(string connectionId, string groupName, CancellationToken cancellationToken = default) =>
+    public override Task AddToGroupAsync(string connectionId, string groupName, CancellationToken cancellationToken) =>
         ChangeGroupAsync(connectionId, groupName, isRemoval: false);
 
-    public override Task RemoveFromGroupAsync(string connectionId, string groupName, CancellationToken cancellationToken = default) =>
+    public override Task RemoveFromGroupAsync(string connectionId, string groupName, CancellationToken cancellationToken) =>
         ChangeGroupAsync(connectionId, groupName, isRemoval: true);
 
-    public override Task SendAllAsync(string methodName, object?[] args, CancellationToken cancellationToken = default) =>
+    public override Task SendAllAsync(string methodName, object?[] args, CancellationToken cancellationToken) =>
         SendAsync(Audience.All, [], [], methodName, args, cancellationToken);
 
     public override Task SendAllExceptAsync(
         string methodName,
         object?[] args,
         IReadOnlyList<string> excludedConnectionIds,
-        CancellationToken cancellationToken = default
+        CancellationToken cancellationToken
     ) => SendAsync(Audience.All, [], excludedConnectionIds, methodName, args, cancellationToken);
 
-    public override Task SendConnectionAsync(
-        string connectionId,
-        string methodName,
-        object?[] args,
-        CancellationToken cancellationToken = default
-    )
+    public override Task SendConnectionAsync(string connectionId, string methodName, object?[] args, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(connectionId);
         return _connections.Find(connectionId) is { } client
@@ -86,29 +76,17 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
         IReadOnlyList<string> connectionIds,
         string methodName,
         object?[] args,
-        CancellationToken cancellationToken = default
+        CancellationToken cancellationToken
     ) => SendAsync(Audience.Connections, connectionIds, [], methodName, args, cancellationToken);
 
-    public override Task SendGroupAsync(
-        string groupName,
-        string methodName,
-        object?[] args,
-        CancellationToken cancellationToken = default
-    ) =>
-        SendAsync(
-            Audience.Groups,
-            [groupName ?? throw new ArgumentNullException(nameof(groupName))],
-            [],
-            methodName,
-            args,
-            cancellationToken
-        );
+    public override Task SendGroupAsync(string groupName, string methodName, object?[] args, CancellationToken cancellationToken) =>
+        SendGroupExceptAsync(groupName, methodName, args, [], cancellationToken);
 
     public override Task SendGroupsAsync(
         IReadOnlyList<string> groupNames,
         string methodName,
         object?[] args,
-        CancellationToken cancellationToken = default
+        CancellationToken cancellationToken
     ) => SendAsync(Audience.Groups, groupNames, [], methodName, args, cancellationToken);
 
     public override Task SendGroupExceptAsync(
@@ -116,42 +94,38 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
         string methodName,
         object?[] args,
         IReadOnlyList<string> excludedConnectionIds,
-        CancellationToken cancellationToken = default
-    ) =>
-        SendAsync(
-            Audience.Groups,
-            [groupName ?? throw new ArgumentNullException(nameof(groupName))],
-            excludedConnectionIds,
-            methodName,
-            args,
-            cancellationToken
-        );
+        CancellationToken cancellationToken
+    )
+    {
+        ArgumentNullException.ThrowIfNull(groupName);
+        return SendAsync(Audience.Groups, [groupName], excludedConnectionIds, methodName, args, cancellationToken);
+    }
 
-    public override Task SendUserAsync(string userId, string methodName, object?[] args, CancellationToken cancellationToken = default) =>
+    public override Task SendUserAsync(string userId, string methodName, object?[] args, CancellationToken cancellationToken) =>
         SendAsync(Audience.Users, [userId], [], methodName, args, cancellationToken);
 
     public override Task SendUsersAsync(
         IReadOnlyList<string> userIds,
         string methodName,
         object?[] args,
-        CancellationToken cancellationToken = default
+        CancellationToken cancellationToken
     ) => SendAsync(Audience.Users, userIds, [], methodName, args, cancellationToken);
 
     public override Task<T> InvokeConnectionAsync<T>(
         string connectionId,
         string methodName,
         object?[] args,
-        CancellationToken cancellationToken = default
+        CancellationToken cancellationToken
     ) => _invocations.InvokeAsync<T>(connectionId, methodName, args, cancellationToken);
 
     public override Task SetConnectionResultAsync(string connectionId, CompletionMessage result)
     {
-        _results.SetResult(connectionId, result);
+        _invocations.SetResult(connectionId, result);
         return Task.CompletedTask;
     }
 
     public override bool TryGetReturnType(string invocationId, [NotNullWhen(true)] out Type? type) =>
-        _results.TryGetType(invocationId, out type);
+        _invocations.TryGetResultType(invocationId, out type);
 
     /// <summary>
     /// A token only ends the wait; the message is still delivered. One that is canceled already causes no exception either, because hubs
@@ -199,17 +173,15 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
 
         // The send waits until this node has joined its cluster, and can still be rejected then. A token that is already canceled is
         // ignored, so that it neither skips that wait nor hides the rejection.
-        await (cancellationToken.IsCancellationRequested ? remoteDelivery : remoteDelivery.WaitAsync(cancellationToken)).ConfigureAwait(
-            false
-        );
+        await remoteDelivery.WaitAsync(cancellationToken.IsCancellationRequested ? default : cancellationToken).ConfigureAwait(false);
         if (backlogged is not null)
-            await WaitAsync(_budget.Value.PaceAsync(backlogged, backlogged.Count == recipients), cancellationToken).ConfigureAwait(false);
+            await WaitAsync(_nodes.Budget.PaceAsync(backlogged, backlogged.Count == recipients), cancellationToken).ConfigureAwait(false);
     }
 
     /// <returns>The recipients that have a backlog; null if there are none.</returns>
     private List<BackplaneClient>? DeliverLocally(Delivery delivery, List<SerializedMessage> encoded, out int recipients)
     {
-        _budget.Value.FreeMemoryIfFull();
+        _nodes.Budget.FreeMemoryIfFull();
         var messages = new OutgoingMessage?[encoded.Count];
         List<BackplaneClient>? backlogged = null;
         recipients = 0;

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.AspNetCore.SignalR.Protocol;
@@ -11,10 +12,13 @@ namespace PresenceTracker.SignalR.Backplane;
 /// <summary>
 /// Implements SignalR's client results across nodes: invokes a method on a client of any node, and returns its result. Thread-safe.
 /// </summary>
-internal sealed class ClientInvocations(LocalConnections connections, HubNodes nodes, HubMessageCodec codec, ClientResults results)
+internal sealed class ClientInvocations(LocalConnections connections, HubNodes nodes, HubMessageCodec codec)
 {
     // Reserved for the envelope around a client's result.
     private const int AnswerOverheadBytes = 1024;
+
+    // The invocations that are waiting for a result from a client of this node.
+    private readonly ConcurrentDictionary<string, Pending> _pending = new(StringComparer.Ordinal);
 
     // The invocations that other nodes have started on this node's clients, until the result has been sent.
     private readonly ConcurrentDictionary<string, bool> _remoteInvocations = new(StringComparer.Ordinal);
@@ -24,25 +28,14 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
     public async Task<T> InvokeAsync<T>(string connectionId, string methodName, object?[] args, CancellationToken cancellationToken)
     {
         ArgumentNullException.ThrowIfNull(connectionId);
-        var invocation = new InvocationMessage(
-            _invocationPrefix + Interlocked.Increment(ref _invocations).ToString(CultureInfo.InvariantCulture),
-            methodName,
-            args
-        );
+        var id = _invocationPrefix + Interlocked.Increment(ref _invocations).ToString(CultureInfo.InvariantCulture);
+        var invocation = new InvocationMessage(id, methodName, args);
         var client = connections.Find(connectionId);
         CompletionMessage? completion;
         try
         {
             completion = client is not null
-                ? await results
-                    .WaitAsync(
-                        invocation.InvocationId!,
-                        connectionId,
-                        typeof(T),
-                        () => client.SendAsync(invocation),
-                        client.Connection.ConnectionAborted,
-                        cancellationToken
-                    )
+                ? await WaitForResultAsync(id, client, typeof(T), () => client.SendAsync(invocation), cancellationToken)
                     .ConfigureAwait(false)
                 : await InvokeRemoteAsync(connectionId, invocation, typeof(T), cancellationToken).ConfigureAwait(false);
         }
@@ -50,7 +43,7 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
         {
             if (client is null)
             {
-                var cancellation = new BackplaneMessage { Cancellation = new Cancellation { InvocationId = invocation.InvocationId } };
+                var cancellation = new BackplaneMessage { Cancellation = new Cancellation { InvocationId = id } };
                 nodes.Background.Observe(nameof(ClientInvocations), nodes.SendAsync(cancellation, CancellationToken.None));
             }
 
@@ -64,6 +57,19 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
             { Error: { } error } => throw new HubException(error),
             _ => (T)completion.Result!,
         };
+    }
+
+    public bool TryGetResultType(string invocationId, [NotNullWhen(true)] out Type? type)
+    {
+        type = _pending.GetValueOrDefault(invocationId)?.Type;
+        return type is not null;
+    }
+
+    /// <summary>Completes an invocation. A result from any connection other than the invoked one is ignored.</summary>
+    public void SetResult(string connectionId, CompletionMessage result)
+    {
+        if (_pending.TryGetValue(result.InvocationId!, out var pending) && pending.ConnectionId == connectionId)
+            pending.Result.TrySetResult(result);
     }
 
     /// <summary>
@@ -85,8 +91,37 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
                 nodes.SendInBackground(new BackplaneMessage { Answer = new Answer { Question = payload.Reminder.Question } }, from);
                 break;
             case BackplaneMessage.BodyOneofCase.Cancellation:
-                results.Cancel(payload.Cancellation.InvocationId);
+                _pending.GetValueOrDefault(payload.Cancellation.InvocationId)?.Result.TrySetResult(null);
                 break;
+        }
+    }
+
+    /// <summary>Invokes a client of this node with <paramref name="send"/>, and reads its result as <paramref name="type"/>.</summary>
+    /// <returns>Null if the client disconnects first, or the calling node cancels the invocation.</returns>
+    private async Task<CompletionMessage?> WaitForResultAsync(
+        string invocationId,
+        BackplaneClient client,
+        Type type,
+        Func<Task> send,
+        CancellationToken cancellationToken
+    )
+    {
+        var result = new TaskCompletionSource<CompletionMessage?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _pending[invocationId] = new Pending(client.Connection.ConnectionId, type, result);
+        try
+        {
+            using var onDisconnect = client.Connection.ConnectionAborted.UnsafeRegister(
+                static state => ((TaskCompletionSource<CompletionMessage?>)state!).TrySetResult(null),
+                result
+            );
+
+            // Another node can cancel the invocation while it is still queued for a slow client.
+            await Task.WhenAny(send(), result.Task).Unwrap().WaitAsync(cancellationToken).ConfigureAwait(false);
+            return await result.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+        finally
+        {
+            _pending.TryRemove(invocationId, out _);
         }
     }
 
@@ -101,14 +136,10 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
         HubMessageCodec.Add(request.Encoded, codec.Encode(invocation));
         var answer = await nodes
             .AskAsync(
-                requestId =>
-                {
-                    request.Question = requestId;
-                    return new BackplaneMessage { Invocation = request };
-                },
+                requestId => new() { Invocation = new(request) { Question = requestId } },
                 requestId => new BackplaneMessage
                 {
-                    Reminder = new Reminder { Question = requestId, InvocationId = request.InvocationId },
+                    Reminder = new() { Question = requestId, InvocationId = request.InvocationId },
                 },
                 cancellationToken
             )
@@ -128,10 +159,8 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
         _remoteInvocations[request.InvocationId] = true;
         try
         {
-            nodes.SendInBackground(
-                new BackplaneMessage { Answer = await InvokeLocalClientAsync(request, client).ConfigureAwait(false) },
-                from
-            );
+            var answer = await InvokeLocalClientAsync(request, client).ConfigureAwait(false);
+            nodes.SendInBackground(new BackplaneMessage { Answer = answer }, from);
         }
         finally
         {
@@ -142,35 +171,25 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
     private async Task<Answer> InvokeLocalClientAsync(Invocation request, BackplaneClient client)
     {
         // The result stays raw, because only the calling node knows its type.
-        var (connection, encoded) = (client.Connection, HubMessageCodec.FromWire(request.Encoded));
-        var completion = await results
-            .WaitAsync(
-                request.InvocationId,
-                request.Connection,
-                typeof(RawResult),
-                () => client.SendAsync(encoded[HubMessageCodec.IndexOf(connection.Protocol, encoded)]),
-                connection.ConnectionAborted,
-                CancellationToken.None
-            )
+        var (protocol, encoded) = (client.Connection.Protocol, HubMessageCodec.FromWire(request.Encoded));
+        var send = () => client.SendAsync(encoded[HubMessageCodec.IndexOf(protocol, encoded)]);
+        var completion = await WaitForResultAsync(request.InvocationId, client, typeof(RawResult), send, CancellationToken.None)
             .ConfigureAwait(false);
         var answer = new Answer { Question = request.Question, IsHere = true };
         if (completion is not null)
         {
-            var result = connection.Protocol.GetMessageBytes(completion);
-            if (result.Length > NodeChannel.MessageBytesMax - AnswerOverheadBytes)
+            var (result, bytesMax) = (protocol.GetMessageBytes(completion), NodeChannel.MessageBytesMax);
+            if (result.Length > bytesMax - AnswerOverheadBytes)
             {
-                result = connection.Protocol.GetMessageBytes(
-                    CompletionMessage.WithError(
-                        request.InvocationId,
-                        $"The client's result has {result.Length} bytes, which "
-                            + $"exceeds the backplane's limit of {NodeChannel.MessageBytesMax} bytes."
-                    )
-                );
+                var error = $"The client's result has {result.Length} bytes, which exceeds the backplane's limit of {bytesMax} bytes.";
+                result = protocol.GetMessageBytes(CompletionMessage.WithError(request.InvocationId, error));
             }
 
-            answer.Completion = HubMessageCodec.ToWire(connection.Protocol.Name, result);
+            answer.Completion = HubMessageCodec.ToWire(protocol.Name, result);
         }
 
         return answer;
     }
+
+    private sealed record Pending(string ConnectionId, Type Type, TaskCompletionSource<CompletionMessage?> Result);
 }

@@ -58,10 +58,8 @@ internal sealed class HubMessageCodec(IHubProtocolResolver resolver, IList<strin
     public CompletionMessage? Decode(EncodedMessage completion, Type type)
     {
         var content = new ReadOnlySequence<byte>(completion.Content.Memory);
-        return
-            _protocols
-                .Find(protocol => protocol.Name == completion.Protocol)
-                ?.TryParseMessage(ref content, new ResultBinder(type), out var message) == true
+        var protocol = _protocols.Find(candidate => candidate.Name == completion.Protocol);
+        return protocol?.TryParseMessage(ref content, new ResultBinder(type), out var message) == true
             ? message as CompletionMessage
             : null;
     }

@@ -1,4 +1,7 @@
+using System.Security.Cryptography;
+using System.Text;
 using Google.Protobuf;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Messages;
@@ -13,6 +16,8 @@ namespace PresenceTracker.SignalR.Backplane;
 /// </summary>
 internal sealed partial class HubNodes : IDisposable
 {
+    private const int NameBytesMax = 200;
+
     // Every node that serves the hub joins this group. A SignalR group with an empty name still works, because its members are all on those
     // nodes.
     private static readonly string[] AllServersGroup = [""];
@@ -20,30 +25,27 @@ internal sealed partial class HubNodes : IDisposable
     private readonly Lock _opening = new();
     private readonly Lazy<NodeRequests<Answer>> _requests;
     private readonly string _hub;
-    private readonly Lazy<Tracker> _tracker;
-    private readonly Lazy<BackplaneBudget> _budget;
+    private readonly IServiceProvider _services;
     private readonly Action<NodeId, BackplaneMessage> _receive;
     private readonly ILogger _logger;
     private Task<NodeChannel>? _channel;
     private bool _hasWarnedOfStop;
 
     /// <param name="receive">Called for each message from another node, one at a time. Must not block.</param>
-    public HubNodes(
-        string hub,
-        Lazy<Tracker> tracker,
-        Lazy<BackplaneBudget> budget,
-        Action<NodeId, BackplaneMessage> receive,
-        ILogger logger
-    )
+    public HubNodes(Type hub, IServiceProvider services, Action<NodeId, BackplaneMessage> receive, ILogger logger)
     {
-        (_hub, _tracker, _budget, _receive, _logger) = (hub, tracker, budget, receive, logger);
+        (_hub, _services, _receive, _logger) = (ChannelNameOf(hub), services, receive, logger);
         _requests = new(() => new(Time), LazyThreadSafetyMode.PublicationOnly);
-        GroupChanges = new RemoteGroupChanges(this, tracker, budget);
+        GroupChanges = new RemoteGroupChanges(this);
     }
 
-    public BackgroundTasks Background => _tracker.Value.Background;
+    public Tracker Tracker => field ??= _services.GetRequiredService<Tracker>();
 
-    public TimeProvider Time => _tracker.Value.SystemClock;
+    public BackplaneBudget Budget => field ??= _services.GetRequiredService<BackplaneBudget>();
+
+    public BackgroundTasks Background => Tracker.Background;
+
+    public TimeProvider Time => Tracker.SystemClock;
 
     public RemoteGroupChanges GroupChanges { get; }
 
@@ -72,11 +74,10 @@ internal sealed partial class HubNodes : IDisposable
         var isSent = await UnlessStoppedAsync(channel => channel.SendAsync(message.ToByteArray(), groups)).ConfigureAwait(false);
 
         // It does not throw, because hubs send from OnDisconnectedAsync during a shutdown.
-        var tracker = _tracker.Value;
-        if ((isSent && !tracker.Stopped.IsCompleted) || tracker.Nodes.Count <= 1)
+        if ((isSent && !Tracker.Stopped.IsCompleted) || Tracker.Nodes.Count <= 1)
             return;
 
-        _budget.Value.SentAfterStop();
+        Budget.SentAfterStop();
         if (!Interlocked.Exchange(ref _hasWarnedOfStop, true))
             SentAfterStop(_hub);
     }
@@ -128,13 +129,19 @@ internal sealed partial class HubNodes : IDisposable
             Background.Observe(nameof(HubNodes), open.Result.DisposeAsync().AsTask());
     }
 
+    // A type name that is too long for a channel, such as a generic one, is hashed.
+    private static string ChannelNameOf(Type hub)
+    {
+        var name = Encoding.UTF8.GetBytes(hub.ToString());
+        return name.Length <= NameBytesMax ? $"hub:{hub}" : $"hub:{Convert.ToHexString(SHA256.HashData(name))}";
+    }
+
     /// <returns>False if the node no longer accepts the call.</returns>
     private async Task<bool> UnlessStoppedAsync(Func<NodeChannel, Task> call)
     {
         try
         {
-            var open = OpenAsync();
-            await call(open.IsCompletedSuccessfully ? open.Result : await open.ConfigureAwait(false)).ConfigureAwait(false);
+            await call(await OpenAsync().ConfigureAwait(false)).ConfigureAwait(false);
             return true;
         }
         catch (TrackerStoppedException)
@@ -145,8 +152,8 @@ internal sealed partial class HubNodes : IDisposable
 
     private async Task<NodeChannel> OpenNowAsync()
     {
-        var channel = await _tracker.Value.OpenChannelAsync(_hub).ConfigureAwait(false);
-        _budget.Value.Add(GroupChanges);
+        var channel = await Tracker.OpenChannelAsync(_hub).ConfigureAwait(false);
+        Budget.Add(GroupChanges);
 
         // The channel does not report nodes that were lost before it was opened, so assume that one was.
         GroupChanges.NodeLost();
@@ -202,15 +209,10 @@ internal sealed partial class HubNodes : IDisposable
 
     private void Receive(NodeId from, BackplaneMessage payload)
     {
-        switch (payload.BodyCase)
-        {
-            case BackplaneMessage.BodyOneofCase.Answer:
-                _requests.Value.Replied(from, payload.Answer.Question, payload.Answer.IsHere ? payload.Answer : null);
-                break;
-            default:
-                _receive(from, payload);
-                break;
-        }
+        if (payload.Answer is { } answer)
+            _requests.Value.Replied(from, answer.Question, answer.IsHere ? answer : null);
+        else
+            _receive(from, payload);
     }
 
     [LoggerMessage(1100, LogLevel.Warning, "Failed to deliver a backplane message from node {Node} to local clients of hub {Hub}.")]

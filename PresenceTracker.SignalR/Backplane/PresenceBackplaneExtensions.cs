@@ -31,10 +31,8 @@ public static class PresenceBackplaneExtensions
         builder.Services.AddSingleton(typeof(HubLifetimeManager<>), typeof(BackplaneHubLifetimeManager<>));
 
         // The last registration wins, so replace only SignalR's default handler, not that of AddPresence or the application.
-        if (
-            builder.Services.LastOrDefault(service => service.ServiceType == typeof(HubConnectionHandler<>))?.ImplementationType
-            == typeof(HubConnectionHandler<>)
-        )
+        var handler = builder.Services.LastOrDefault(service => service.ServiceType == typeof(HubConnectionHandler<>));
+        if (handler?.ImplementationType == typeof(HubConnectionHandler<>))
         {
             builder.Services.AddSingleton(typeof(HubConnectionHandler<>), typeof(GatedConnectionHandler<>));
         }

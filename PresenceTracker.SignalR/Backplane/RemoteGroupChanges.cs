@@ -5,7 +5,7 @@ using PresenceTracker.SignalR.Backplane.Schema;
 namespace PresenceTracker.SignalR.Backplane;
 
 /// <summary>Changes the groups of connections that are not on this node, and retries unconfirmed changes. Thread-safe.</summary>
-internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, Lazy<BackplaneBudget> budget)
+internal sealed class RemoteGroupChanges(HubNodes nodes)
 {
     // About 60,000 changes.
     private const int PendingBytesMax = 16 * 1024 * 1024;
@@ -25,7 +25,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
 
     private MonotonicTime Now => new(nodes.Time.GetElapsedTime(0).Ticks);
 
-    private bool IsNodeMissing => tracker.Value.Nodes.Any(node => node.State != NodeState.Up || node.IsLinkBroken);
+    private bool IsNodeMissing => nodes.Tracker.Nodes.Any(node => node.State != NodeState.Up || node.IsLinkBroken);
 
     /// <returns>Completes when the connection's node has applied the change, or when no reachable node holds the connection.</returns>
     /// <exception cref="LimitExceededException">The connection may be on an unreachable node, and the change cannot be kept.</exception>
@@ -70,7 +70,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
     /// <summary>Runs for as long as changes are pending.</summary>
     private async Task RetryPendingAsync()
     {
-        while (!tracker.Value.Stopped.IsCompleted)
+        while (!nodes.Tracker.Stopped.IsCompleted)
         {
             await Task.Delay(TickInterval, nodes.Time).ConfigureAwait(false);
             IReadOnlyList<StampedGroupChange> due;
@@ -123,7 +123,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
                 return 0;
         }
 
-        budget.Value.GroupChangeRejected();
+        nodes.Budget.GroupChangeRejected();
         throw new LimitExceededException(
             "group changes for unreachable servers",
             "the queue is full",
@@ -146,11 +146,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes, Lazy<Tracker> tracker, 
             Stamp = change.Stamp,
         };
         var answer = await nodes
-            .AskAsync(
-                requestId => new BackplaneMessage { GroupChange = new GroupChange(request) { Question = requestId } },
-                reminder: null,
-                timeout
-            )
+            .AskAsync(requestId => new() { GroupChange = new(request) { Question = requestId } }, reminder: null, timeout)
             .ConfigureAwait(false);
         if (answer is not null)
         {

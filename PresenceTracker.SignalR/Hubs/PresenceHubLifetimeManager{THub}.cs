@@ -32,48 +32,40 @@ internal sealed class PresenceHubLifetimeManager<THub>(HubLifetimeManager<THub> 
         }
     }
 
-    public override Task AddToGroupAsync(string connectionId, string groupName, CancellationToken cancellationToken = default) =>
+    public override Task AddToGroupAsync(string connectionId, string groupName, CancellationToken cancellationToken) =>
         inner.AddToGroupAsync(connectionId, groupName, cancellationToken);
 
-    public override Task RemoveFromGroupAsync(string connectionId, string groupName, CancellationToken cancellationToken = default) =>
+    public override Task RemoveFromGroupAsync(string connectionId, string groupName, CancellationToken cancellationToken) =>
         inner.RemoveFromGroupAsync(connectionId, groupName, cancellationToken);
 
-    public override Task SendAllAsync(string methodName, object?[] args, CancellationToken cancellationToken = default) =>
+    public override Task SendAllAsync(string methodName, object?[] args, CancellationToken cancellationToken) =>
         inner.SendAllAsync(methodName, args, cancellationToken);
 
     public override Task SendAllExceptAsync(
         string methodName,
         object?[] args,
         IReadOnlyList<string> excludedConnectionIds,
-        CancellationToken cancellationToken = default
+        CancellationToken cancellationToken
     ) => inner.SendAllExceptAsync(methodName, args, excludedConnectionIds, cancellationToken);
 
-    public override Task SendConnectionAsync(
-        string connectionId,
-        string methodName,
-        object?[] args,
-        CancellationToken cancellationToken = default
-    ) => inner.SendConnectionAsync(connectionId, methodName, args, cancellationToken);
+    public override Task SendConnectionAsync(string connectionId, string methodName, object?[] args, CancellationToken cancellationToken) =>
+        inner.SendConnectionAsync(connectionId, methodName, args, cancellationToken);
 
     public override Task SendConnectionsAsync(
         IReadOnlyList<string> connectionIds,
         string methodName,
         object?[] args,
-        CancellationToken cancellationToken = default
+        CancellationToken cancellationToken
     ) => inner.SendConnectionsAsync(connectionIds, methodName, args, cancellationToken);
 
-    public override Task SendGroupAsync(
-        string groupName,
-        string methodName,
-        object?[] args,
-        CancellationToken cancellationToken = default
-    ) => inner.SendGroupAsync(groupName, methodName, args, cancellationToken);
+    public override Task SendGroupAsync(string groupName, string methodName, object?[] args, CancellationToken cancellationToken) =>
+        inner.SendGroupAsync(groupName, methodName, args, cancellationToken);
 
     public override Task SendGroupsAsync(
         IReadOnlyList<string> groupNames,
         string methodName,
         object?[] args,
-        CancellationToken cancellationToken = default
+        CancellationToken cancellationToken
     ) => inner.SendGroupsAsync(groupNames, methodName, args, cancellationToken);
 
     public override Task SendGroupExceptAsync(
@@ -81,24 +73,24 @@ internal sealed class PresenceHubLifetimeManager<THub>(HubLifetimeManager<THub> 
         string methodName,
         object?[] args,
         IReadOnlyList<string> excludedConnectionIds,
-        CancellationToken cancellationToken = default
+        CancellationToken cancellationToken
     ) => inner.SendGroupExceptAsync(groupName, methodName, args, excludedConnectionIds, cancellationToken);
 
-    public override Task SendUserAsync(string userId, string methodName, object?[] args, CancellationToken cancellationToken = default) =>
+    public override Task SendUserAsync(string userId, string methodName, object?[] args, CancellationToken cancellationToken) =>
         inner.SendUserAsync(userId, methodName, args, cancellationToken);
 
     public override Task SendUsersAsync(
         IReadOnlyList<string> userIds,
         string methodName,
         object?[] args,
-        CancellationToken cancellationToken = default
+        CancellationToken cancellationToken
     ) => inner.SendUsersAsync(userIds, methodName, args, cancellationToken);
 
     public override Task<T> InvokeConnectionAsync<T>(
         string connectionId,
         string methodName,
         object?[] args,
-        CancellationToken cancellationToken = default
+        CancellationToken cancellationToken
     ) =>
         args == ConnectionCalls.FreeSlotRequest
             ? Task.FromResult<T>(default!)
