@@ -8,41 +8,34 @@ namespace PresenceTracker.SignalR.Hubs;
 /// <summary>
 /// Notes when a hub connection last received data, for the last-seen time. It wraps the transport, because SignalR does not expose pings.
 /// </summary>
-internal sealed class ClientActivity : PipeReader, IDuplexPipe
+internal sealed class ClientActivity(ConnectionContext connection, LiveConnection? live, TimeProvider time) : PipeReader, IDuplexPipe
 {
     private static readonly AsyncLocal<ClientActivity?> OfConnection = new();
 
-    private readonly PipeReader _input;
-    private readonly TimeProvider _time;
-    private readonly CancellationToken _closed;
-    private long _receivedAt;
+    private readonly PipeReader _input = connection.Transport.Input;
+    private readonly CancellationToken _closed = connection.ConnectionClosed;
+    private long _receivedAt = time.GetTimestamp();
     private volatile bool _isAbortedByServer;
-
-    private ClientActivity(ConnectionContext connection, TimeProvider time)
-    {
-        (_input, Output, _closed) = (connection.Transport.Input, connection.Transport.Output, connection.ConnectionClosed);
-        (_time, _receivedAt) = (time, time.GetTimestamp());
-    }
 
     /// <summary>The activity of the connection that the caller is serving. Blazor gives a circuit no other way to reach it.</summary>
     public static ClientActivity? Current => OfConnection.Value;
 
     /// <summary>Null if a drain leaves the connection alone.</summary>
-    public LiveConnection? Live { get; private init; }
+    public LiveConnection? Live => live;
 
     public PipeReader Input => this;
 
-    public PipeWriter Output { get; }
+    public PipeWriter Output { get; } = connection.Transport.Output;
 
     /// <summary>The time since the client's last sign of life. Closing the transport counts as one, unless the server caused it.</summary>
     public TimeSpan Silence =>
-        _closed.IsCancellationRequested && !_isAbortedByServer ? TimeSpan.Zero : _time.GetElapsedTime(Volatile.Read(ref _receivedAt));
+        _closed.IsCancellationRequested && !_isAbortedByServer ? TimeSpan.Zero : time.GetElapsedTime(Volatile.Read(ref _receivedAt));
 
     /// <summary>Whether the server has aborted the connection. SignalR cancels the read at once, but its token only later.</summary>
     public bool IsAbortedByServer => _isAbortedByServer;
 
     public static void Watch(ConnectionContext connection, LiveConnection? live, TimeProvider time) =>
-        connection.Transport = OfConnection.Value = new ClientActivity(connection, time) { Live = live };
+        connection.Transport = OfConnection.Value = new ClientActivity(connection, live, time);
 
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     public override async ValueTask<ReadResult> ReadAsync(CancellationToken cancellationToken = default)
@@ -58,7 +51,7 @@ internal sealed class ClientActivity : PipeReader, IDuplexPipe
         finally
         {
             if (!isCanceled)
-                Volatile.Write(ref _receivedAt, _time.GetTimestamp());
+                Volatile.Write(ref _receivedAt, time.GetTimestamp());
         }
     }
 

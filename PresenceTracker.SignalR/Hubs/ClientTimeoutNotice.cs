@@ -20,15 +20,13 @@ internal sealed partial class ClientTimeoutNotice(
 
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        if (
-            (hubOptions.Value.ClientTimeoutInterval ?? globalOptions.Value.ClientTimeoutInterval) is { } timeout
-            && timeout < 2 * ClientInterval
-        )
+        var (own, global) = (hubOptions.Value, globalOptions.Value);
+        if ((own.ClientTimeoutInterval ?? global.ClientTimeoutInterval) is { } timeout && timeout < 2 * ClientInterval)
         {
             ShortTimeout(timeout.TotalSeconds);
         }
 
-        if ((hubOptions.Value.KeepAliveInterval ?? globalOptions.Value.KeepAliveInterval) is { } interval && interval > ClientInterval)
+        if ((own.KeepAliveInterval ?? global.KeepAliveInterval) is { } interval && interval > ClientInterval)
         {
             LongInterval(interval.TotalSeconds);
         }

@@ -44,10 +44,8 @@ internal class GatedConnectionHandler<THub>(
             return;
 
         // Azure SignalR Service chooses the server for a client, and has a graceful shutdown of its own.
-        using var live =
-            (_usesAzure ??= AzureSignalRGuards.IsServiceInUse(services))
-                ? null
-                : _gate.Open(() => HubClient.End(connection.Features, connection.Abort), isHub: true);
+        _usesAzure ??= AzureSignalRGuards.IsServiceInUse(services);
+        using var live = _usesAzure.Value ? null : _gate.Open(() => HubClient.End(connection.Features, connection.Abort), isHub: true);
         ClientActivity.Watch(connection, live, _time ??= ApplicationClock.Of(services));
         await base.OnConnectedAsync(connection).ConfigureAwait(false);
     }

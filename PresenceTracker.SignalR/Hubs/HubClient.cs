@@ -13,7 +13,6 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
 {
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
 
-    private readonly HubConnectionContext _connection;
     private readonly Tracker _tracker;
     private readonly ClientActivity? _activity = ClientActivity.Current;
     private readonly DirectUpgrade? _upgrade;
@@ -30,14 +29,15 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
         AccessPolicy policy
     )
     {
-        (_connection, _tracker) = (connection, tracker);
+        (Connection, _tracker) = (connection, tracker);
         Identity = new HubIdentity(this, credentials, sessions.Options);
-        _upgrade = connection.GetHttpContext()?.Features.Get<IHttpUpgradeFeature>() as DirectUpgrade;
-        WantsMessageIds = connection.GetHttpContext()?.Request.Query.ContainsKey("presence_client") == true;
-        WantsJoinTimes = bool.TryParse(connection.GetHttpContext()?.Request.Query["since"], out var wants) && wants;
+        var request = connection.GetHttpContext();
+        _upgrade = request?.Features.Get<IHttpUpgradeFeature>() as DirectUpgrade;
+        WantsMessageIds = request?.Request.Query.ContainsKey("presence_client") == true;
+        WantsJoinTimes = bool.TryParse(request?.Request.Query["since"], out var wants) && wants;
         Presences = new ConnectionPresences(sessions, feeds, policy, this);
         _activity?.Live?.Session = () => Session;
-        if (bool.TryParse(connection.GetHttpContext()?.Request.Query["presence_move"], out var canMove) && canMove)
+        if (bool.TryParse(request?.Request.Query["presence_move"], out var canMove) && canMove)
             _activity?.Live?.AskToMove = AskToMove;
     }
 
@@ -64,13 +64,13 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
     /// <summary>Whether a drain has asked the client to open another connection, and then to close this one.</summary>
     public bool IsAskedToMove { get; private set; }
 
-    public CancellationToken Aborted => _connection.ConnectionAborted;
+    public CancellationToken Aborted => Connection.ConnectionAborted;
 
     public bool IsClosed => Aborted.IsCancellationRequested || Session.CloseReason is not null;
 
     public long? WriteProgress => _upgrade?.Writes;
 
-    public HubConnectionContext Connection => _connection;
+    public HubConnectionContext Connection { get; }
 
     public ClientSession Session => Presences.Session;
 
@@ -98,7 +98,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
 
         var format = WantsJoinTimes && message.HasPresences ? FeedFormat.HubWithSince : FeedFormat.Hub;
         await Session
-            .Outbox.WatchForStallAsync(_connection.WriteAsync(message.Encoded(format, Serialize)), message.Payload.Utf8.Length)
+            .Outbox.WatchForStallAsync(Connection.WriteAsync(message.Encoded(format, Serialize)), message.Payload.Utf8.Length)
             .ConfigureAwait(false);
 
         // A topic message holds its encoding weakly, and other clients may still need it.
@@ -147,10 +147,8 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
         return new PresencePayload(
             new Lazy<PresencePayload>(() =>
             {
-                _tracker.Background.Observe(
-                    nameof(HubClient),
-                    ReleaseWhenWrittenAsync(copies.ReserveNow(Session.Outbox, topic, memoryBytes), bytes)
-                );
+                var reservation = copies.ReserveNow(Session.Outbox, topic, memoryBytes);
+                _tracker.Background.Observe(nameof(HubClient), ReleaseWhenWrittenAsync(reservation, bytes));
                 return encode();
             })
         );
@@ -218,26 +216,25 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
         if (mayReconnect)
             Abort();
         else
-            _connection.Abort();
+            Connection.Abort();
 
         async Task SendReasonAsync()
         {
             if (WantsNotices)
                 await NotifyAsync("presence_closing", PresencePayload.Notice(reason)).ConfigureAwait(false);
-            await _connection
-                .WriteAsync(new CloseMessage(reason.Message.Length == 0 ? "removed" : reason.Message, mayReconnect))
-                .ConfigureAwait(false);
+            var message = reason.Message.Length == 0 ? "removed" : reason.Message;
+            await Connection.WriteAsync(new CloseMessage(message, mayReconnect)).ConfigureAwait(false);
         }
     }
 
-    public void Abort() => End(_connection.Features, _connection.Abort);
+    public void Abort() => End(Connection.Features, Connection.Abort);
 
     public void Drop()
     {
         // Abort the request, or SignalR would keep the buffered data until its send timeout. Skip this if the socket is already lost,
         // because the HttpContext may have been reused for another request.
         if (!Session.HasLostSocket)
-            _connection.GetHttpContext()?.Abort();
+            Connection.GetHttpContext()?.Abort();
         Abort();
     }
 
@@ -248,7 +245,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
     }
 
     private ValueTask NotifyAsync(string name, params object?[] arguments) =>
-        Session.Outbox.WatchForStallAsync(_connection.WriteAsync(new InvocationMessage(name, arguments)));
+        Session.Outbox.WatchForStallAsync(Connection.WriteAsync(new InvocationMessage(name, arguments)));
 
     private static SerializedHubMessage Serialize(FeedMessage message, FeedFormat format)
     {
@@ -269,5 +266,5 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
 
     // SignalR serializes and writes one message at a time, so a ping completes after everything that it has begun.
     private ValueTask WaitForEarlierWritesAsync(long bytes) =>
-        Session.Outbox.WatchForStallAsync(_connection.WriteAsync(PingMessage.Instance), bytes);
+        Session.Outbox.WatchForStallAsync(Connection.WriteAsync(PingMessage.Instance), bytes);
 }

@@ -20,9 +20,7 @@ internal sealed class HubConnections(
 {
     private static readonly InvocationMessage Sample = new("presence_state", [PresencePayload.Keys(["ann"])]);
 
-    private readonly ConcurrentDictionary<string, (HubClient Client, string? UnsupportedProtocol)> _connections = new(
-        StringComparer.Ordinal
-    );
+    private readonly ConcurrentDictionary<string, (HubClient Client, string? UnsupportedProtocol)> _connections = [];
 
     public void Add(HubConnectionContext connection, Type hubType)
     {
@@ -82,10 +80,11 @@ internal sealed class HubConnections(
 
     /// <returns>Null for SignalR's own JSON and MessagePack. Newtonsoft's protocol is also named json, but garbles our payloads.</returns>
     private static string? NameIfUnsupported(IHubProtocol protocol) =>
-        protocol is MethodAliasProtocol aliased ? NameIfUnsupported(aliased.Inner)
-        : protocol is LimitReportingProtocol limited ? NameIfUnsupported(limited.Inner)
-        : protocol is MessagePackProtocol ? null
-        : protocol.Name != "json" ? protocol.Name
-        : protocol.GetMessageBytes(Sample).Span.IndexOf("[\"ann\"]"u8) < 0 ? protocol.GetType().Name
-        : null;
+        protocol switch
+        {
+            MessagePackProtocol => null,
+            HubProtocolDecorator decorator => NameIfUnsupported(decorator.Inner),
+            { Name: not "json" } => protocol.Name,
+            _ => protocol.GetMessageBytes(Sample).Span.IndexOf("[\"ann\"]"u8) < 0 ? protocol.GetType().Name : null,
+        };
 }

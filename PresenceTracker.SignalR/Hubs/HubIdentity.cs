@@ -38,13 +38,10 @@ internal sealed class HubIdentity
         (CurrentRenewal?.User ?? LaterRequestUser) is { } user ? _initialCaller with { User = user } : _initialCaller;
 
     public Credentials Credentials =>
-        CurrentRenewal is { } renewal ? _initialCredentials with { ExpiresAt = renewal.ExpiresAt }
-        : _initialCredentials.ExpiresAt is not null && LaterRequestUser is { } user
-            ? _initialCredentials with
-            {
-                ExpiresAt = HubCredentials.ExpiryOf(user) ?? _initialCredentials.ExpiresAt,
-            }
-        : _initialCredentials;
+        _initialCredentials with
+        {
+            ExpiresAt = CurrentRenewal is { } renewal ? renewal.ExpiresAt : RequestExpiry,
+        };
 
     public bool RenewsInPlace => _tokens is not null;
 
@@ -53,6 +50,12 @@ internal sealed class HubIdentity
     // SignalR sets the user id once, at connect, and bans apply to that id. Claims of a different user must therefore be ignored.
     private ClaimsPrincipal? LaterRequestUser =>
         _user?.User is { } user && user != _initialCaller.User && IdentityOf(user) == IdentityOf(_initialCaller.User) ? user : null;
+
+    // A later request can change an expiry, but cannot add one.
+    private DateTimeOffset? RequestExpiry =>
+        _initialCredentials.ExpiresAt is { } first && LaterRequestUser is { } user
+            ? HubCredentials.ExpiryOf(user) ?? first
+            : _initialCredentials.ExpiresAt;
 
     // Polls and stateful reconnects may still carry an earlier token, which must not undo a renewal.
     private Renewal? CurrentRenewal =>
@@ -107,10 +110,8 @@ internal sealed class HubIdentity
         if (expiresAt <= Session.Registry.Time.GetUtcNow())
             throw BearerAuthenticator.Expired.ToException();
 
-        if (
-            IdentityOf(token.User) != IdentityOf(_initialCaller.User)
-            || (token.UserId is not null && token.UserId != _initialCaller.UserId)
-        )
+        var hasOtherId = token.UserId is not null && token.UserId != _initialCaller.UserId;
+        if (IdentityOf(token.User) != IdentityOf(_initialCaller.User) || hasOtherId)
             Session.Close(OtherUser);
         Session.CloseReason?.Throw();
 

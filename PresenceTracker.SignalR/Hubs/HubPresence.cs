@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
@@ -21,7 +22,7 @@ namespace PresenceTracker.SignalR.Hubs;
 /// <para>A rejected call throws <see cref="HubException"/> with the reason, and changes nothing. If the node has stopped, the connection is
 /// closed instead, so that the client reconnects to another node.</para>
 /// </remarks>
-public sealed partial class HubPresence
+public sealed class HubPresence
 {
     private readonly Tracker _tracker;
     private readonly HubConnections _connections;
@@ -167,11 +168,111 @@ public sealed partial class HubPresence
     public Task EnableNoticesAsync(HubCallerContext connection) =>
         CallAsync(connection, default, () => Task.FromResult(_connections.Of(connection).WantsNotices = true));
 
+    /// <summary>
+    /// Joins the topic without sending the client its presence list or counts. Unlike after <c>TrackAsync</c>, the presence belongs to the
+    /// client, which can update it, leave and send messages. If the connection has already joined, its list ends and its presence stays.
+    /// </summary>
+    /// <param name="key">Null for the id of the authenticated user.</param>
+    /// <returns>The ref of the presence.</returns>
+    public Task<string> JoinWithoutListAsync(HubCallerContext connection, string topic, string? key, Meta? meta = null) =>
+        CallAsync(connection, (topic, key), () =>
+            OfAnyProtocol(connection).JoinAsync(topic, key, meta ?? Meta.Empty, CallOrigin.Application, FeedKind.None)
+        );
+
+    /// <summary>Joins the topic without sending the client its presence list. The meta is serialized from an object.</summary>
+    /// <inheritdoc cref="JoinWithoutListAsync(HubCallerContext, string, string?, Meta?)"/>
+    public Task<string> JoinWithoutListAsync<TMeta>(HubCallerContext connection, string topic, string? key, TMeta meta) =>
+        CallAsync(connection, (topic, key), () =>
+            OfAnyProtocol(connection).JoinAsync(topic, key, _tracker.CreateMeta(meta), CallOrigin.Application, FeedKind.None)
+        );
+
+    /// <summary>
+    /// Opens a view, or replaces its query. The client receives <c>presence_view(id, {reset, set, remove, order, total})</c> with the whole
+    /// view and then its changes, and <c>presence_view_closed(id, {code, reason})</c> if it loses access. It must be allowed to list the
+    /// topic. A counts view omits the topics that it may not list.
+    /// </summary>
+    /// <param name="id">The name of the view on this connection: 1 to 64 characters.</param>
+    /// <param name="query">The sort field, the group field and the culture default to those of <see cref="PresenceHubOptions"/>.</param>
+    public Task WatchViewAsync(HubCallerContext connection, string id, ViewQuery query) =>
+        CallAsync(connection, (query?.Topic, null), () => Of(connection).Views.WatchAsync(id, query!));
+
+    /// <inheritdoc cref="WatchViewAsync(HubCallerContext, string, ViewQuery)" path="/summary"/>
+    /// <param name="id">The name of the view on this connection: 1 to 64 characters.</param>
+    /// <param name="query">A client's query: <c>{topic, keys}</c>, <c>{topic, offset, limit}</c> or <c>{topics}</c>.</param>
+    /// <remarks>Rejects a search, prefix, group, anchor or preview. To accept them, pass <c>allowExtendedQueries</c>.</remarks>
+    public Task WatchViewAsync(HubCallerContext connection, string id, JsonElement query) =>
+        WatchViewAsync(connection, id, query, allowExtendedQueries: false);
+
+    /// <inheritdoc cref="WatchViewAsync(HubCallerContext, string, ViewQuery)" path="/summary"/>
+    /// <param name="allowExtendedQueries">
+    /// Whether to accept a prefix, group, anchor or preview. Your own checks must allow for them: the first three can select any users of
+    /// the topic, whatever the offset is, and a preview shows users of each counted topic.
+    /// </param>
+    /// <remarks>Rejects a search. To accept it, use the overload with <c>allowWordSearch</c>.</remarks>
+    public Task WatchViewAsync(HubCallerContext connection, string id, JsonElement query, bool allowExtendedQueries) =>
+        WatchViewAsync(connection, id, query, allowExtendedQueries, allowWordSearch: false);
+
+    /// <inheritdoc cref="WatchViewAsync(HubCallerContext, string, JsonElement, bool)" path="/summary|/param"/>
+    /// <param name="allowWordSearch">
+    /// Whether extended queries can have the member <c>search</c>. Your own checks of <c>prefix</c> must apply to it too.
+    /// </param>
+    public Task WatchViewAsync(
+        HubCallerContext connection,
+        string id,
+        JsonElement query,
+        bool allowExtendedQueries,
+        bool allowWordSearch
+    ) =>
+        CallAsync(connection, (RejectionLog.TextIn(query, "topic"), null), () =>
+            Of(connection).Views.WatchAsync(id, ViewQueryJson.Parse(query, allowExtendedQueries, allowWordSearch))
+        );
+
+    /// <summary>Closes a view. Does nothing if the connection has no view with this id.</summary>
+    public Task UnwatchViewAsync(HubCallerContext connection, string id) =>
+        CallAsync(connection, default, () => Of(connection).Views.UnwatchAsync(id));
+
+    /// <inheritdoc cref="Tracker.DisconnectAsync"/>
+    /// <remarks>Prefer <see cref="Tracker.DisconnectAsync"/>, which does the same.</remarks>
+    // Here and in BanAsync, a reason that arrives through a hub can be null.
+    public Task<HoldersResult> DisconnectAsync(string key, string reason = "", CancellationToken cancellationToken = default) =>
+        _tracker.DisconnectAsync(key, reason ?? "", cancellationToken);
+
+    /// <inheritdoc cref="Tracker.BanAsync"/>
+    /// <remarks>
+    /// The user whose id is the key also loses their subscriptions to the banned topics, and cannot read or send in them. A SignalR client
+    /// with automatic reconnect reconnects if the ban covers one topic, but not if it covers all topics. A ban is only effective if your
+    /// <see cref="IPresenceAuthorizer"/> ties keys to authenticated users, as the default does. Without a
+    /// <see cref="PresenceTrackerOptions.Store"/>, bans are lost if every node stops. Prefer <see cref="Tracker.BanAsync"/>, which does the
+    /// same.
+    /// </remarks>
+    public Task<HoldersResult> BanAsync(
+        string key,
+        TimeSpan time,
+        string reason = "",
+        string? topic = null,
+        CancellationToken cancellationToken = default
+    ) => _tracker.BanAsync(key, time, reason ?? "", topic, cancellationToken);
+
+    /// <inheritdoc cref="Tracker.UnbanAsync"/>
+    /// <remarks>Prefer <see cref="Tracker.UnbanAsync"/>, which does the same.</remarks>
+    public Task UnbanAsync(string key, string? topic = null, CancellationToken cancellationToken = default) =>
+        _tracker.UnbanAsync(key, topic, cancellationToken);
+
+    /// <inheritdoc cref="Tracker.ReauthorizeAsync"/>
+    /// <remarks>Prefer <see cref="Tracker.ReauthorizeAsync"/>, which does the same.</remarks>
+    public Task<HoldersResult> ReauthorizeAsync(string userId, CancellationToken cancellationToken = default) =>
+        _tracker.ReauthorizeAsync(userId, cancellationToken);
+
     internal Task<double?> RenewTokenAsync(HubCallerContext connection, string? token) =>
         CallAsync(connection, default, () => _connections.OfAnyProtocol(connection).RenewTokenAsync(token));
 
     internal Task<string> JoinAsClientAsync(HubCallerContext connection, string topic, string? key, JsonElement? meta) =>
         CallAsync(connection, (topic, key), () => Of(connection).JoinAsync(topic, key, PresenceHub.MetaOf(meta)));
+
+    internal Task<string> JoinWithoutListAsClientAsync(HubCallerContext connection, string topic, string? key, JsonElement? meta) =>
+        CallAsync(connection, (topic, key), () =>
+            OfAnyProtocol(connection).JoinAsync(topic, key, PresenceHub.MetaOf(meta), CallOrigin.Client, FeedKind.None)
+        );
 
     internal Task IdentifyClientAsync(HubCallerContext connection, Type hubType, string? identity) => CallAsync(connection, default, () =>
         {
@@ -200,22 +301,7 @@ public sealed partial class HubPresence
         }
         catch (TrackerStoppedException stopped)
         {
-            // After an error the client would stay here unlisted, so close the connection instead. If the application keeps running, wait
-            // first: SignalR's automatic reconnect retries at once, and may come back to this node.
-            var lifetime = connection.GetHttpContext()?.RequestServices.GetService<IHostApplicationLifetime>();
-            if (lifetime is not { ApplicationStopping.IsCancellationRequested: true })
-            {
-                await Task.Delay(
-                        TimeSpan.FromSeconds(1 + (2 * Random.Shared.NextDouble())),
-                        _tracker.SystemClock,
-                        connection.ConnectionAborted
-                    )
-                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-
-            HubClient.End(connection.Features, connection.Abort);
-            await Task.Delay(Timeout.InfiniteTimeSpan, _tracker.SystemClock, connection.ConnectionAborted)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await CloseForReconnectAsync(connection).ConfigureAwait(false);
             throw Refusal.Of(stopped).ToHubException();
         }
         catch (OperationCanceledException) when (connection.ConnectionAborted.IsCancellationRequested)
@@ -234,6 +320,20 @@ public sealed partial class HubPresence
                 throw;
             throw refusal.ToHubException();
         }
+    }
+
+    // After an error the client would stay on this stopped node, unlisted. So the call fails only when the connection has closed.
+    private async Task CloseForReconnectAsync(HubCallerContext connection)
+    {
+        // If the application keeps running, wait first: SignalR's automatic reconnect retries at once, and may come back to this node.
+        var lifetime = connection.GetHttpContext()?.RequestServices.GetService<IHostApplicationLifetime>();
+        if (lifetime is not { ApplicationStopping.IsCancellationRequested: true })
+            await UntilClosedAsync(TimeSpan.FromSeconds(1 + (2 * Random.Shared.NextDouble())));
+        HubClient.End(connection.Features, connection.Abort);
+        await UntilClosedAsync(Timeout.InfiniteTimeSpan);
+
+        ConfiguredTaskAwaitable UntilClosedAsync(TimeSpan timeout) =>
+            Task.Delay(timeout, _tracker.SystemClock, connection.ConnectionAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private Task WatchListAsync(HubCallerContext connection, string topic, CallOrigin origin) =>

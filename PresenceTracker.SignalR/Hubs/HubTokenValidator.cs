@@ -14,22 +14,16 @@ using PresenceTracker.SignalR.Http;
 namespace PresenceTracker.SignalR.Hubs;
 
 /// <summary>Checks a hub connection's new token with the authentication schemes and the authorization policy of its endpoint.</summary>
-internal sealed partial class HubTokenValidator
+internal sealed partial class HubTokenValidator(HttpContext connect)
 {
     private static readonly Refusal Rejected = new(PresenceErrorCode.Unauthenticated, "The token was rejected.");
     private static readonly Refusal Forbidden = new(PresenceErrorCode.Forbidden, "The token does not allow access to this hub.");
     private static readonly Refusal Failed = new(PresenceErrorCode.Unavailable, "The server could not check the token. Send it again.");
 
-    private readonly BearerAuthenticator _authenticator;
-    private readonly Endpoint _endpoint;
-    private readonly ConnectRequest _connect;
-    private readonly ILogger _logger;
-
-    public HubTokenValidator(HttpContext connect)
-    {
-        (_authenticator, _endpoint, _connect) = (new(connect), connect.GetEndpoint()!, new(connect));
-        _logger = connect.RequestServices.GetRequiredService<ILogger<HubTokenValidator>>();
-    }
+    private readonly BearerAuthenticator _authenticator = new(connect);
+    private readonly Endpoint _endpoint = connect.GetEndpoint()!;
+    private readonly ConnectRequest _connect = new(connect);
+    private readonly ILogger _logger = connect.RequestServices.GetRequiredService<ILogger<HubTokenValidator>>();
 
     /// <summary>The metadata of an endpoint on which SignalR does not close connections at the expiry of their first token.</summary>
     public static object RenewableEndpoint { get; } = new();
@@ -60,10 +54,8 @@ internal sealed partial class HubTokenValidator
             return await BearerAuthenticator.UseDefaultSchemeAsync(request).ConfigureAwait(false);
 
         // The evaluator merges the identities of all schemes, but drops their failures. Each scheme caches its result.
-        var result = await request
-            .RequestServices.GetRequiredService<IPolicyEvaluator>()
-            .AuthenticateAsync(policy, request)
-            .ConfigureAwait(false);
+        var evaluator = request.RequestServices.GetRequiredService<IPolicyEvaluator>();
+        var result = await evaluator.AuthenticateAsync(policy, request).ConfigureAwait(false);
         foreach (var scheme in policy.AuthenticationSchemes)
             result = result.None ? await request.AuthenticateAsync(scheme).ConfigureAwait(false) : result;
         return result;
@@ -97,11 +89,8 @@ internal sealed partial class HubTokenValidator
         request.User = result.Principal;
         if (policy is not null && _endpoint.Metadata.GetMetadata<IAllowAnonymous>() is null)
         {
-            var authorization = await services
-                .GetRequiredService<IPolicyEvaluator>()
-                .AuthorizeAsync(policy, result, request, request)
-                .ConfigureAwait(false);
-            if (!authorization.Succeeded)
+            var evaluator = services.GetRequiredService<IPolicyEvaluator>();
+            if (await evaluator.AuthorizeAsync(policy, result, request, request).ConfigureAwait(false) is { Succeeded: false })
                 throw Forbidden.ToException();
         }
 

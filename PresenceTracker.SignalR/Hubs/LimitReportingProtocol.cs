@@ -12,7 +12,7 @@ namespace PresenceTracker.SignalR.Hubs;
 /// Names the limit when a hub call is too large or too deeply nested. By itself SignalR closes the connection with a generic error.
 /// </summary>
 /// <param name="bytesMax">The hub's <see cref="HubOptions.MaximumReceiveMessageSize"/>.</param>
-internal sealed class LimitReportingProtocol(IHubProtocol inner, long? bytesMax) : IHubProtocol
+internal sealed class LimitReportingProtocol(IHubProtocol inner, long? bytesMax) : HubProtocolDecorator(inner)
 {
     // The fixed limit of SignalR's JSON protocol.
     private const int DepthMax = 64;
@@ -24,26 +24,16 @@ internal sealed class LimitReportingProtocol(IHubProtocol inner, long? bytesMax)
         $"The call is nested too deeply. Allowed: at most {DepthMax} levels of JSON, of which SignalR's envelope uses 2."
     );
 
-    public IHubProtocol Inner => inner;
-
-    public string Name => inner.Name;
-
-    public int Version => inner.Version;
-
-    public TransferFormat TransferFormat => inner.TransferFormat;
-
-    public bool IsVersionSupported(int version) => inner.IsVersionSupported(version);
-
-    public void WriteMessage(HubMessage message, IBufferWriter<byte> output) => inner.WriteMessage(message, output);
-
-    public ReadOnlyMemory<byte> GetMessageBytes(HubMessage message) => inner.GetMessageBytes(message);
-
-    public bool TryParseMessage(ref ReadOnlySequence<byte> input, IInvocationBinder binder, [NotNullWhen(true)] out HubMessage? message)
+    public override bool TryParseMessage(
+        ref ReadOnlySequence<byte> input,
+        IInvocationBinder binder,
+        [NotNullWhen(true)] out HubMessage? message
+    )
     {
         var all = input;
         try
         {
-            if (inner.TryParseMessage(ref input, binder, out message))
+            if (Inner.TryParseMessage(ref input, binder, out message))
                 return true;
         }
         catch (InvalidDataException) when (TransferFormat == TransferFormat.Text && all.PositionOf(RecordSeparator) is { } end)

@@ -3,7 +3,6 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.ExceptionServices;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.AspNetCore.SignalR.Protocol;
 using PresenceTracker.SignalR.Feeds;
@@ -14,7 +13,7 @@ namespace PresenceTracker.SignalR.Hubs;
 /// Converts between JSON and MessagePack maps, for incoming metas and outgoing presence payloads. Other arguments pass through unchanged.
 /// </summary>
 /// <param name="inner">SignalR's MessagePack protocol.</param>
-internal sealed class MessagePackProtocol(IHubProtocol inner) : IHubProtocol
+internal sealed class MessagePackProtocol(IHubProtocol inner) : HubProtocolDecorator(inner)
 {
     public const string ProtocolName = "messagepack";
 
@@ -23,21 +22,13 @@ internal sealed class MessagePackProtocol(IHubProtocol inner) : IHubProtocol
     // Avoids six-byte escapes for non-ASCII letters, because the meta is stored and replicated exactly as serialized here.
     private static readonly JsonSerializerOptions JsonOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    public string Name => inner.Name;
-
-    public int Version => inner.Version;
-
-    public TransferFormat TransferFormat => inner.TransferFormat;
-
-    public bool IsVersionSupported(int version) => inner.IsVersionSupported(version);
-
-    public void WriteMessage(HubMessage message, IBufferWriter<byte> output) => inner.WriteMessage(WithMaps(message), output);
-
-    public ReadOnlyMemory<byte> GetMessageBytes(HubMessage message) => inner.GetMessageBytes(WithMaps(message));
-
-    public bool TryParseMessage(ref ReadOnlySequence<byte> input, IInvocationBinder binder, [NotNullWhen(true)] out HubMessage? message)
+    public override bool TryParseMessage(
+        ref ReadOnlySequence<byte> input,
+        IInvocationBinder binder,
+        [NotNullWhen(true)] out HubMessage? message
+    )
     {
-        if (!inner.TryParseMessage(ref input, new MapBinder(binder), out message))
+        if (!Inner.TryParseMessage(ref input, new MapBinder(binder), out message))
         {
             return false;
         }
@@ -74,7 +65,7 @@ internal sealed class MessagePackProtocol(IHubProtocol inner) : IHubProtocol
         }
     }
 
-    private static HubMessage WithMaps(HubMessage message) =>
+    protected override HubMessage BeforeWrite(HubMessage message) =>
         message switch
         {
             InvocationMessage call when call.Arguments.Any(argument => argument is PresencePayload) => new InvocationMessage(

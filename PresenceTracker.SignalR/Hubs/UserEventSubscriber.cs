@@ -7,44 +7,33 @@ namespace PresenceTracker.SignalR.Hubs;
 /// Runs the callbacks of <see cref="UserTrackingOptions"/> for one connection. Every node sees every change and serves only its own
 /// clients, so each client gets each event once. The callbacks run in a loop of their own, so a slow one delays no other client.
 /// </summary>
-internal sealed class UserEventSubscriber : DiffSubscriber
+/// <param name="batchesMax">How many batches can wait for the callbacks. After that, they receive only the net change.</param>
+internal sealed class UserEventSubscriber(
+    TopicFeed feed,
+    HubClient client,
+    IServiceProvider services,
+    UserTrackingOptions options,
+    UserTrackingLog log,
+    int batchesMax
+) : DiffSubscriber(feed, client.Session.HiddenKeys)
 {
     private const int UnsharedBatchKeysMax = 64;
 
     private static readonly TimeSpan CallbackTimeout = TimeSpan.FromSeconds(30);
 
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly Channel<KeyTransition[]> _batches;
-    private readonly HubClient _client;
-    private readonly CallbackSource _source;
-    private readonly HubRecipient _recipient;
-    private readonly UserTrackingOptions _options;
-    private readonly UserTrackingLog _log;
+    private readonly Channel<KeyTransition[]> _batches = Channel.CreateBounded<KeyTransition[]>(batchesMax);
+    private readonly CallbackSource _source = new(client.Connection, client.Session.Outbox, feed.Topic);
     private TopicView? _snapshot;
-
-    /// <param name="batchesMax">How many batches can wait for the callbacks. After that, they receive only the net change.</param>
-    public UserEventSubscriber(
-        TopicFeed feed,
-        HubClient client,
-        IServiceProvider services,
-        UserTrackingOptions options,
-        UserTrackingLog log,
-        int batchesMax
-    )
-        : base(feed, client.Session.HiddenKeys)
-    {
-        (_client, _options, _log) = (client, options, log);
-        _batches = Channel.CreateBounded<KeyTransition[]>(batchesMax);
-        _source = new CallbackSource(client.Connection, client.Session.Outbox, feed.Topic);
-        _recipient = new HubRecipient(client, _source, services);
-    }
 
     /// <summary>Completes when the list of users has been determined, or the subscriber has ended.</summary>
     public Task Started => _started.Task;
 
     public override int Queued => _batches.Reader.Count;
 
-    public override void OnFeedFailed() => _client.Abort();
+    private HubRecipient Recipient => field ??= new(client, _source, services);
+
+    public override void OnFeedFailed() => client.Abort();
 
     /// <summary>Runs the callbacks until the subscriber ends. Call it after <see cref="Started"/>.</summary>
     public async Task RunCallbacksAsync()
@@ -55,7 +44,7 @@ internal sealed class UserEventSubscriber : DiffSubscriber
             while (TakeBatch() is { } batch)
             {
                 foreach (var (userId, hasJoined) in batch)
-                    await CallAsync(hasJoined ? _options.OnUserOnline : _options.OnUserOffline, userId).ConfigureAwait(false);
+                    await CallAsync(hasJoined ? options.OnUserOnline : options.OnUserOffline, userId).ConfigureAwait(false);
             }
 
             await _source.FlushAsync().ConfigureAwait(false);
@@ -97,12 +86,12 @@ internal sealed class UserEventSubscriber : DiffSubscriber
 
     private async Task SendListAsync()
     {
-        if (Interlocked.Exchange(ref _snapshot, null) is { } users && _options.OnUserList is { } callback)
+        if (Interlocked.Exchange(ref _snapshot, null) is { } users && options.OnUserList is { } callback)
         {
             // When thousands connect at once, their lists must not all be created and then wait for memory.
-            var (session, bytes) = (_client.Session, users.Keys.Sum(userId => (long)userId.Length));
+            var (session, bytes) = (client.Session, users.Keys.Sum(userId => (long)userId.Length));
             if (bytes > SharedPayload.LargeBytes)
-                await session.Budget.Copies.WaitForRoomAsync(session.Outbox, users.Topic, bytes, _client.Aborted).ConfigureAwait(false);
+                await session.Budget.Copies.WaitForRoomAsync(session.Outbox, users.Topic, bytes, client.Aborted).ConfigureAwait(false);
             await CallAsync(callback, users.Keys.ToArray()).ConfigureAwait(false);
         }
 
@@ -141,7 +130,7 @@ internal sealed class UserEventSubscriber : DiffSubscriber
         while (true)
         {
             await write.ConfigureAwait(false);
-            await call.WaitAsync(CallbackTimeout, _client.Session.Registry.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await call.WaitAsync(CallbackTimeout, client.Session.Registry.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (call.IsCompleted || _source.IsEnded)
                 return;
 
@@ -153,20 +142,20 @@ internal sealed class UserEventSubscriber : DiffSubscriber
         }
 
         // Later events must not overtake this one. The client gets a current list when it reconnects.
-        _log.CallbackTimedOut(CallbackTimeout);
+        log.CallbackTimedOut(CallbackTimeout);
         _source.End();
-        _client.Abort();
+        client.Abort();
     }
 
     private async Task InvokeAsync<T>(Func<HubRecipient, T, Task> callback, T argument)
     {
         try
         {
-            await _recipient.RunInScopeAsync(callback, argument).ConfigureAwait(false);
+            await Recipient.RunInScopeAsync(callback, argument).ConfigureAwait(false);
         }
         catch (Exception failure)
         {
-            _log.CallbackFailed(failure);
+            log.CallbackFailed(failure);
         }
     }
 }

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Hubs;
 
@@ -147,18 +148,13 @@ internal sealed class UserTrackingFilter<THub>(
         }
 
         var events = (UserEventSubscriber?)
-            await client
-                .Presences.TrackUserAsync(
-                    topic,
-                    _options.HasCallbacks
-                        ? feed => new UserEventSubscriber(feed, client, services, _options, _log, tracker.Settings.SubscriberQueue)
-                        : null
-                )
-                .ConfigureAwait(false);
+            await client.Presences.TrackUserAsync(topic, _options.HasCallbacks ? Subscribe : null).ConfigureAwait(false);
 
         // Wait, so that no change falls between a list that the hub's OnConnectedAsync sends and the first event.
         await (events?.Started.WaitAsync(client.Aborted) ?? Task.CompletedTask).ConfigureAwait(false);
         return events;
+
+        UserEventSubscriber Subscribe(TopicFeed feed) => new(feed, client, services, _options, _log, tracker.Settings.SubscriberQueue);
     }
 
     private sealed record Attempt(Outcome Outcome, UserEventSubscriber? Events = null);

@@ -36,11 +36,8 @@ internal sealed class ConnectionCalls(HubClient client)
     public OlderCallCheck NewCheck(HubCall[] olderCalls)
     {
         var registry = client.Session.Registry;
-        return new(
-            client.Session,
-            LazyInitializer.EnsureInitialized(ref _checkLimits, () => new(registry.Options, registry.Time)),
-            olderCalls
-        );
+        var limits = LazyInitializer.EnsureInitialized(ref _checkLimits, () => new(registry.Options, registry.Time));
+        return new(client.Session, limits, olderCalls);
     }
 
     /// <summary>Runs a call after the earlier calls that share a subject with it.</summary>
@@ -60,10 +57,8 @@ internal sealed class ConnectionCalls(HubClient client)
             return await result.ConfigureAwait(false);
 
         var running = result.AsTask();
-        if (
-            EarlierCalls(subjects: null) is { Length: >= OverlappingMax } earlier
-            && await Task.WhenAny([running, .. earlier]).ConfigureAwait(false) == running
-        )
+        var earlier = EarlierCalls(subjects: null);
+        if (earlier.Length >= OverlappingMax && await Task.WhenAny([running, .. earlier]).ConfigureAwait(false) == running)
             return await running.ConfigureAwait(false);
 
         var ended = call.ServiceProvider.GetRequiredService<CallScope>().Ended;

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
-using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.AspNetCore.SignalR.Protocol;
 
@@ -12,18 +11,10 @@ namespace PresenceTracker.SignalR.Hubs.Calls;
 /// lets clients call them by their plain names, unless the hub has its own method of that name.
 /// </summary>
 /// <param name="aliased">The result of <see cref="AliasedNamesOf"/>.</param>
-internal sealed class MethodAliasProtocol(IHubProtocol inner, IReadOnlySet<string> aliased) : IHubProtocol
+internal sealed class MethodAliasProtocol(IHubProtocol inner, IReadOnlySet<string> aliased) : HubProtocolDecorator(inner)
 {
     /// <summary>The name of a C# method cannot start with this.</summary>
     public const string Prefix = "presence.";
-
-    public IHubProtocol Inner => inner;
-
-    public string Name => inner.Name;
-
-    public int Version => inner.Version;
-
-    public TransferFormat TransferFormat => inner.TransferFormat;
 
     public static bool HasAlias(MethodInfo method) => HubRoutes.IsPresenceMethod(method) && NameOf(method) == Prefix + method.Name;
 
@@ -39,15 +30,13 @@ internal sealed class MethodAliasProtocol(IHubProtocol inner, IReadOnlySet<strin
     /// <summary>Reads the argument of <c>RenewPresenceToken</c>.</summary>
     public static string? TokenOf(object? argument) => argument is RedactedToken token ? token.Value : (string?)argument;
 
-    public bool IsVersionSupported(int version) => inner.IsVersionSupported(version);
-
-    public void WriteMessage(HubMessage message, IBufferWriter<byte> output) => inner.WriteMessage(WithPlainName(message), output);
-
-    public ReadOnlyMemory<byte> GetMessageBytes(HubMessage message) => inner.GetMessageBytes(WithPlainName(message));
-
-    public bool TryParseMessage(ref ReadOnlySequence<byte> input, IInvocationBinder binder, [NotNullWhen(true)] out HubMessage? message)
+    public override bool TryParseMessage(
+        ref ReadOnlySequence<byte> input,
+        IInvocationBinder binder,
+        [NotNullWhen(true)] out HubMessage? message
+    )
     {
-        if (!inner.TryParseMessage(ref input, new AliasBinder(binder, aliased), out message))
+        if (!Inner.TryParseMessage(ref input, new AliasBinder(binder, aliased), out message))
             return false;
 
         if (message is InvocationMessage call && aliased.Contains(call.Target))
@@ -66,7 +55,7 @@ internal sealed class MethodAliasProtocol(IHubProtocol inner, IReadOnlySet<strin
     private static string NameOf(MethodInfo method) => method.GetCustomAttribute<HubMethodNameAttribute>()?.Name ?? method.Name;
 
     // Our clients recognize a rejection by the name that they called, which is the first quoted text in SignalR's errors.
-    private HubMessage WithPlainName(HubMessage message) =>
+    protected override HubMessage BeforeWrite(HubMessage message) =>
         message is CompletionMessage { Error: { } error } failed
         && error.Split('\'', 3) is [var before, var name, var after]
         && name.StartsWith(Prefix, StringComparison.Ordinal)

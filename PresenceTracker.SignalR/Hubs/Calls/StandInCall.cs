@@ -132,12 +132,8 @@ internal sealed partial class StandInCall(
             if (failure is HubException)
                 throw Refusal.Invalid(failure.Message).ToHubException();
 
-            LogFilterFailed(
-                call.ServiceProvider.GetRequiredService<ILogger<StandInCall>>(),
-                failure,
-                call.HubMethodName,
-                method.StandsFor[0]
-            );
+            var logger = call.ServiceProvider.GetRequiredService<ILogger<StandInCall>>();
+            LogFilterFailed(logger, failure, call.HubMethodName, method.StandsFor[0]);
             throw Unsupported("A hub filter failed");
         }
 
@@ -148,12 +144,9 @@ internal sealed partial class StandInCall(
     private async Task<HubInvocationContext?> WaitForFiltersAsync(Task pass, TaskCompletionSource<HubInvocationContext> arrived)
     {
         Task decided = Task.WhenAny(arrived.Task, pass);
-        await decided
-            .WaitAsync(
-                _olderPasses.Count == 0 ? Timeout.InfiniteTimeSpan : PassTimeout,
-                call.ServiceProvider.GetRequiredService<Tracker>().SystemClock
-            )
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var timeout = _olderPasses.Count == 0 ? Timeout.InfiniteTimeSpan : PassTimeout;
+        var clock = call.ServiceProvider.GetRequiredService<Tracker>().SystemClock;
+        await decided.WaitAsync(timeout, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!arrived.TrySetCanceled())
             return await arrived.Task.ConfigureAwait(false);
         if (!pass.IsCompleted)
