@@ -1,7 +1,5 @@
 using System.Buffers.Text;
-using System.Security.Cryptography;
 using System.Text;
-using PresenceTracker.SignalR.Http;
 
 namespace PresenceTracker.Host.Tokens;
 
@@ -26,26 +24,12 @@ internal static class RequestCredentials
         return places.OfType<string>().Where(credential => credential.Length > 0);
     }
 
-    public static bool IsApiKey(string credential, PresenceApiOptions api) =>
-        new[] { api.ApiKey, api.PreviousApiKey }.Any(key => key is { Length: > 0 } && AreEqual(credential, key));
-
-    // Constant time, whatever the lengths.
-    private static bool AreEqual(string given, string key) =>
-        CryptographicOperations.FixedTimeEquals(
-            SHA256.HashData(Encoding.UTF8.GetBytes(given)),
-            SHA256.HashData(Encoding.UTF8.GetBytes(key))
-        );
-
     // Despite the prefix, phoenix.js uses the standard Base64 alphabet.
-    private static string? InSubprotocol(HttpRequest request) =>
-        request
-            .HttpContext.WebSockets.WebSocketRequestedProtocols.FirstOrDefault(protocol =>
-                protocol.StartsWith(PhoenixSubprotocol, StringComparison.Ordinal)
-            )
-            ?[PhoenixSubprotocol.Length..].Replace('+', '-')
-            .Replace('/', '_')
-            is { } encoded
-        && Base64Url.IsValid(encoded)
-            ? Encoding.UTF8.GetString(Base64Url.DecodeFromChars(encoded))
-            : null;
+    private static string? InSubprotocol(HttpRequest request)
+    {
+        var protocols = request.HttpContext.WebSockets.WebSocketRequestedProtocols;
+        var sent = protocols.FirstOrDefault(protocol => protocol.StartsWith(PhoenixSubprotocol, StringComparison.Ordinal));
+        var encoded = sent?[PhoenixSubprotocol.Length..].Replace('+', '-').Replace('/', '_');
+        return encoded is not null && Base64Url.IsValid(encoded) ? Encoding.UTF8.GetString(Base64Url.DecodeFromChars(encoded)) : null;
+    }
 }

@@ -46,7 +46,7 @@ internal sealed partial class TokenAuthentication(
     private async Task<AuthenticateResult> AuthenticateAsync(HttpContext context)
     {
         var credentials = RequestCredentials.Of(context.Request).ToList();
-        if (credentials.Any(credential => RequestCredentials.IsApiKey(credential, api.Value)))
+        if (credentials.Any(credential => ApiKey.Matches(credential, api.Value)))
             return AuthenticateResult.Success(new(HostAuthorizer.NewBackend(), SchemeName));
         if (credentials is not [var token, ..])
             return AuthenticateResult.NoResult();

@@ -40,24 +40,21 @@ internal sealed class AccessPolicy(
 
     public async ValueTask<Refusal?> CheckJoinAsync(Requester requester, string topic, string key, CancellationToken token)
     {
-        var refusal = CheckRules(requester, topic, key: null)
-            ?? (
-                TrustsTopics
-                    ? null
-                    : await AskAsync(requester, authorizer.MayJoinAsync(requester.Caller, topic, key, token), token).ConfigureAwait(false)
-            );
+        var refusal = CheckRules(requester, topic, key: null);
+        if (refusal is null && !TrustsTopics)
+            refusal = await AskAsync(requester, authorizer.MayJoinAsync(requester.Caller, topic, key, token), token).ConfigureAwait(false);
 
         // Only a caller who may use the key learns of its ban and the reason.
         return refusal is null or { Scope: GrantScope.PublishOnly } ? Bans.RefusalOf(tracker, topic, key) ?? refusal : refusal;
     }
 
-    public async ValueTask<Refusal?> CheckListAsync(Requester requester, string topic, CancellationToken token) =>
-        CheckRules(requester, topic, key: null)
-        ?? (
-            TrustsTopics
-                ? null
-                : await AskAsync(requester, authorizer.MayListAsync(requester.Caller, topic, token), token).ConfigureAwait(false)
-        );
+    public async ValueTask<Refusal?> CheckListAsync(Requester requester, string topic, CancellationToken token)
+    {
+        var refusal = CheckRules(requester, topic, key: null);
+        if (refusal is null && !TrustsTopics)
+            refusal = await AskAsync(requester, authorizer.MayListAsync(requester.Caller, topic, token), token).ConfigureAwait(false);
+        return refusal;
+    }
 
     /// <summary>Returns the topics that the client may not list. Throws if it may not read anything at all.</summary>
     public async Task<ImmutableDictionary<string, Refusal>> FindUnlistableAsync(
@@ -115,9 +112,9 @@ internal sealed class AccessPolicy(
     )
     {
         meta = tracker.WithJsonOptions(meta);
-        (
-            await WaitAsync(authorizer.MayShowAsync(caller, topic, key, meta, cancellationToken), cancellationToken).ConfigureAwait(false)
-        ).Refusal?.Throw();
+        var access = await WaitAsync(authorizer.MayShowAsync(caller, topic, key, meta, cancellationToken), cancellationToken)
+            .ConfigureAwait(false);
+        access.Refusal?.Throw();
         return await StampMetaAsync(caller, topic, key, meta, cancellationToken).ConfigureAwait(false);
     }
 
@@ -184,13 +181,9 @@ internal sealed class AccessPolicy(
     private async ValueTask<Refusal?> AskAsync(Requester requester, ValueTask<PresenceAccess> answer, CancellationToken cancellationToken)
     {
         var refusal = (await WaitAsync(answer, cancellationToken).ConfigureAwait(false)).Refusal;
-        return
-            refusal is { Code: PresenceErrorCode.Forbidden } && requester.IsAnonymous && await CanAuthenticateAsync().ConfigureAwait(false)
-            ? refusal with
-            {
-                Code = PresenceErrorCode.Unauthenticated,
-            }
-            : refusal;
+        if (refusal is { Code: PresenceErrorCode.Forbidden } && requester.IsAnonymous && await CanAuthenticateAsync().ConfigureAwait(false))
+            return refusal with { Code = PresenceErrorCode.Unauthenticated };
+        return refusal;
     }
 }
 

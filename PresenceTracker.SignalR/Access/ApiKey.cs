@@ -19,9 +19,10 @@ internal static class ApiKey
     public static bool IsInHeader(HttpRequest request, PresenceApiOptions options)
     {
         var header = request.Headers.Authorization.ToString();
-        return header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
-            && KeysOf(options).Any(key => AreEqual(header[Scheme.Length..], key));
+        return header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase) && Matches(header[Scheme.Length..], options);
     }
+
+    public static bool Matches(string credential, PresenceApiOptions options) => KeysOf(options).Any(key => AreEqual(credential, key));
 
     /// <summary>Also looks where browser clients put a token: the query, and the <c>authToken</c> of phoenix.js.</summary>
     /// <returns>False if no key is configured.</returns>

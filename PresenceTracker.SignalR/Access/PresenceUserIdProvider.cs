@@ -14,10 +14,8 @@ internal sealed class PresenceUserIdProvider(IOptions<PresenceHubOptions> option
         services.AddHostedService<UserIdNotice>();
         for (var index = 0; index < services.Count; index++)
         {
-            if (
-                services[index].ServiceType == typeof(IUserIdProvider)
-                && services[index].ImplementationType == typeof(DefaultUserIdProvider)
-            )
+            var service = services[index];
+            if (service.ServiceType == typeof(IUserIdProvider) && service.ImplementationType == typeof(DefaultUserIdProvider))
                 services[index] = ServiceDescriptor.Singleton<IUserIdProvider, PresenceUserIdProvider>();
         }
     }

@@ -65,14 +65,9 @@ internal sealed class SignOuts
         var rejectedFor = signInId == "" ? RejectedWithoutClaimFor : RejectedFor;
         lock (_endedAt)
         {
-            if (
-                !_endedAt.TryGetValue((userId, signInId), out var at)
-                || _time.GetElapsedTime(at, authenticatedAt ?? Timestamp) >= rejectedFor
-            )
-                return null;
+            var hasEnded = _endedAt.TryGetValue((userId, signInId), out var at);
+            return hasEnded && _time.GetElapsedTime(at, authenticatedAt ?? Timestamp) < rejectedFor ? SignedOut : null;
         }
-
-        return SignedOut;
     }
 
     private void Add(string userId, string signInId)

@@ -50,7 +50,7 @@ internal sealed partial class Drain(
     /// <param name="interrupted">Ends the drain early, without an exception.</param>
     public async Task RunAsync(CancellationToken interrupted)
     {
-        LogStarted(logger, gate.Count, Math.Round(timeout.TotalSeconds, 1));
+        LogStarted(gate.Count, Math.Round(timeout.TotalSeconds, 1));
         using var timer = new PeriodicTimer(DrainPace.Interval, time);
         using var interrupt = interrupted.Register(() => _ended.TrySetResult("it was interrupted"));
         gate.Misrouted += OnMisrouted;
@@ -66,15 +66,15 @@ internal sealed partial class Drain(
             if (Elapsed - loggedAt >= LogInterval && !_ended.Task.IsCompleted)
             {
                 loggedAt = Elapsed;
-                LogProgress(logger, _connections.Count - _remaining.Count - _moving.Count, _connections.Count, _moving.Count);
+                LogProgress(_connections.Count - _remaining.Count - _moving.Count, _connections.Count, _moving.Count);
             }
         }
 
         QueueOpenConnections();
         if (await _ended.Task.ConfigureAwait(false) is { } reason)
-            LogGaveUp(logger, _remaining.Count + _moving.Count, _connections.Count, reason);
+            LogGaveUp(_remaining.Count + _moving.Count, _connections.Count, reason);
         else
-            LogFinished(logger, _connections.Count, Math.Round(Elapsed.TotalSeconds, 1), _moving.Count);
+            LogFinished(_connections.Count, Math.Round(Elapsed.TotalSeconds, 1), _moving.Count);
 
         // This node's holds end with it, so the other nodes must wait for the clients that have not arrived.
         var unmoved = _remaining.SelectMany(connection => connection.Presences()).Where(IsHoldable).ToList();
@@ -168,7 +168,7 @@ internal sealed partial class Drain(
             return;
 
         if (listeners?.StopListening() == true)
-            LogMisrouted(logger);
+            LogMisrouted();
         else if (_hasClosedAny && listeners is not { HasBound: true })
             _ended.TrySetResult("the load balancer still sends clients here (option: DrainTimeout)");
     }
@@ -188,19 +188,19 @@ internal sealed partial class Drain(
     }
 
     [LoggerMessage(3290, LogLevel.Information, "Draining {Count} connections to other nodes, for up to {Seconds} s")]
-    private static partial void LogStarted(ILogger logger, int count, double seconds);
+    private partial void LogStarted(int count, double seconds);
 
     [LoggerMessage(3291, LogLevel.Information, "Draining: {Done} of {Count} connections are done, and {Moving} are moving")]
-    private static partial void LogProgress(ILogger logger, int done, int count, int moving);
+    private partial void LogProgress(int done, int count, int moving);
 
     [LoggerMessage(3292, LogLevel.Information, "Drained {Count} connections in {Seconds} s; {Missing} clients have not reconnected yet")]
-    private static partial void LogFinished(ILogger logger, int count, double seconds, int missing);
+    private partial void LogFinished(int count, double seconds, int missing);
 
     [LoggerMessage(3293, LogLevel.Warning, "Draining ended before {Remaining} of {Count} connections had moved, because {Reason}")]
-    private static partial void LogGaveUp(ILogger logger, int remaining, int count, string reason);
+    private partial void LogGaveUp(int remaining, int count, string reason);
 
     [LoggerMessage(3294, LogLevel.Information, "Draining: the load balancer still sends clients here, so this node stops listening")]
-    private static partial void LogMisrouted(ILogger logger);
+    private partial void LogMisrouted();
 
     /// <param name="Held">The presences that no other connection has replaced yet.</param>
     private sealed record Move(LiveConnection Connection, List<PresenceId> Held, TimeSpan StartedAt);

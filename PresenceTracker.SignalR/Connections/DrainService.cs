@@ -30,14 +30,11 @@ internal sealed class DrainService(
     private Tracker? _tracker;
     private Task? _draining;
 
-    // The clients of a test server cannot move. By name, because this package does not depend on it.
-    private TimeSpan DrainTimeout =>
-        options.Value.DrainTimeout
-        ?? (
-            services.GetService<IServer>()?.GetType().FullName == "Microsoft.AspNetCore.TestHost.TestServer"
-                ? TimeSpan.Zero
-                : DefaultTimeout
-        );
+    // The clients of a test server cannot move.
+    private TimeSpan DrainTimeout => options.Value.DrainTimeout ?? (IsTestServer ? TimeSpan.Zero : DefaultTimeout);
+
+    // By name, because this package does not depend on it.
+    private bool IsTestServer => services.GetService<IServer>()?.GetType().FullName == "Microsoft.AspNetCore.TestHost.TestServer";
 
     /// <summary>Adds admission and draining. Can be called repeatedly.</summary>
     public static void AddTo(IServiceCollection services)

@@ -29,12 +29,8 @@ internal sealed class ListenerFactory(IOptions<SocketTransportOptions> options, 
             return;
 
         // A client that overflows the default backlog of 512 waits seconds for TCP to retry. First, so that the application's value wins.
-        services.Insert(
-            0,
-            ServiceDescriptor.Singleton<IConfigureOptions<SocketTransportOptions>>(
-                new ConfigureOptions<SocketTransportOptions>(sockets => sockets.Backlog = 4_096)
-            )
-        );
+        var backlog = new ConfigureOptions<SocketTransportOptions>(sockets => sockets.Backlog = 4_096);
+        services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<SocketTransportOptions>>(backlog));
         services.AddSingleton<ListenerFactory>();
         services[services.IndexOf(transport)] = ServiceDescriptor.Singleton<IConnectionListenerFactory>(provider =>
             provider.GetRequiredService<ListenerFactory>()

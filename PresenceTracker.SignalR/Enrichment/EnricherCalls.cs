@@ -81,11 +81,7 @@ internal sealed partial class EnricherCalls : IDisposable
             return new(NoFields);
         }
 
-        var byKey = changes.ToLookup(
-            change => change.Presence.Key,
-            change => change.Kind != PresenceEventKind.Left,
-            StringComparer.Ordinal
-        );
+        var byKey = changes.ToLookup(change => change.Presence.Key, change => change.Kind != PresenceEventKind.Left);
         return FetchAsync(topic, byKey.Select(key => key.Key), key => byKey[key].Contains(true));
     }
 

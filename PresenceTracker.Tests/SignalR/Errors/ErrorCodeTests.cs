@@ -71,14 +71,9 @@ public sealed class ErrorCodeTests
     [Fact]
     public void The_text_that_released_clients_match_never_changes()
     {
-        Assert.Equal("HubException: ", LegacyFragments.HubException);
         Assert.Equal("'key' is null: give one, or sign in", LegacyFragments.NoUser);
-        Assert.Equal("(option: ", LegacyFragments.Limit);
         Assert.Equal(" of this node stays down", LegacyFragments.ShardDown);
-        Assert.Equal("banned ", LegacyFragments.Banned);
         Assert.Equal("has not joined", LegacyFragments.NotJoined);
-        Assert.Equal("the presence tracker has stopped", LegacyFragments.TrackerStopped);
-        Assert.Equal("it is down after repeated crashes", LegacyFragments.ShardCrashed);
     }
 
     [Fact]
@@ -90,13 +85,23 @@ public sealed class ErrorCodeTests
             new InvalidPayloadException("1", "fault", "payload"),
             .. Enum.GetValues<PresenceErrorCode>().Select(code => new LimitExceededException("limit", "2", "1", "Max") { Code = code }),
         ];
-        Assert.All(limits, limit => Assert.Contains(LegacyFragments.Limit, Refusal.Of(limit).Message, StringComparison.Ordinal));
-        Assert.Contains(LegacyFragments.TrackerStopped, new TrackerStoppedException("why").Message, StringComparison.Ordinal);
+
+        // After a limit or a ban, those clients know that a new token does not help.
+        Assert.All(limits, limit => Assert.Contains("(option: ", Refusal.Of(limit).Message, StringComparison.Ordinal));
+        Assert.StartsWith("banned ", new PresenceBan(DateTimeOffset.UnixEpoch, "spam", "room").ToString(), StringComparison.Ordinal);
+
+        // They drop everything up to this text from the error of a hub call.
+        Assert.All(Enum.GetValues<PresenceErrorCode>(), code =>
+            Assert.EndsWith("HubException", CodedHubExceptions.Create(code, "").GetType().Name, StringComparison.Ordinal)
+        );
+
+        // They reconnect after a stop or after "it is down after repeated crashes", so an ordinary refusal must contain neither.
+        Assert.Contains("the presence tracker has stopped", new TrackerStoppedException("why").Message, StringComparison.Ordinal);
 
         var down = Refusal.Of(new ShardUnavailableException(3, cause: null));
         Assert.Equal(PresenceErrorCode.Unavailable, down.Code);
         Assert.Contains(LegacyFragments.ShardDown, down.Message, StringComparison.Ordinal);
-        Assert.DoesNotContain(LegacyFragments.ShardCrashed, down.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("it is down after repeated crashes", down.Message, StringComparison.Ordinal);
     }
 
     private sealed class RefusesWithTopicAsCode : OpenAuthorizer
