@@ -28,17 +28,13 @@ internal static class HealthEndpoints
         health.MapMethods("live", [HttpMethods.Head], live).ExcludeFromDescription();
         health.MapMethods("ready", [HttpMethods.Head], ready).ExcludeFromDescription();
 
-        string? StoreStatus(Tracker tracker) =>
-            !hasStore ? null
-            : tracker.IsStoreFailing ? "failing"
-            : "ok";
+        string? StoreStatus(Tracker tracker) => hasStore ? StatusOf(tracker.IsStoreFailing) : null;
     }
 
     // An outage of Redis does not affect readiness, because a load balancer would then remove every node.
-    private static string? RedisStatus(Tracker tracker) =>
-        tracker.Settings.Transport is null ? null
-        : tracker.IsTransportFailing ? "failing"
-        : "ok";
+    private static string? RedisStatus(Tracker tracker) => tracker.Settings.Transport is null ? null : StatusOf(tracker.IsTransportFailing);
+
+    private static string StatusOf(bool isFailing) => isFailing ? "failing" : "ok";
 
     // A quarantined peer is reported but does not affect readiness, because this node can still serve requests.
     private static IEnumerable<string> Quarantined(Tracker tracker) =>

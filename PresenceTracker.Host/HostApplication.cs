@@ -38,7 +38,7 @@ internal static partial class HostApplication
         if (settings.AllowedHosts is { } hosts)
             builder.Configuration[AllowedHosts] = hosts;
         FrameworkSettings.IgnoreEmptyLogLevels(builder.Configuration);
-        builder.WebHost.UseUrls(AnyAddressUrls.WidenToIpv6(settings.Urls, settings.NodePublicHost));
+        builder.WebHost.UseUrls(LoopbackHosts.WidenToIpv6(settings.Urls, settings.NodePublicHost));
         builder
             .WebHost.ConfigureKestrel(kestrel => kestrel.AddServerHeader = false)
             .ConfigureKestrel(RequestLimitsMiddleware.RaiseKestrelLimits)
@@ -52,8 +52,7 @@ internal static partial class HostApplication
             // Without an API key, anyone can write. With user tokens that must not happen, so use a random key that no client knows.
             api.ApiKey = settings.ApiKey ?? (settings.Tokens is null ? null : RandomNumberGenerator.GetHexString(64));
             api.HasOpenAdminPage = api.ApiKey is null;
-            api.AllowSearch = true;
-            api.AllowWordSearch = true;
+            api.AllowSearch = api.AllowWordSearch = true;
             api.PreviousApiKey = settings.PreviousApiKey;
             api.EventStreamsMax = settings.EventStreamsMax;
         });
@@ -81,16 +80,8 @@ internal static partial class HostApplication
         builder.Services.AddHostedService<StartNotice>().AddHostedService<SecretFiles>();
         if (settings.Tokens is { } tokens)
             TokenAuthentication.AddTo(builder.Services, tokens);
-        if (settings is { WebhookUrl: { } url, WebhookSecret: not null })
-        {
-            builder.Services.AddHostedService(services => new WebhookService(
-                url,
-                () => settings.WebhookSecrets,
-                services.GetRequiredService<Tracker>(),
-                services.GetRequiredService<ILogger<WebhookSender>>()
-            ));
-        }
-
+        if (settings is { WebhookUrl: not null, WebhookSecret: not null })
+            builder.Services.AddHostedService<WebhookService>();
         builder.Services.AddOpenApi(OpenApiDescription.Configure);
         settings.Telemetry.AddTo(builder.Services);
 
@@ -248,12 +239,9 @@ internal static partial class HostApplication
             errors.AddRange(error.Failures.Select(failure => $"{failure} (section {HostOption.Section}:hub)"));
         }
 
-        var certificates = configuration
-            .GetSection("Kestrel:Certificates")
-            .GetChildren()
-            .Concat(configuration.GetSection("Kestrel:Endpoints").GetChildren().Select(endpoint => endpoint.GetSection("Certificate")));
+        var endpoints = configuration.GetSection("Kestrel:Endpoints").GetChildren().Select(endpoint => endpoint.GetSection("Certificate"));
         errors.AddRange(
-            from certificate in certificates
+            from certificate in configuration.GetSection("Kestrel:Certificates").GetChildren().Concat(endpoints)
             where certificate["Path"] is { Length: > 0 }
             let file = Path.Combine(AppContext.BaseDirectory, certificate["Path"]!)
             where !File.Exists(file)
@@ -262,10 +250,8 @@ internal static partial class HostApplication
     }
 
     private static IEnumerable<KeyValuePair<string, string?>> Variables() =>
-        Environment
-            .GetEnvironmentVariables()
-            .Cast<DictionaryEntry>()
-            .Select(variable => KeyValuePair.Create((string)variable.Key, (string?)variable.Value));
+        from DictionaryEntry variable in Environment.GetEnvironmentVariables()
+        select KeyValuePair.Create((string)variable.Key, (string?)variable.Value);
 
     [LoggerMessage(4301, LogLevel.Warning, "Ignoring the environment variable {Variable}, which is not an option. See {Help}")]
     private static partial void LogUnknownVariable(ILogger logger, string variable, string help);

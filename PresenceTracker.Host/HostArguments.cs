@@ -1,4 +1,3 @@
-using System.Text;
 using System.Text.RegularExpressions;
 using PresenceTracker.Configuration;
 using PresenceTracker.Configuration.Hocon;
@@ -140,37 +139,29 @@ internal static partial class HostArguments
 
     public static string HelpText()
     {
-        var text = new StringBuilder($"{HostProgram.Name}: a standalone presence server.\n\nUsage: presence-tracker [options]\n\n");
-        foreach (var option in HostOption.All)
-        {
-            var help = option.Text.Split(". ", 2)[0];
-            text.Append(
-                $"  {option.Argument + " " + option.Value, -40} {help} (default: {option.Default})\n".Replace(
-                    "`",
-                    "",
-                    StringComparison.Ordinal
-                )
-            );
-        }
+        var options = HostOption.All.Select(option =>
+            $"  {option.Argument + " " + option.Value, -40} {option.Text.Split(". ", 2)[0]} (default: {option.Default})"
+        );
+        return $"""
+            {HostProgram.Name}: a standalone presence server.
 
-        return text.Append(
-                $"""
+            Usage: presence-tracker [options]
 
-                You can also set an option as an environment variable ({HostOption.NodePort.Variable}=4053), or in the "{HostOption.Section}" section of
-                appsettings.json next to the program ("{HostOption.NodePort.Name}": 4053). Arguments override the environment, which overrides the file.
-                Durations need a unit, {TimeText.Forms}. Separate list items with commas, or use a JSON array.
+            {string.Join('\n', options).Replace("`", "", StringComparison.Ordinal)}
 
-                To print a user token that is signed with --jwt-secret, run:
-                  {TokenCommand.Usage}
+            You can also set an option as an environment variable ({HostOption.NodePort.Variable}=4053), or in the "{HostOption.Section}" section of
+            appsettings.json next to the program ("{HostOption.NodePort.Name}": 4053). Arguments override the environment, which overrides the file.
+            Durations need a unit, {TimeText.Forms}. Separate list items with commas, or use a JSON array.
 
-                To see why a token is rejected, or what it grants, run:
-                  {TokenCheck.Usage}
+            To print a user token that is signed with --jwt-secret, run:
+              {TokenCommand.Usage}
 
-                To print the SQL that creates the PostgreSQL tables for --store, run:
-                  {SchemaCommand.Usage}
-                """
-            )
-            .ToString();
+            To see why a token is rejected, or what it grants, run:
+              {TokenCheck.Usage}
+
+            To print the SQL that creates the PostgreSQL tables for --store, run:
+              {SchemaCommand.Usage}
+            """;
     }
 
     private static string? ReadSecretFile(string variable, string file, List<string> errors)

@@ -30,193 +30,184 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
     private const string None = "none";
     private const string Off = "off";
 
-    public static readonly HostOption Urls = new(
+    // The options below, in the order of their declaration.
+    private static readonly List<HostOption> ServerOptions = [];
+
+    public static readonly HostOption Urls = Declare(
         "urls",
         "URL;...",
-        DefaultUrls,
-        "URLs to serve HTTP on. Addresses that other machines can reach require `--api-key`, user tokens or `--insecure`"
+        "URLs to serve HTTP on. Addresses that other machines can reach require `--api-key`, user tokens or `--insecure`",
+        DefaultUrls
     );
 
-    public static readonly HostOption NodeHost = new(
+    public static readonly HostOption NodeHost = Declare(
         NodeSection.Host,
         "HOST",
-        "127.0.0.1",
-        "Address to listen on for other nodes, or `0.0.0.0` for all interfaces"
+        "Address to listen on for other nodes, or `0.0.0.0` for all interfaces",
+        "127.0.0.1"
     );
 
-    public static readonly HostOption NodePublicHost = new(
+    public static readonly HostOption NodePublicHost = Declare(
         NodeSection.PublicHost,
         "NAME",
-        "as `--node-host`",
         "Host name or IP address that other nodes use to reach this node. Required if it listens on `0.0.0.0` or is behind NAT. "
-            + "`auto` uses this machine's address"
+            + "`auto` uses this machine's address",
+        "as `--node-host`"
     );
 
-    public static readonly HostOption NodePort = new(
+    public static readonly HostOption NodePort = Declare(
         NodeSection.Port,
         "PORT",
-        "4053",
-        "Port to listen on for other nodes, or 0 for any free port"
+        "Port to listen on for other nodes, or 0 for any free port",
+        "4053"
     );
 
-    public static readonly HostOption NodePublicPort = new(
+    public static readonly HostOption NodePublicPort = Declare(
         NodeSection.PublicPort,
         "PORT",
-        "as `--node-port`",
-        "Port that other nodes use to reach this node behind NAT"
+        "Port that other nodes use to reach this node behind NAT",
+        "as `--node-port`"
     );
 
-    public static readonly HostOption Redis = new(
+    public static readonly HostOption Redis = Declare(
         "redis",
         "URL",
-        None,
         "Redis server through which the nodes connect, instead of a node port and seeds. "
             + "Set a connection string that has a password in the environment"
     );
 
-    public static readonly HostOption Config = new(
+    public static readonly HostOption Config = Declare(
         "config",
         "FILE",
-        None,
         "Settings file in HOCON, or in the format of `appsettings.json`. Use `config/large-cluster.conf` for more than 50 nodes"
     );
 
-    public static readonly HostOption Store = new(
+    public static readonly HostOption Store = Declare(
         "store",
         "FILE/URL",
-        None,
         "SQLite file or PostgreSQL database that keeps bans and last-seen times across restarts. "
             + "Set a connection string that has a password in the environment"
     );
 
-    public static readonly HostOption ApiKey = new(
+    public static readonly HostOption ApiKey = Declare(
         "api-key",
         "KEY",
-        None,
         "API key required for HTTP writes, and for client connections that have no user token (`--jwt-secret`). "
             + "Set it in the environment, because other users of the machine can see arguments"
     );
 
-    public static readonly HostOption PreviousApiKey = new(
+    public static readonly HostOption PreviousApiKey = Declare(
         "previous-api-key",
         "KEY",
-        None,
         "The old API key, which is still accepted during a rotation"
     );
 
-    public static readonly HostOption JwtSecret = new(
+    public static readonly HostOption JwtSecret = Declare(
         "jwt-secret",
         "SECRET",
-        None,
         "HMAC secret for validating user tokens, at least 32 bytes. A file can hold several, one per line"
     );
 
-    public static readonly HostOption JwtIssuer = new(
+    public static readonly HostOption JwtIssuer = Declare(
         "jwt-issuer",
         "URL,...",
-        None,
         "Accepted issuers of user tokens. Without `--jwt-secret` or `--jwt-keys-url`, OpenID Connect supplies the signing keys"
     );
 
-    public static readonly HostOption JwtKeysUrl = new(
+    public static readonly HostOption JwtKeysUrl = Declare(
         "jwt-keys-url",
         "URL",
-        None,
         "JWKS document with the public keys for validating user tokens. Must be HTTPS or loopback, unless `--jwt-allow-http` is set"
     );
 
-    public static readonly HostOption JwtAudience = new(
+    public static readonly HostOption JwtAudience = Declare(
         "jwt-audience",
         "TEXT,...",
-        None,
         "Accepted audiences of user tokens. Required with `--jwt-issuer` or `--jwt-keys-url`"
     );
 
-    public static readonly HostOption JwtAudienceClaim = new(
+    public static readonly HostOption JwtAudienceClaim = Declare(
         "jwt-audience-claim",
         "NAME",
-        "aud",
-        "Claim that is compared with `--jwt-audience`, such as `client_id` or `azp`"
+        "Claim that is compared with `--jwt-audience`, such as `client_id` or `azp`",
+        "aud"
     );
 
-    public static readonly HostOption JwtUserClaim = new("jwt-user-claim", "NAME", "sub", "Claim that holds the user's ID");
+    public static readonly HostOption JwtUserClaim = Declare("jwt-user-claim", "NAME", "Claim that holds the user's ID", "sub");
 
-    public static readonly HostOption JwtPresenceClaim = new(
+    public static readonly HostOption JwtPresenceClaim = Declare(
         "jwt-presence-claim",
         "NAME",
-        "presence",
-        "Claim that holds the user's permissions"
+        "Claim that holds the user's permissions",
+        "presence"
     );
 
-    public static readonly HostOption JwtRequiredClaims = new(
+    public static readonly HostOption JwtRequiredClaims = Declare(
         "jwt-required-claims",
         "RULE,...",
-        None,
         "Claims that a user token must have or must not have, such as `scp,role=member,sts!=pending`"
     );
 
-    public static readonly HostOption JwtAllowHttp = new(
+    public static readonly HostOption JwtAllowHttp = Declare(
         "jwt-allow-http",
         null,
-        Off,
-        "Allow fetching signing keys over plain HTTP, on a network that you trust"
+        "Allow fetching signing keys over plain HTTP, on a network that you trust",
+        Off
     );
 
-    public static readonly HostOption JwtTopics = new(
+    public static readonly HostOption JwtTopics = Declare(
         "jwt-topics",
         "PATTERNS",
-        None,
         "Topics that a token without a `presence` claim may join, such as `room:*,user:{sub}`"
     );
 
-    public static readonly HostOption Insecure = new(
+    public static readonly HostOption Insecure = Declare(
         "insecure",
         null,
-        Off,
-        "Allow writes without an API key on addresses that other machines can reach"
+        "Allow writes without an API key on addresses that other machines can reach",
+        Off
     );
 
-    public static readonly HostOption AllowedOrigins = new(
+    public static readonly HostOption AllowedOrigins = Declare(
         "allowed-origins",
         "URL,...",
-        None,
         "Origins that may connect, write and read responses, such as `https://chat.example` or `capacitor://localhost`"
     );
 
-    public static readonly HostOption PathBase = new(
+    public static readonly HostOption PathBase = Declare(
         "path-base",
         "PATH",
-        None,
         "Path prefix, such as `/presence`, if your reverse proxy does not strip it. URLs without the prefix also work"
     );
 
-    public static readonly HostOption OtlpEndpoint = new(
+    public static readonly HostOption OtlpEndpoint = Declare(
         "otlp-endpoint",
         "URL",
-        None,
         "OpenTelemetry collector for metrics and traces. Uses gRPC unless `OTEL_EXPORTER_OTLP_PROTOCOL` is `http/protobuf`"
     );
 
-    public static readonly HostOption EventStreamsMax = new("event-streams-max", "NUMBER", "16384", "Maximum number of open event streams");
+    public static readonly HostOption EventStreamsMax = Declare(
+        "event-streams-max",
+        "NUMBER",
+        "Maximum number of open event streams",
+        "16384"
+    );
 
-    public static readonly HostOption WebhookUrl = new(
+    public static readonly HostOption WebhookUrl = Declare(
         "webhook-url",
         "URL",
-        None,
         "URL that joins, updates and leaves are posted to. Set it on all nodes, together with `--webhook-secret`"
     );
 
-    public static readonly HostOption WebhookSecret = new(
+    public static readonly HostOption WebhookSecret = Declare(
         "webhook-secret",
         "SECRET",
-        None,
         "Secret for signing webhooks, such as the output of `openssl rand -base64 32`"
     );
 
-    public static readonly HostOption PreviousWebhookSecret = new(
+    public static readonly HostOption PreviousWebhookSecret = Declare(
         "previous-webhook-secret",
         "SECRET",
-        None,
         "The old webhook secret, which adds a second signature during a rotation"
     );
 
@@ -292,50 +283,13 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
     [
         .. ReferenceSetting.All.Select(setting => new HostOption(
             setting.Key,
-            // Their default, auto, does not show that they take a duration.
-            setting.Key
-                is "flush-window"
-                    or "last-seen-retention"
-                ? "TIME"
-                : PlaceholderFor(setting.Default),
-            DisplayDefault(setting.Default),
+            PlaceholderFor(setting),
+            setting.Default is "" or "[]" ? None : setting.Default,
             setting.Summary
         )),
     ];
 
-    public static IReadOnlyList<HostOption> All { get; } =
-    [
-        Urls,
-        NodeHost,
-        NodePublicHost,
-        NodePort,
-        NodePublicPort,
-        Redis,
-        Config,
-        Store,
-        ApiKey,
-        PreviousApiKey,
-        JwtSecret,
-        JwtIssuer,
-        JwtKeysUrl,
-        JwtAudience,
-        JwtAudienceClaim,
-        JwtUserClaim,
-        JwtPresenceClaim,
-        JwtRequiredClaims,
-        JwtAllowHttp,
-        JwtTopics,
-        Insecure,
-        AllowedOrigins,
-        PathBase,
-        OtlpEndpoint,
-        EventStreamsMax,
-        WebhookUrl,
-        WebhookSecret,
-        PreviousWebhookSecret,
-        .. HubOptions,
-        .. TrackerOptions,
-    ];
+    public static IReadOnlyList<HostOption> All { get; } = [.. ServerOptions, .. HubOptions, .. TrackerOptions];
 
     public static HostOption Token { get; } = All.Single(option => option.Name == "token");
 
@@ -361,18 +315,24 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
     /// <summary>Finds an option, ignoring case and separators. Returns null if there is none.</summary>
     public static HostOption? Find(string name) => Names.Find(name) is { } known ? All.First(option => option.Name == known) : null;
 
-    private static string DisplayDefault(string value) => value is "" or "[]" ? None : value;
+    private static HostOption Declare(string name, string? value, string text, string byDefault = None)
+    {
+        ServerOptions.Add(new(name, value, byDefault, text));
+        return ServerOptions[^1];
+    }
 
-    private static string? PlaceholderFor(string value) =>
-        value switch
+    private static string? PlaceholderFor(ReferenceSetting setting) =>
+        setting.Default switch
         {
+            // Their default, auto, does not show that they take a duration.
+            _ when setting.Key is "flush-window" or "last-seen-retention" => "TIME",
             "[]" => "HOST:PORT,...",
             "off" => null,
             "on" => "on/off",
             "preset" => "VALUE",
-            _ when Time().IsMatch(value) => "TIME",
-            _ when Size().IsMatch(value) => "SIZE",
-            _ when value.All(char.IsAsciiDigit) => value.Length > 0 ? "NUMBER" : "TEXT",
+            var value when Time().IsMatch(value) => "TIME",
+            var value when Size().IsMatch(value) => "SIZE",
+            [_, ..] value when value.All(char.IsAsciiDigit) => "NUMBER",
             _ => "TEXT",
         };
 

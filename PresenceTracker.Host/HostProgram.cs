@@ -27,36 +27,27 @@ internal static class HostProgram
     public static async Task<int> RunAsync(string[] arguments)
     {
         if (arguments.Contains(HostArguments.Help))
-        {
-            Console.WriteLine(HostArguments.HelpText());
-            return 0;
-        }
-
+            return Print(HostArguments.HelpText());
         if (arguments.Contains(HostArguments.Version))
-        {
-            Console.WriteLine($"{Name} {Version}");
-            return 0;
-        }
+            return Print($"{Name} {Version}");
 
         return arguments switch
         {
             [TokenCommand.Name, .. var rest] => await RunTokenCommandAsync(rest),
-            [SchemaCommand.Name, .. var rest] => await RunSchemaCommandAsync(rest),
+            [SchemaCommand.Name, .. var rest] => RunSchemaCommand(rest),
             _ => await StartAndServeAsync(arguments),
         };
     }
 
-    private static async Task<int> RunSchemaCommandAsync(string[] arguments)
+    private static int RunSchemaCommand(string[] arguments)
     {
         try
         {
-            Console.WriteLine(SchemaCommand.Run(arguments));
-            return 0;
+            return Print(SchemaCommand.Run(arguments));
         }
         catch (HostStartException error)
         {
-            await Console.Error.WriteLineAsync($"{Name} cannot print the schema: {OneLine(error)}");
-            return Failed;
+            return Fail("cannot print the schema", error);
         }
     }
 
@@ -65,22 +56,17 @@ internal static class HostProgram
         var isCheck = arguments.Contains(TokenCheck.Switch);
         try
         {
-            if (isCheck)
-            {
-                // Reading from a terminal would look like a hang, and terminals truncate long lines.
-                var input = Console.IsInputRedirected ? Console.OpenStandardInput() : Stream.Null;
-                return await TokenCheck.RunAsync([.. arguments.Where(argument => argument != TokenCheck.Switch)], input, Console.Out)
-                    ? 0
-                    : Failed;
-            }
+            if (!isCheck)
+                return Print(TokenCommand.Run(arguments));
 
-            Console.WriteLine(TokenCommand.Run(arguments));
-            return 0;
+            // Reading from a terminal would look like a hang, and terminals truncate long lines.
+            var input = Console.IsInputRedirected ? Console.OpenStandardInput() : Stream.Null;
+            string[] options = [.. arguments.Where(argument => argument != TokenCheck.Switch)];
+            return await TokenCheck.RunAsync(options, input, Console.Out) ? 0 : Failed;
         }
         catch (Exception error)
         {
-            await Console.Error.WriteLineAsync($"{Name} cannot {(isCheck ? "check" : "create")} a token: {OneLine(error)}");
-            return Failed;
+            return Fail(isCheck ? "cannot check a token" : "cannot create a token", error);
         }
     }
 
@@ -117,8 +103,7 @@ internal static class HostProgram
         }
         catch (Exception error)
         {
-            await Console.Error.WriteLineAsync($"{Name} {(hasStarted ? "did not shut down cleanly" : "cannot start")}: {OneLine(error)}");
-            return Failed;
+            return Fail(hasStarted ? "did not shut down cleanly" : "cannot start", error);
         }
 
         void Stop(PosixSignalContext signal)
@@ -128,10 +113,14 @@ internal static class HostProgram
         }
     }
 
-    /// <summary>
-    /// Formats an error as one line. Third-party exceptions often have the details in inner exceptions, so those are appended.
-    /// </summary>
-    private static string OneLine(Exception error)
+    private static int Print(string text)
+    {
+        Console.WriteLine(text);
+        return 0;
+    }
+
+    /// <summary>Prints an error as one line, with the inner exceptions in which other libraries often put the details.</summary>
+    private static int Fail(string what, Exception error)
     {
         var text = error.Message;
         if (error is not (HostStartException or PresenceException))
@@ -146,6 +135,7 @@ internal static class HostProgram
             }
         }
 
-        return text.ReplaceLineEndings(" ");
+        Console.Error.WriteLine($"{Name} {what}: {text.ReplaceLineEndings(" ")}");
+        return Failed;
     }
 }

@@ -172,10 +172,8 @@ internal sealed class HostSettings
         hub.DrainTimeout = TimeSpan.FromSeconds(20);
         foreach (var property in typeof(PresenceHubOptions).GetProperties())
         {
-            if (
-                HostOption.Find(HostOption.HubPrefix + property.Name) is { } option
-                && _reader.OfType(option.Name, property.PropertyType) is { } value
-            )
+            var option = HostOption.Find(HostOption.HubPrefix + property.Name);
+            if (option is not null && _reader.OfType(option.Name, property.PropertyType) is { } value)
             {
                 property.SetValue(hub, value);
             }

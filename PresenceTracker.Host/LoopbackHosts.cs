@@ -6,11 +6,13 @@ namespace PresenceTracker.Host;
 /// <summary>Validates the URLs that the Host serves, and determines whether only this machine can reach them.</summary>
 internal static class LoopbackHosts
 {
+    private const string Ipv4Any = "://0.0.0.0";
+
     // The host names that a browser uses for its own machine.
     private static readonly string[] Names = ["localhost", "127.0.0.1", "[::1]"];
 
     /// <summary>Returns why Kestrel cannot serve the URL, or null if it can. The other methods require a valid URL.</summary>
-    public static string? ValidateUrl(string url)
+    private static string? ValidateUrl(string url)
     {
         try
         {
@@ -107,6 +109,18 @@ internal static class LoopbackHosts
             ? string.Join(';', Names.Concat(addresses.Select(address => address.Host)).Distinct(StringComparer.OrdinalIgnoreCase))
             : null;
     }
+
+    /// <summary>
+    /// Makes <c>0.0.0.0</c> in a URL mean all addresses if the machine has no IPv4 or the node advertises an IPv6 address, so that the
+    /// container image works in an IPv6 pod.
+    /// </summary>
+    /// <param name="publicHost">The address that the node advertises, if it was set.</param>
+    public static string WidenToIpv6(string urls, string? publicHost) =>
+        urls.Contains(Ipv4Any, StringComparison.Ordinal) && (IsIpv6(publicHost) || MachineAddress.AreIpv6Only(MachineAddress.All()))
+            ? urls.Replace(Ipv4Any, "://[::]", StringComparison.Ordinal)
+            : urls;
+
+    private static bool IsIpv6(string? host) => IPAddress.TryParse(host, out var address) && MachineAddress.AreIpv6Only([address]);
 
     // BindingAddress.Parse accepts any text that contains ://.
     private static bool IsHttp(BindingAddress address) =>

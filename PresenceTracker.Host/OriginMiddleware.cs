@@ -41,13 +41,8 @@ internal sealed partial class OriginMiddleware(RequestDelegate next, HostSetting
             LogRejected(Diagnostics.LogText.Escape(origin), HostOption.AllowedOrigins.Argument);
         }
 
-        return HostProblems
-            .Of(
-                StatusCodes.Status403Forbidden,
-                PresenceErrorCode.Forbidden,
-                $"Cross-origin requests from this site are not allowed. Add the origin to {HostOption.AllowedOrigins.Argument}."
-            )
-            .ExecuteAsync(context);
+        var reason = $"Cross-origin requests from this site are not allowed. Add the origin to {HostOption.AllowedOrigins.Argument}.";
+        return HostProblems.Of(StatusCodes.Status403Forbidden, PresenceErrorCode.Forbidden, reason).ExecuteAsync(context);
     }
 
     private static bool IsGuarded(HttpRequest request) =>

@@ -26,14 +26,8 @@ internal sealed partial class RenewedCertificate(string file, string? keyFile, s
     {
         // Kestrel does not support OnAuthenticate with HTTP/3.
         var section = configuration.GetSection("Kestrel");
-        if (
-            section
-                .AsEnumerable()
-                .Any(setting =>
-                    setting.Key.EndsWith(":Protocols", StringComparison.OrdinalIgnoreCase)
-                    && setting.Value?.Contains('3', StringComparison.Ordinal) == true
-                )
-        )
+        var protocols = section.AsEnumerable().Where(setting => setting.Key.EndsWith(":Protocols", StringComparison.OrdinalIgnoreCase));
+        if (protocols.Any(setting => setting.Value?.Contains('3', StringComparison.Ordinal) == true))
             return;
 
         kestrel.ConfigureHttpsDefaults(https =>
@@ -43,13 +37,8 @@ internal sealed partial class RenewedCertificate(string file, string? keyFile, s
             if (path is null || ThumbprintOf(path, given["Password"]) is not { } initial)
                 return;
 
-            var certificate = new RenewedCertificate(
-                path,
-                key,
-                given["Password"],
-                kestrel.ApplicationServices.GetRequiredService<ILogger<RenewedCertificate>>(),
-                HostProgram.Clock
-            );
+            var log = kestrel.ApplicationServices.GetRequiredService<ILogger<RenewedCertificate>>();
+            var certificate = new RenewedCertificate(path, key, given["Password"], log, HostProgram.Clock);
             https.OnAuthenticate = (_, connection) =>
             {
                 // Skip endpoints that have their own certificate.
@@ -132,10 +121,8 @@ internal sealed partial class RenewedCertificate(string file, string? keyFile, s
             : X509Certificate2.CreateFromEncryptedPemFile(file, password, keyFile);
 
         // On Windows, TLS cannot use an ephemeral PEM key, so import it through PKCS #12.
-        return SslStreamCertificateContext.Create(
-            X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), password: null),
-            chain
-        );
+        var imported = X509CertificateLoader.LoadPkcs12(certificate.Export(X509ContentType.Pkcs12), password: null);
+        return SslStreamCertificateContext.Create(imported, chain);
     }
 
     [LoggerMessage(4306, LogLevel.Information, "Reloaded the HTTPS certificate from {File}. It expires at {End:u}")]

@@ -28,25 +28,20 @@ internal sealed class RequestLimitsMiddleware(RequestDelegate next)
     {
         var target = context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget.Length;
         if (Exceeds(context, target, TargetBytesMax))
-            return RejectAsync(
-                context,
-                StatusCodes.Status414UriTooLong,
-                "target",
-                $"{target} bytes",
-                $"at most {TargetBytesMax} bytes of path and query"
-            );
+        {
+            var allowed = $"at most {TargetBytesMax} bytes of path and query";
+            return RejectAsync(context, StatusCodes.Status414UriTooLong, "target", $"{target} bytes", allowed);
+        }
 
         var headers = context.Request.Headers;
         var bytes = headers.Sum(header => header.Value.Sum(value => header.Key.Length + (value?.Length ?? 0) + ": \r\n".Length));
-        return Exceeds(context, bytes, HeaderBytesMax) || headers.Count > HeadersMax
-            ? RejectAsync(
-                context,
-                StatusCodes.Status431RequestHeaderFieldsTooLarge,
-                "headers",
-                $"{headers.Count} with {bytes} bytes",
-                $"at most {HeadersMax} with {HeaderBytesMax} bytes"
-            )
-            : next(context);
+        if (Exceeds(context, bytes, HeaderBytesMax) || headers.Count > HeadersMax)
+        {
+            var (value, allowed) = ($"{headers.Count} with {bytes} bytes", $"at most {HeadersMax} with {HeaderBytesMax} bytes");
+            return RejectAsync(context, StatusCodes.Status431RequestHeaderFieldsTooLarge, "headers", value, allowed);
+        }
+
+        return next(context);
     }
 
     // The first comparison saves ordinary requests the search for a token.

@@ -32,19 +32,7 @@ internal static class SettingsFile
         );
 
         // The container image's settings override appsettings files, which may come from a developer's machine, but not the environment.
-        var files = builder
-            .Configuration.Sources.Select((source, index) => (source, index))
-            .Last(file => file.source is JsonConfigurationSource)
-            .index;
-        builder.Configuration.Sources.Insert(
-            files + 1,
-            new JsonConfigurationSource
-            {
-                FileProvider = builder.Environment.ContentRootFileProvider,
-                Path = "container.json",
-                Optional = true,
-            }
-        );
+        InsertAfterFiles(builder.Configuration, builder.Environment.ContentRootFileProvider, "container.json", isOptional: true);
         return builder;
     }
 
@@ -57,15 +45,7 @@ internal static class SettingsFile
 
         var file = new FileInfo(path!);
         Check(file);
-        var last = configuration.Sources.Index().Last(source => source.Item is JsonConfigurationSource).Index;
-        configuration.Sources.Insert(
-            last + 1,
-            new JsonConfigurationSource
-            {
-                FileProvider = new PhysicalFileProvider(file.DirectoryName!, ExclusionFilters.None),
-                Path = file.Name,
-            }
-        );
+        InsertAfterFiles(configuration, new PhysicalFileProvider(file.DirectoryName!, ExclusionFilters.None), file.Name, isOptional: false);
     }
 
     /// <summary>
@@ -79,6 +59,20 @@ internal static class SettingsFile
         && !new PresenceTrackerOptions { HoconFile = path }
             .Faults()
             .IsEmpty;
+
+    private static void InsertAfterFiles(ConfigurationManager configuration, IFileProvider folder, string name, bool isOptional)
+    {
+        var last = configuration.Sources.Index().Last(source => source.Item is JsonConfigurationSource).Index;
+        configuration.Sources.Insert(
+            last + 1,
+            new JsonConfigurationSource
+            {
+                FileProvider = folder,
+                Path = name,
+                Optional = isOptional,
+            }
+        );
+    }
 
     // .NET reads a file whole, and replaces invalid bytes silently. So reject both oversized files and invalid bytes, except in comment
     // lines.
@@ -149,13 +143,7 @@ internal static class SettingsFile
             var isGiven = provider.TryGet(full, out var value);
 
             // Templates write null for a missing secret, so treat null as empty. Omitting the webhook secret is harmless, so it is exempt.
-            if (
-                isGiven
-                && path == HostOption.Section
-                && HostOption.Find(key) is { } option
-                && EmptySecret.AppliesTo(option.Name)
-                && option != HostOption.WebhookSecret
-            )
+            if (isGiven && path == HostOption.Section && IsRequiredSecret(HostOption.Find(key)))
                 value ??= "";
             if (value is not null)
             {
@@ -171,6 +159,9 @@ internal static class SettingsFile
                 yield return KeyValuePair.Create($"{key}:{childKey}", childValue);
             }
         }
+
+        static bool IsRequiredSecret(HostOption? option) =>
+            option is not null && EmptySecret.AppliesTo(option.Name) && option != HostOption.WebhookSecret;
     }
 
     /// <summary>Finds options that are outside the <c>Presence</c> section, and misspellings of the section's name.</summary>
@@ -178,11 +169,7 @@ internal static class SettingsFile
     {
         if (file.TryGet(HostOption.Section, out var value) && !string.IsNullOrEmpty(value))
         {
-            yield return new ConfigurationFault(
-                HostOption.Section,
-                SettingsReader.Hidden,
-                $"a section, such as {{ \"{HostOption.NodePort.Name}\": 4053 }}"
-            );
+            yield return new(HostOption.Section, SettingsReader.Hidden, $"a section, such as {{ \"{HostOption.NodePort.Name}\": 4053 }}");
         }
 
         foreach (var name in file.GetChildKeys([], null).Distinct(StringComparer.OrdinalIgnoreCase))
@@ -219,10 +206,7 @@ internal static class SettingsFile
     private static Dictionary<string, int> LinesOf(ReadOnlySpan<byte> json)
     {
         var lines = new Dictionary<string, int>(StringComparer.OrdinalIgnoreCase);
-        var reader = new Utf8JsonReader(
-            json,
-            new JsonReaderOptions { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true }
-        );
+        var reader = new Utf8JsonReader(json, new() { CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
         var names = new Stack<string>();
         var (line, counted) = (1, 0);
         while (reader.Read())

@@ -40,14 +40,8 @@ internal sealed partial class StartNotice(
         try
         {
             await tracker.Ready.WaitAsync(stoppingToken);
-            LogStarted(
-                HostProgram.Name,
-                HostProgram.Version,
-                Addresses(),
-                tracker.Self.Address,
-                tracker.Settings.ClusterName,
-                DescribePeers()
-            );
+            var urls = string.Join(", ", server.Features.GetRequiredFeature<IServerAddressesFeature>().Addresses);
+            LogStarted(HostProgram.Name, HostProgram.Version, urls, tracker.Self.Address, tracker.Settings.ClusterName, DescribePeers());
         }
         catch (TrackerStoppedException)
         {
@@ -62,8 +56,6 @@ internal sealed partial class StartNotice(
         else
             LogOrderWithoutIcu(field);
     }
-
-    private string Addresses() => string.Join(", ", server.Features.GetRequiredFeature<IServerAddressesFeature>().Addresses);
 
     private string DescribePeers()
     {

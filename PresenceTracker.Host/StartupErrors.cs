@@ -44,21 +44,14 @@ internal static class StartupErrors
     /// <summary>Formats an error as one line, with its location if it is in a file, and otherwise with its option.</summary>
     public static string Of(ConfigurationFault error)
     {
-        if (
-            error.Source is not null
-            && error.Key.StartsWith(Presence, StringComparison.Ordinal)
-            && FindHostOnlyOption(error.Key) is { } hostOption
-        )
+        var isTrackerKey = error.Key.StartsWith(Presence, StringComparison.Ordinal);
+        if (error.Source is not null && isTrackerKey && FindHostOnlyOption(error.Key) is { } hostOption)
         {
             return $"{error}; set this with {hostOption.Argument}, {hostOption.Variable} or appsettings.json";
         }
 
         var option = OptionsByLibraryKey.GetValueOrDefault(error.Key)
-            ?? (
-                error.Key.StartsWith(Presence, StringComparison.Ordinal)
-                    ? HostOption.All.FirstOrDefault(option => option.Name == error.Key[Presence.Length..])
-                    : null
-            );
+            ?? HostOption.All.FirstOrDefault(option => Presence + option.Name == error.Key);
         return error.Source is null && option is not null ? $"{error} (option: {option.Spellings})" : $"{error}";
     }
 

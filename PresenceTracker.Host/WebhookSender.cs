@@ -156,14 +156,12 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
             if (isFirst)
                 Volatile.Write(ref _isFailing, true);
             var isRejection =
-                status
-                is >= HttpStatusCode.BadRequest
-                    and < HttpStatusCode.InternalServerError
-                    and not (HttpStatusCode.RequestTimeout or HttpStatusCode.TooManyRequests);
-            if (isRetry || retries.Next(isRejection) is not { } backoff)
+                (int?)status is >= 400 and < 500 && status is not (HttpStatusCode.RequestTimeout or HttpStatusCode.TooManyRequests);
+            if (isRetry)
+                break;
+            if (retries.Next(isRejection) is not { } backoff)
             {
-                if (!isRetry)
-                    LogDropped(count, _origin, error);
+                LogDropped(count, _origin, error);
                 break;
             }
 

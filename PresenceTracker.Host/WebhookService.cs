@@ -9,11 +9,10 @@ internal sealed class WebhookService : IHostedLifecycleService, IDisposable
     private readonly WebhookSender _sender;
     private readonly EventReporter _reporter;
 
-    /// <param name="secrets">Returns the current signing secrets.</param>
-    public WebhookService(Uri url, Func<IReadOnlyList<byte[]>> secrets, Tracker tracker, ILogger<WebhookSender> logger)
+    public WebhookService(HostSettings settings, Tracker tracker, ILogger<WebhookSender> logger)
     {
         _tracker = tracker;
-        _sender = new WebhookSender(url, secrets, tracker.Self.Address, tracker.SystemClock, logger);
+        _sender = new WebhookSender(settings.WebhookUrl!, () => settings.WebhookSecrets, tracker.Self.Address, tracker.SystemClock, logger);
         _reporter = new EventReporter(tracker, "webhooks", _sender, logger);
     }
 

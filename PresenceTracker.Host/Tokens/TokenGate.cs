@@ -17,6 +17,10 @@ internal enum EndpointAccess
 /// </summary>
 internal sealed class TokenGate(RequestDelegate next)
 {
+    private const string NeedsApiKey = "This request requires the API key. Send the header \"Authorization: Bearer KEY\".";
+    private const string NeedsCredential =
+        "This request requires a user token or the API key, as \"Authorization: Bearer ...\" or as the query parameter access_token.";
+
     // The HTTP endpoints that ask the authorizer about one topic. /api/keys and /api/events would reveal the names of topics.
     private static readonly string[] UserEndpointNames = ["ListPresences", "CountPresences", "WatchTopic", "PublishMessage"];
 
@@ -47,13 +51,7 @@ internal sealed class TokenGate(RequestDelegate next)
 
         var rejected = access == EndpointAccess.Users ? (await context.AuthenticateAsync()).Failure as TokenRejectedException : null;
         var code = rejected?.Code ?? PresenceErrorCode.Unauthenticated;
-        var reason = rejected?.Message
-            ?? (
-                access == EndpointAccess.Users
-                    ? "This request requires a user token or the API key, as \"Authorization: Bearer ...\" or as the query "
-                        + "parameter access_token."
-                    : "This request requires the API key. Send the header \"Authorization: Bearer KEY\"."
-            );
+        var reason = rejected?.Message ?? (access == EndpointAccess.Users ? NeedsCredential : NeedsApiKey);
         if (isPolling)
         {
             // phoenix.js reads the status from the body.

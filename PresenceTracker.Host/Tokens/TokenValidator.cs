@@ -14,19 +14,8 @@ internal sealed class TokenValidator(TokenSettings settings, PublicKeys publicKe
     private const int Hs512KeyBytes = 64;
 
     private static readonly string[] Symmetric = ["HS256", "HS384", "HS512"];
-    private static readonly string[] Asymmetric =
-    [
-        "RS256",
-        "RS384",
-        "RS512",
-        "PS256",
-        "PS384",
-        "PS512",
-        "ES256",
-        "ES384",
-        "ES512",
-        .. Ed25519Key.Algorithms,
-    ];
+    private static readonly string[] Rsa = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512"];
+    private static readonly string[] Asymmetric = [.. Rsa, "ES256", "ES384", "ES512", .. Ed25519Key.Algorithms];
     private static readonly TimeSpan ClockSkew = TimeSpan.FromSeconds(30);
 
     // Below the 5 s that a Supabase join waits for authentication.
