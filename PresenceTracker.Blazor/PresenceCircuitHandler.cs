@@ -1,5 +1,5 @@
 using Microsoft.AspNetCore.Components.Server.Circuits;
-using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.SignalR.Hubs.Clients;
 
 namespace PresenceTracker.Blazor;
 

@@ -9,6 +9,7 @@ using PresenceTracker.Blazor.Client;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.SignalR.Hubs.Admission;
 using PresenceTracker.SignalR.Sessions;
 
 namespace Microsoft.Extensions.DependencyInjection;

@@ -7,7 +7,11 @@ using Microsoft.Extensions.Logging.Console;
 using Microsoft.Extensions.Options;
 using PresenceTracker.Configuration;
 using PresenceTracker.Errors;
+using PresenceTracker.Host.Http;
+using PresenceTracker.Host.Monitoring;
+using PresenceTracker.Host.Settings;
 using PresenceTracker.Host.Tokens;
+using PresenceTracker.Host.Webhooks;
 using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Hubs;
 

@@ -2,6 +2,7 @@ using System.Reflection;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using PresenceTracker.Errors;
+using PresenceTracker.Host.Settings;
 using PresenceTracker.Host.Tokens;
 
 namespace PresenceTracker.Host;

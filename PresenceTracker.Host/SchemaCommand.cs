@@ -1,3 +1,5 @@
+using PresenceTracker.Host.Settings;
+
 namespace PresenceTracker.Host;
 
 /// <summary><c>presence-tracker schema</c>: prints the SQL that creates the PostgreSQL tables.</summary>

@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.IdentityModel.Tokens;
+using PresenceTracker.Host.Settings;
 
 namespace PresenceTracker.Host.Tokens;
 

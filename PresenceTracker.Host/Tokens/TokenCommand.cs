@@ -4,6 +4,7 @@ using System.Text.Json.Nodes;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
 using PresenceTracker.Configuration;
+using PresenceTracker.Host.Settings;
 
 namespace PresenceTracker.Host.Tokens;
 

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Authentication;
+using PresenceTracker.Host.Http;
 
 namespace PresenceTracker.Host.Tokens;
 

@@ -1,5 +1,6 @@
 using System.Text;
 using PresenceTracker.Configuration;
+using PresenceTracker.Host.Settings;
 
 namespace PresenceTracker.Host.Tokens;
 

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.AspNetCore.SignalR.Protocol;
 using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.SignalR.Hubs.Clients;
 
 namespace PresenceTracker.SignalR.Backplane;
 

@@ -3,7 +3,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using PresenceTracker;
 using PresenceTracker.SignalR.Backplane;
 using PresenceTracker.SignalR.Configuration;
-using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.SignalR.Hubs.Admission;
 
 namespace Microsoft.Extensions.DependencyInjection;
 

@@ -4,6 +4,7 @@ using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Hubs.Clients;
 using PresenceTracker.SignalR.Sessions.Inspection;
 
 namespace PresenceTracker.SignalR.Hubs;

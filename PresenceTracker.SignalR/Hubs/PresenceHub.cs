@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using System.Text.Json;
 using Microsoft.AspNetCore.SignalR;
 using PresenceTracker.SignalR.Hubs.Calls;
+using PresenceTracker.SignalR.Hubs.Protocols;
 
 namespace PresenceTracker.SignalR.Hubs;
 

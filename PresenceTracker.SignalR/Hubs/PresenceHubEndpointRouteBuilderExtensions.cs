@@ -5,6 +5,8 @@ using Microsoft.Extensions.Options;
 using PresenceTracker;
 using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.SignalR.Hubs.Admission;
+using PresenceTracker.SignalR.Hubs.Tokens;
 using PresenceTracker.SignalR.Sessions.Inspection;
 using PresenceTracker.SignalR.Socket;
 

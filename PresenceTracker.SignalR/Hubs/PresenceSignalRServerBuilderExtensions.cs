@@ -2,7 +2,9 @@ using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using PresenceTracker;
 using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.SignalR.Hubs.Admission;
 using PresenceTracker.SignalR.Hubs.Calls;
+using PresenceTracker.SignalR.Hubs.Clients;
 
 namespace Microsoft.Extensions.DependencyInjection;
 

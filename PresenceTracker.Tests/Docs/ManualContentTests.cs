@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using PresenceTracker.Host;
+using PresenceTracker.Host.Settings;
 using PresenceTracker.Tests.Packages;
 
 namespace PresenceTracker.Tests.Docs;

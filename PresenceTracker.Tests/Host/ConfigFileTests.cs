@@ -1,4 +1,5 @@
 using PresenceTracker.Host;
+using PresenceTracker.Host.Settings;
 
 namespace PresenceTracker.Tests.Host;
 

@@ -1,5 +1,5 @@
 using System.Net.WebSockets;
-using PresenceTracker.Host;
+using PresenceTracker.Host.Settings;
 
 namespace PresenceTracker.Tests.Host;
 

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Configuration;
 using PresenceTracker.Host;
+using PresenceTracker.Host.Settings;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.Host;

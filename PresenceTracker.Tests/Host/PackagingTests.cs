@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Configuration;
 using PresenceTracker.Host;
+using PresenceTracker.Host.Settings;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.Tests.Docs;
 

@@ -1,5 +1,5 @@
 using System.Security.Cryptography;
-using PresenceTracker.Host;
+using PresenceTracker.Host.Settings;
 using PresenceTracker.Host.Tokens;
 
 namespace PresenceTracker.Tests.Host;

@@ -1,6 +1,7 @@
 using System.Net.Http.Json;
 using Microsoft.AspNetCore.Routing;
 using PresenceTracker.Host;
+using PresenceTracker.Host.Settings;
 using PresenceTracker.Host.Tokens;
 
 namespace PresenceTracker.Tests.Host;

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.Host;
+using PresenceTracker.Host.Webhooks;
 using PresenceTracker.Tests.Library.Diagnostics;
 
 namespace PresenceTracker.Tests.Host;

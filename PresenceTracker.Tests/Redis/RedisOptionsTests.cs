@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Configuration;
 using PresenceTracker.Host;
+using PresenceTracker.Host.Settings;
 using PresenceTracker.Redis;
 using StackExchange.Redis;
 

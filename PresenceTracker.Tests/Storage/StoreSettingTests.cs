@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Host;
+using PresenceTracker.Host.Settings;
 
 namespace PresenceTracker.Tests.Storage;
 

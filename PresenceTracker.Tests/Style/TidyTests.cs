@@ -15,7 +15,7 @@ public sealed partial class TidyTests
     private static readonly string[] Files = [.. Repository.SourceFiles()];
     private static readonly ConcurrentDictionary<string, CompilationUnitSyntax> Parsed = new();
 
-    // The layer order decides their folder, but their released namespace is public API or a log category.
+    // Their layer or subject decides their folder, but their released namespace is public API or a log category.
     private static readonly string[] FilesWithReleasedNamespace =
     [
         "PresenceTracker/Actors/DeliveryActor.cs",
@@ -26,6 +26,14 @@ public sealed partial class TidyTests
         "PresenceTracker.SignalR/Configuration/PresenceApiOptions.cs",
         "PresenceTracker.SignalR/Configuration/PresenceHubOptions.cs",
         "PresenceTracker.SignalR/Errors/PresenceRefusedException.cs",
+        "PresenceTracker.SignalR/Hubs/Tokens/HubTokenValidator.cs",
+        "PresenceTracker.SignalR/Hubs/UserTracking/UserTrackingFilter{THub}.cs",
+        "PresenceTracker.Host/Settings/SecretFiles.cs",
+        "PresenceTracker.Host/Http/OriginMiddleware.cs",
+        "PresenceTracker.Host/Http/RenewedCertificate.cs",
+        "PresenceTracker.Host/Monitoring/HubErrorLog.cs",
+        "PresenceTracker.Host/Monitoring/StartNotice.cs",
+        "PresenceTracker.Host/Webhooks/WebhookSender.cs",
     ];
 
     [Fact]

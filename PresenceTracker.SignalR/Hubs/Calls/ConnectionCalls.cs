@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
+using PresenceTracker.SignalR.Hubs.Clients;
 
 namespace PresenceTracker.SignalR.Hubs.Calls;
 

@@ -1,5 +1,6 @@
 using System.Reflection;
 using Microsoft.AspNetCore.SignalR;
+using PresenceTracker.SignalR.Hubs.Protocols;
 
 namespace PresenceTracker.SignalR.Hubs.Calls;
 

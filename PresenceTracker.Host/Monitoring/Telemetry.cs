@@ -1,0 +1,120 @@
+using OpenTelemetry.Exporter;
+using OpenTelemetry.Metrics;
+using OpenTelemetry.Resources;
+using OpenTelemetry.Trace;
+using PresenceTracker.Host.Settings;
+
+namespace PresenceTracker.Host.Monitoring;
+
+/// <summary>Exports metrics to Prometheus, and metrics and traces to an OpenTelemetry collector.</summary>
+/// <remarks>
+/// The exporter library ignores the specification's per-signal variables unless it also exports logs, so they are resolved here.
+/// </remarks>
+internal sealed class Telemetry
+{
+    private const string Prefix = "OTEL_EXPORTER_OTLP_";
+    private const string Metrics = "METRICS";
+    private const string Traces = "TRACES";
+
+    private readonly IConfiguration _configuration;
+    private readonly HashSet<(string Name, string Expected)> _ignored = [];
+    private readonly Action<OtlpExporterOptions>? _metrics;
+    private readonly Action<OtlpExporterOptions>? _traces;
+
+    /// <param name="collector">The value of <c>--otlp-endpoint</c>, which overrides the endpoint variables.</param>
+    public Telemetry(IConfiguration configuration, Uri? collector)
+    {
+        _configuration = configuration;
+        (_metrics, _traces) = (ExporterOf(Metrics, collector), ExporterOf(Traces, collector));
+    }
+
+    /// <summary>Variables with invalid values. The specification asks for a warning instead of a failure.</summary>
+    public IReadOnlyCollection<(string Name, string Expected)> IgnoredVariables => _ignored;
+
+    public void AddTo(IServiceCollection services)
+    {
+        var telemetry = services.AddOpenTelemetry().ConfigureResource(NameService);
+        telemetry.WithMetrics(metrics =>
+        {
+            metrics.AddMeter(
+                "PresenceTracker",
+                "Microsoft.AspNetCore.Hosting",
+                "Microsoft.AspNetCore.Server.Kestrel",
+                "Microsoft.AspNetCore.MemoryPool",
+                "System.Runtime"
+            );
+            metrics.AddPrometheusExporter();
+            if (_metrics is not null)
+                metrics.AddOtlpExporter(Metrics, _metrics);
+        });
+
+        // Tracing makes each call slower, so it is off without a collector.
+        if (_traces is null)
+            return;
+
+        telemetry.WithTracing(traces =>
+            traces
+                .AddSource("PresenceTracker", "Microsoft.AspNetCore.SignalR.Server")
+                // Browsers send their token in the query, and an environment variable can turn off the library's redaction.
+                .AddAspNetCoreInstrumentation(requests => requests.EnrichWithHttpRequest = (span, _) => span.SetTag("url.query", null))
+                .AddOtlpExporter(Traces, _traces)
+        );
+    }
+
+    // The environment comes last, so that OTEL_SERVICE_NAME overrides the default.
+    private static void NameService(ResourceBuilder resource) =>
+        resource
+            .Clear()
+            .AddService(HostProgram.Name, serviceVersion: HostProgram.Version)
+            .AddTelemetrySdk()
+            .AddEnvironmentVariableDetector();
+
+    private static Uri WithSignalPath(Uri collector, string signal)
+    {
+        // Vendors often document the URL of one signal instead of the base URL.
+        var segments = collector.AbsolutePath.TrimEnd('/').Split('/');
+        var basePath = string.Join('/', segments is [.. var start, "v1", "traces" or "metrics"] ? start : segments);
+        return new UriBuilder(collector) { Path = $"{basePath}/v1/{signal.ToLowerInvariant()}" }.Uri;
+    }
+
+    /// <returns>Null if the signal is not exported.</returns>
+    private Action<OtlpExporterOptions>? ExporterOf(string signal, Uri? collector)
+    {
+        var signalUrl = collector is null ? ReadUrl($"{Prefix}{signal}_ENDPOINT") : null;
+        var url = collector ?? signalUrl ?? ReadUrl($"{Prefix}ENDPOINT");
+        if (url is null || string.Equals(Text($"OTEL_{signal}_EXPORTER"), "none", StringComparison.OrdinalIgnoreCase))
+            return null;
+
+        var protocol = ReadProtocol($"{Prefix}{signal}_PROTOCOL") ?? ReadProtocol($"{Prefix}PROTOCOL") ?? OtlpExportProtocol.Grpc;
+        var headers = Text($"{Prefix}{signal}_HEADERS");
+        return exporter =>
+        {
+            exporter.Protocol = protocol;
+            exporter.Endpoint = protocol == OtlpExportProtocol.HttpProtobuf && signalUrl is null ? WithSignalPath(url, signal) : url;
+            exporter.Headers = headers ?? exporter.Headers;
+        };
+    }
+
+    private Uri? ReadUrl(string variable) => Read(variable, "a URL such as http://127.0.0.1:4317", HostSettings.HttpUrlOf);
+
+    private OtlpExportProtocol? ReadProtocol(string variable) =>
+        Read<OtlpExportProtocol?>(variable, "grpc or http/protobuf", text => text.ToLowerInvariant() switch
+            {
+                "grpc" => OtlpExportProtocol.Grpc,
+                "http/protobuf" => OtlpExportProtocol.HttpProtobuf,
+                _ => null,
+            });
+
+    private T? Read<T>(string variable, string expected, Func<string, T?> parse)
+    {
+        if (Text(variable) is not { } text)
+            return default;
+
+        var value = parse(text);
+        if (value is null)
+            _ignored.Add((variable, expected));
+        return value;
+    }
+
+    private string? Text(string variable) => _configuration[variable]?.Trim() is { Length: > 0 } text ? text : null;
+}

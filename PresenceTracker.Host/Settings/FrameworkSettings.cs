@@ -1,0 +1,62 @@
+using PresenceTracker.Configuration;
+
+namespace PresenceTracker.Host.Settings;
+
+/// <summary>Finds mistakes in ASP.NET Core's own settings, which it would ignore or reject without naming the key.</summary>
+internal static class FrameworkSettings
+{
+    private const string Logging = "Logging";
+    private const string LogLevelSection = "LogLevel";
+
+    private static readonly (string? Section, string[] Names)[] Known =
+    [
+        (null, [Logging, "Kestrel", "AllowedHosts"]),
+        (Logging, [LogLevelSection]),
+        ("Kestrel", ["Endpoints", "Certificates"]),
+    ];
+
+    /// <summary>Finds keys in a settings file that are close to a known key.</summary>
+    public static IEnumerable<ConfigurationFault> FindMisspelledKeys(IConfigurationProvider file) =>
+        from known in Known
+        from name in file.GetChildKeys([], known.Section)
+            .Distinct(StringComparer.OrdinalIgnoreCase)
+            .Except(known.Names, StringComparer.OrdinalIgnoreCase)
+        let suggestion = known
+            .Names.Select(other => Spelling.Nearest(name, [(other, other)], other.Length / 5))
+            .FirstOrDefault(near => near is not null)
+        where suggestion is not null
+        select Spelling.Unknown(known.Section is null ? name : $"{known.Section}:{name}", "a known key", suggestion);
+
+    /// <summary>Finds unknown log levels, and levels that are set without a category.</summary>
+    public static IEnumerable<string> ValidateLogLevels(IConfiguration configuration)
+    {
+        foreach (var (key, text) in configuration.GetSection(Logging).AsEnumerable().Where(setting => !string.IsNullOrEmpty(setting.Value)))
+        {
+            var names = key.Split(':');
+            if (IsLogLevelSection(names[^1]))
+            {
+                yield return $"{key} {text}: expected a level for each category, such as {key}:Default";
+            }
+            else if (names is [.., var section, _] && IsLogLevelSection(section) && !Enum.TryParse<LogLevel>(text, ignoreCase: true, out _))
+            {
+                yield return $"{key} {text}: expected {string.Join(", ", Enum.GetNames<LogLevel>())}";
+            }
+        }
+    }
+
+    /// <summary>
+    /// Makes an empty environment variable fall back to the log level in the settings files. Without a level, ASP.NET Core logs every
+    /// request, including the API key that browsers put in the URL.
+    /// </summary>
+    public static void IgnoreEmptyLogLevels(IConfigurationRoot configuration)
+    {
+        foreach (var (key, _) in configuration.GetSection(Logging).AsEnumerable().Where(setting => setting.Value is "").ToList())
+        {
+            configuration[key] = configuration
+                .Providers.Select(source => source.TryGet(key, out var text) ? text : null)
+                .LastOrDefault(text => !string.IsNullOrEmpty(text));
+        }
+    }
+
+    private static bool IsLogLevelSection(string name) => name.Equals(LogLevelSection, StringComparison.OrdinalIgnoreCase);
+}

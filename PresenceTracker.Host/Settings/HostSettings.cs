@@ -1,0 +1,259 @@
+using PresenceTracker.Configuration;
+using PresenceTracker.Configuration.Hocon;
+using PresenceTracker.Host.Monitoring;
+using PresenceTracker.Host.Tokens;
+using PresenceTracker.SignalR.Http;
+using PresenceTracker.SignalR.Hubs;
+
+namespace PresenceTracker.Host.Settings;
+
+/// <summary>The Host's parsed and validated options.</summary>
+internal sealed class HostSettings
+{
+    // The tracker requires absolute paths, so these are resolved against the working directory.
+    private static readonly string[] PathOptions = ["discovery.file", "tls.certificate", "tls.key", "tls.authority"];
+
+    private readonly SettingValues _values;
+    private readonly SettingsReader _reader;
+
+    private HostSettings(SettingValues values, SettingsReader reader) => (_values, _reader) = (values, reader);
+
+    public required string Urls { get; init; }
+
+    public required string NodeHost { get; init; }
+
+    public string? NodePublicHost { get; init; }
+
+    public required int NodePort { get; init; }
+
+    public int? NodePublicPort { get; init; }
+
+    /// <summary>The file that <see cref="HostOption.Config"/> names. It is read once, because it can be a pipe.</summary>
+    public HoconDocument? Config { get; init; }
+
+    public NodeTransport? Transport { get; init; }
+
+    public ITrackerStore? Store { get; init; }
+
+    public string? ApiKey { get; init; }
+
+    public string? PreviousApiKey { get; init; }
+
+    /// <summary>Null if user tokens are not enabled.</summary>
+    public TokenSettings? Tokens { get; init; }
+
+    /// <summary>The accepted values of the Host header, separated by semicolons; null to accept any.</summary>
+    public string? AllowedHosts { get; init; }
+
+    /// <summary>Whether a reverse proxy on this machine could let remote clients write without an API key.</summary>
+    public bool IsOpenThroughProxy { get; private init; }
+
+    /// <summary>Normalized to the form that browsers send in the Origin header.</summary>
+    public required IReadOnlyList<string> AllowedOrigins { get; init; }
+
+    /// <summary>Percent-encoded, with a leading slash and no trailing one; null or empty if there is none.</summary>
+    public string? PathBase { get; init; }
+
+    public required Telemetry Telemetry { get; init; }
+
+    public required int EventStreamsMax { get; init; }
+
+    /// <summary>The URL that receives events; null if no webhook is configured.</summary>
+    public Uri? WebhookUrl { get; init; }
+
+    /// <summary>The decoded signing key. Always set if there is a webhook URL.</summary>
+    public byte[]? WebhookSecret { get; set; }
+
+    public byte[]? PreviousWebhookSecret { get; set; }
+
+    /// <summary>The keys that a webhook is signed with now. <see cref="SecretFiles"/> can change them.</summary>
+    public IReadOnlyList<byte[]> WebhookSecrets => [.. new[] { WebhookSecret, PreviousWebhookSecret }.OfType<byte[]>()];
+
+    /// <param name="errors">Receives one line for each invalid setting. If any is added, the result must not be used.</param>
+    public static HostSettings From(IConfigurationRoot configuration, List<string> errors)
+    {
+        var values = SettingsFile.Read(configuration, errors);
+        errors.AddRange(values.Where(EmptySecret.Matches).Select(StartupErrors.OfEmptySecret));
+
+        // An empty value counts as not set. Secret files usually end with a line break.
+        var reader = new SettingsReader(
+            key => values[key] is { IsBlank: false } value ? value with { Text = value.Joined.Trim() } : null,
+            (value, shown, expected) => errors.Add(StartupErrors.Of(value, shown, expected))
+        );
+        var defaults = new PresenceTrackerOptions();
+
+        // "urls" comes from ASPNETCORE_URLS. Always set a URL. Otherwise ASP.NET Core would listen on the ports that a container image
+        // sets, and the check below that public URLs have an API key would miss them.
+        var urls = new[] { reader.Text(HostOption.Urls.Name), configuration["urls"], HostOption.DefaultUrls }
+            .Select(PlainText.Items)
+            .First(items => items.Length > 0);
+        var served = LoopbackHosts.ServedUrls(urls, configuration, errors);
+        var hosts = LoopbackHosts.ReadAllowedHosts(configuration, errors);
+        var tokens = TokenSettings.Read(values, reader, errors);
+        var isOpen = tokens is null && values[HostOption.ApiKey.Name] is null && !reader.Flag(HostOption.Insecure.Name);
+        var settings = new HostSettings(values, reader)
+        {
+            Tokens = tokens,
+            IsOpenThroughProxy = hosts?.Split(';').All(LoopbackHosts.IsLocal) == false && isOpen,
+            Urls = string.Join(';', urls),
+            AllowedHosts = hosts ?? LoopbackHosts.AllowedHosts(served),
+            NodeHost = reader.Text(HostOption.NodeHost.Name) ?? defaults.NodeHost,
+            NodePublicHost = reader.Text(HostOption.NodePublicHost.Name),
+            NodePort = reader.OptionalInteger(HostOption.NodePort.Name, 0, ushort.MaxValue) ?? defaults.NodePort,
+            NodePublicPort = reader.OptionalInteger(HostOption.NodePublicPort.Name, 1, ushort.MaxValue),
+            Config = LoadHocon(reader.Text(HostOption.Config.Name), errors),
+            Transport = ReadTransport(reader.Text(HostOption.Redis.Name), errors),
+            Store = StoreOption.Read(reader.Text(HostOption.Store.Name), errors),
+            ApiKey = reader.Text(HostOption.ApiKey.Name),
+            PreviousApiKey = reader.Text(HostOption.PreviousApiKey.Name),
+            AllowedOrigins = reader.List(
+                HostOption.AllowedOrigins.Name,
+                "an origin such as https://chat.example",
+                OriginMiddleware.Normalize
+            ),
+            PathBase = reader.Read(HostOption.PathBase.Name, "a path such as /presence", NormalizePathBase),
+            Telemetry = new Telemetry(
+                configuration,
+                reader.Read(HostOption.OtlpEndpoint.Name, "a URL such as http://127.0.0.1:4317", HttpUrlOf)
+            ),
+            EventStreamsMax = reader.OptionalInteger(HostOption.EventStreamsMax.Name, 1, int.MaxValue)
+                ?? new PresenceApiOptions().EventStreamsMax,
+            WebhookUrl = reader.Read(HostOption.WebhookUrl.Name, "a URL such as https://backend.example/presence", HttpUrlOf),
+            WebhookSecret = Secrets.WebhookKeyOf(reader.Text(HostOption.WebhookSecret.Name)),
+            PreviousWebhookSecret = Secrets.WebhookKeyOf(reader.Text(HostOption.PreviousWebhookSecret.Name)),
+        };
+        errors.AddRange(ValidateSecrets(values, reader));
+
+        // Kestrel serves its own endpoints in place of the URLs, if it has any.
+        if (settings.Transport is null && !configuration.GetSection("Kestrel:Endpoints").GetChildren().Any())
+            errors.AddRange(PortConflicts(served, settings, reader));
+        errors.AddRange(FrameworkSettings.ValidateLogLevels(configuration));
+        if (isOpen)
+        {
+            errors.AddRange(
+                served
+                    .Where(url => !LoopbackHosts.IsLoopback(url))
+                    .Select(url =>
+                        $"{url} can be reached from other machines, so anyone could write to it: set "
+                        + $"{HostOption.ApiKey.Argument} {HostOption.ApiKey.Value}, enable user tokens with "
+                        + $"{HostOption.JwtSecret.Argument} or "
+                        + $"{HostOption.JwtIssuer.Argument}, or allow this with {HostOption.Insecure.Argument}"
+                    )
+            );
+        }
+
+        return settings;
+    }
+
+    public bool AllowsOrigin(string origin) => AllowedOrigins.Contains(origin, StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>Copies these settings to the library's options. Options passed to the program override its configuration file.</summary>
+    public void ApplyTo(PresenceTrackerOptions options)
+    {
+        options.HasSection = true;
+        options.NodeHost = NodeHost;
+        options.NodePort = NodePort;
+        options.NodePublicHost = NodePublicHost;
+        options.NodePublicPort = NodePublicPort;
+        options.HoconDocument = Config;
+        options.Transport = Transport;
+        options.Store = Store;
+        options.SectionValues.Override(
+            from value in _values
+            where !value.IsBlank && ReferenceSetting.Find(value.Key) is not null
+            select PathOptions.Contains(value.Key) ? value with { Text = Path.GetFullPath(value.Joined.Trim()) } : value
+        );
+    }
+
+    /// <summary>Sets each property of the hub's options that has a value.</summary>
+    public void ApplyTo(PresenceHubOptions hub)
+    {
+        // The authentication scheme applies all of the Host's rules for tokens.
+        hub.RenewTokensInPlace = true;
+        hub.DrainTimeout = TimeSpan.FromSeconds(20);
+        foreach (var property in typeof(PresenceHubOptions).GetProperties())
+        {
+            var option = HostOption.Find(HostOption.HubPrefix + property.Name);
+            if (option is not null && _reader.OfType(option.Name, property.PropertyType) is { } value)
+            {
+                property.SetValue(hub, value);
+            }
+        }
+    }
+
+    private static RedisTransport? ReadTransport(string? connectionString, List<string> errors)
+    {
+        try
+        {
+            return connectionString is null ? null : new RedisTransport(connectionString);
+        }
+        catch (ArgumentException error)
+        {
+            errors.Add($"{HostOption.Redis.Spellings}: {error.Message}");
+            return null;
+        }
+    }
+
+    private static HoconDocument? LoadHocon(string? file, List<string> errors)
+    {
+        if (file is null || SettingsFile.IsAppSettings(file))
+            return null;
+
+        List<ConfigurationFault> found = [];
+        var document = HoconDocument.Load(file, found);
+        errors.AddRange(found.Select(StartupErrors.Of));
+        return document;
+    }
+
+    // Checked in advance, because Kestrel's "address in use" error would not mention the node port.
+    private static IEnumerable<string> PortConflicts(IReadOnlyCollection<string> served, HostSettings settings, SettingsReader reader)
+    {
+        // Without the option, the HOCON file may set the node port, so a conflict is not certain.
+        var nodePort = reader.Text(HostOption.NodePort.Name) is not null || settings.Config is null ? settings.NodePort : 0;
+        return from url in served
+            where LoopbackHosts.ConflictsWith(url, settings.NodeHost, nodePort)
+            select $"{HostOption.Urls.Argument} {url} and {HostOption.NodePort.Argument} {nodePort} use the same port: change one of them";
+    }
+
+    // The tracker checks its own token. No message repeats a secret, which may be almost right.
+    private static IEnumerable<string> ValidateSecrets(SettingValues values, SettingsReader reader)
+    {
+        (HostOption Current, HostOption Previous)[] secrets =
+        [
+            (HostOption.WebhookSecret, HostOption.PreviousWebhookSecret),
+            (HostOption.ApiKey, HostOption.PreviousApiKey),
+        ];
+        foreach (var (current, previous) in secrets)
+        {
+            foreach (var option in new[] { current, previous })
+            {
+                if (reader.Text(option.Name) is { } secret && Secrets.FindFormatError(option, secret) is { } expected)
+                {
+                    yield return $"{option.Spellings}: expected {expected}";
+                }
+            }
+
+            if (reader.Text(previous.Name) is not null && values[current.Name] is null)
+            {
+                yield return $"{previous.Spellings} requires {current.Argument}";
+            }
+        }
+
+        if (values[HostOption.WebhookUrl.Name] is not null && reader.Text(HostOption.WebhookSecret.Name) is null)
+        {
+            yield return $"{HostOption.WebhookSecret.Spellings}: expected {Secrets.WebhookFormat}; "
+                + $"{HostOption.WebhookUrl.Argument} needs it";
+        }
+    }
+
+    public static Uri? HttpUrlOf(string text) =>
+        Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https" ? url : null;
+
+    private static string? NormalizePathBase(string text) =>
+        text.Contains("//", StringComparison.Ordinal)
+        || text.Contains("%00", StringComparison.Ordinal)
+        || text.AsSpan().ContainsAny(@"?#\")
+        || text.Split('/').Any(segment => segment is "." or "..")
+            ? null
+            : $"/{text.TrimStart('/')}".TrimEnd('/');
+}

@@ -1,0 +1,34 @@
+namespace PresenceTracker.Host.Webhooks;
+
+/// <summary>Decides when a failed webhook request is retried, and when it is dropped.</summary>
+internal sealed class WebhookRetries(TimeProvider clock)
+{
+    /// <summary>For how long a request is retried while the receiver is unavailable.</summary>
+    public static readonly TimeSpan RetryTime = TimeSpan.FromHours(1);
+
+    private static readonly TimeSpan BackoffMin = TimeSpan.FromSeconds(0.5);
+
+    // Short enough that a receiver is up to date within 30 seconds after it has recovered.
+    private static readonly TimeSpan BackoffMax = TimeSpan.FromSeconds(10);
+
+    // A receiver that rejects a batch is unlikely to accept it later, and other batches wait behind it.
+    private static readonly TimeSpan RetryTimeIfRejected = TimeSpan.FromMinutes(1);
+
+    private readonly long _began = clock.GetTimestamp();
+    private long? _rejectedSince;
+    private TimeSpan _backoff = BackoffMin;
+
+    /// <param name="isRejection">
+    /// Whether the receiver rejected the request. The shorter retry time starts at the first rejection in a row, because a proxy may
+    /// reject requests for a receiver that has just recovered.
+    /// </param>
+    /// <returns>How long to wait; null to drop the request.</returns>
+    public TimeSpan? Next(bool isRejection)
+    {
+        _rejectedSince = isRejection ? _rejectedSince ?? clock.GetTimestamp() : null;
+        var (since, retryTime) = _rejectedSince is { } rejected ? (rejected, RetryTimeIfRejected) : (_began, RetryTime);
+        var wait = _backoff < BackoffMax ? _backoff : BackoffMax;
+        _backoff = wait * 2;
+        return clock.GetElapsedTime(since) + wait > retryTime ? null : wait;
+    }
+}

@@ -1,0 +1,278 @@
+using System.Buffers;
+using System.Diagnostics.Metrics;
+using System.Globalization;
+using System.Net;
+using System.Net.Http.Headers;
+using System.Net.Sockets;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.Json;
+using PresenceTracker.Diagnostics;
+using PresenceTracker.Handlers;
+using PresenceTracker.Host.Webhooks;
+using PresenceTracker.Subscriptions;
+
+namespace PresenceTracker.Host;
+
+/// <summary>
+/// Posts events to a receiver, with the signatures and the retry rules of Standard Webhooks (standardwebhooks.com). Thread-safe.
+/// </summary>
+internal sealed partial class WebhookSender : IEventReceiver, IDisposable
+{
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
+
+    private readonly Uri _url;
+
+    // The path and the query may contain a secret, so only this part is logged.
+    private readonly string _origin;
+    private readonly Func<IReadOnlyList<byte[]>> _secrets;
+    private readonly TimeProvider _clock;
+    private readonly ILogger _logger;
+    private readonly HttpClient _http;
+    private readonly Meter _meter;
+    private readonly KeyValuePair<string, object?> _node;
+    private readonly Counter<long> _sent;
+    private readonly Counter<long> _dropped;
+    private readonly Lock _gate = new();
+
+    private bool _isFailing;
+
+    // Retry-After and 410 are about the endpoint, so they apply to the batches of all shards.
+    private long _pausedUntilTicks;
+    private readonly TaskCompletionSource _gone = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <param name="secrets">Returns the current signing secrets. Each request has one signature per secret.</param>
+    /// <param name="node">The address of this node, for metrics.</param>
+    /// <param name="transport">Null for the network.</param>
+    public WebhookSender(
+        Uri url,
+        Func<IReadOnlyList<byte[]>> secrets,
+        string node,
+        TimeProvider clock,
+        ILogger logger,
+        HttpMessageHandler? transport = null
+    )
+    {
+        _url = new UriBuilder(url) { UserName = "", Password = "" }.Uri;
+        (_origin, _secrets, _clock, _logger) = (_url.GetLeftPart(UriPartial.Authority), secrets, clock, logger);
+
+        // The addresses behind a name may change. A redirect could send the events anywhere.
+        transport ??= new SocketsHttpHandler { PooledConnectionLifetime = TimeSpan.FromMinutes(5), AllowAutoRedirect = false };
+        _http = new HttpClient(transport) { Timeout = Timeout };
+        _http.DefaultRequestHeaders.UserAgent.Add(new ProductInfoHeaderValue(HostProgram.Name, HostProgram.Version));
+        if (url.UserInfo.Length > 0)
+        {
+            // A user name alone has an empty password.
+            var user = Uri.UnescapeDataString(url.UserInfo.Contains(':', StringComparison.Ordinal) ? url.UserInfo : $"{url.UserInfo}:");
+            _http.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(user)));
+        }
+
+        _node = new("node", node);
+        _meter = new Meter(new MeterOptions(PresenceMetrics.MeterName) { Tags = [_node] });
+        _sent = _meter.CreateCounter<long>("presence.webhooks.sent", "{event}", "Events that the webhook receiver accepted.");
+        _dropped = _meter.CreateCounter<long>(
+            "presence.webhooks.dropped",
+            "{event}",
+            "Webhook events dropped after the last retry, after a 410 response, or at shutdown."
+        );
+
+        _meter.CreateObservableGauge(
+            "presence.webhooks.stopped",
+            () => new Measurement<long>(Gone.IsCompleted ? 1 : 0, _node),
+            "{node}",
+            "1 if this node has stopped sending webhooks after a 410 response."
+        );
+
+        // Prometheus sees no increase in a counter whose first sample is already above zero.
+        CountDropped(0);
+    }
+
+    private enum Outcome
+    {
+        Delivered,
+        Dropped,
+        TooLarge,
+    }
+
+    /// <summary>Completes when the receiver has answered 410, which asks for no more requests.</summary>
+    public Task Gone => _gone.Task;
+
+    private TimeSpan Now => _clock.GetElapsedTime(0);
+
+    public void CountDropped(int count) => _dropped.Add(count, _node);
+
+    public async Task<bool> SendAsync(IReadOnlyList<HandlerEvent> events, bool isRetry, CancellationToken cancellationToken)
+    {
+        var outcome = await PostAsync(events.Count, Write, isRetry, cancellationToken);
+        if (outcome != Outcome.TooLarge)
+            return outcome == Outcome.Delivered;
+
+        // Many web frameworks accept at most 100 KB by default.
+        var isFirstHalfDelivered = await SendAsync([.. events.Take(events.Count / 2)], isRetry, cancellationToken);
+        return await SendAsync([.. events.Skip(events.Count / 2)], isRetry, cancellationToken) && isFirstHalfDelivered;
+
+        void Write(Utf8JsonWriter json)
+        {
+            foreach (var (change, key) in events)
+                EventJson.Write(json, change, key);
+        }
+    }
+
+    public async Task<bool> ResetAsync(DateTimeOffset before, bool isRetry, CancellationToken cancellationToken) =>
+        await PostAsync(1, json => EventJson.WriteReset(json, before), isRetry, cancellationToken) == Outcome.Delivered;
+
+    public void Dispose()
+    {
+        _http.Dispose();
+        _meter.Dispose();
+    }
+
+    private async Task<Outcome> PostAsync(int count, Action<Utf8JsonWriter> write, bool isRetry, CancellationToken cancellationToken)
+    {
+        var body = BodyOf(write);
+        var id = $"msg_{Guid.NewGuid():N}";
+        var retries = new WebhookRetries(_clock);
+        for (var isFirst = true; await WaitUntilAllowedAsync(cancellationToken); isFirst = false)
+        {
+            var (error, status) = await TryPostAsync(id, body, cancellationToken);
+            if (error is null)
+            {
+                _sent.Add(count, _node);
+
+                // Another batch can succeed while the receiver keeps rejecting one, so only the success of a retry counts.
+                if ((isRetry || !isFirst) && Interlocked.Exchange(ref _isFailing, false))
+                    LogRecovered(_origin);
+                return Outcome.Delivered;
+            }
+
+            if (status == HttpStatusCode.RequestEntityTooLarge && count > 1)
+                return Outcome.TooLarge;
+            if (status == HttpStatusCode.Gone)
+            {
+                if (_gone.TrySetResult())
+                    LogGone(_origin);
+                break;
+            }
+
+            if (isFirst)
+                Volatile.Write(ref _isFailing, true);
+            var isRejection =
+                (int?)status is >= 400 and < 500 && status is not (HttpStatusCode.RequestTimeout or HttpStatusCode.TooManyRequests);
+            if (isRetry)
+                break;
+            if (retries.Next(isRejection) is not { } backoff)
+            {
+                LogDropped(count, _origin, error);
+                break;
+            }
+
+            if (isFirst)
+                LogFailed(_origin, error);
+
+            // With jitter, because all nodes may have failed at the same moment.
+            await Task.Delay(backoff * (0.5 + (Random.Shared.NextDouble() / 2)), _clock, cancellationToken);
+        }
+
+        // With isRetry, the batch stands in for events that were dropped earlier, and those have already been counted.
+        if (!isRetry)
+            CountDropped(count);
+        return Outcome.Dropped;
+    }
+
+    /// <summary>Waits for as long as the receiver has asked.</summary>
+    /// <returns>False if the receiver wants no more requests.</returns>
+    private async Task<bool> WaitUntilAllowedAsync(CancellationToken cancellationToken)
+    {
+        while (TimeSpan.FromTicks(Volatile.Read(ref _pausedUntilTicks)) - Now is var pause && pause > TimeSpan.Zero)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(Math.Ceiling(pause.TotalMilliseconds)), _clock, cancellationToken);
+        }
+
+        return !Gone.IsCompleted;
+    }
+
+    /// <returns>The error, or null on success; and the status, if the receiver answered.</returns>
+    private async Task<(string? Error, HttpStatusCode? Status)> TryPostAsync(string id, byte[] body, CancellationToken cancellationToken)
+    {
+        var timestamp = _clock.GetUtcNow().ToUnixTimeSeconds().ToString(CultureInfo.InvariantCulture);
+        using var request = new HttpRequestMessage(HttpMethod.Post, _url) { Content = new ByteArrayContent(body) };
+        request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
+        request.Headers.Add("webhook-id", id);
+        request.Headers.Add("webhook-timestamp", timestamp);
+        byte[] signed = [.. Encoding.ASCII.GetBytes($"{id}.{timestamp}."), .. body];
+        var signatures = _secrets().Select(secret => $"v1,{Convert.ToBase64String(HMACSHA256.HashData(secret, signed))}");
+        request.Headers.Add("webhook-signature", string.Join(' ', signatures));
+        try
+        {
+            using var response = await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, cancellationToken);
+            if (response.IsSuccessStatusCode)
+                return (null, response.StatusCode);
+
+            var pause = ApplyRetryAfter(response) is { } time ? $" and asked for a pause of {time.TotalSeconds:f0} s" : "";
+            return ($"The receiver answered {(int)response.StatusCode}{pause}.", response.StatusCode);
+        }
+        catch (HttpRequestException error)
+        {
+            // For a socket error, the outer message includes the address, which may be that of a proxy. Otherwise it names no cause.
+            return (LogText.Escape(error.InnerException is SocketException ? error.Message : error.GetBaseException().Message), null);
+        }
+        catch (SocketException error)
+        {
+            // HttpClient does not wrap this error if the receiver resets the connection just after accepting it.
+            return (error.Message, null);
+        }
+        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
+        {
+            return ($"The receiver did not answer within {Timeout.TotalSeconds} s.", null);
+        }
+    }
+
+    /// <summary>Applies the <c>Retry-After</c> header of a failure.</summary>
+    /// <returns>Null if the response asks for no pause.</returns>
+    private TimeSpan? ApplyRetryAfter(HttpResponseMessage response)
+    {
+        var header = response.Headers.RetryAfter;
+        if ((header?.Delta ?? header?.Date - _clock.GetUtcNow()) is not { Ticks: > 0 } asked)
+            return null;
+
+        var pause = asked < WebhookRetries.RetryTime ? asked : WebhookRetries.RetryTime;
+        lock (_gate)
+            _pausedUntilTicks = Math.Max(_pausedUntilTicks, (Now + pause).Ticks);
+        return pause;
+    }
+
+    private byte[] BodyOf(Action<Utf8JsonWriter> write)
+    {
+        var body = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(body))
+        {
+            json.WriteStartObject();
+            json.WriteString("type", "presence.events");
+            json.WriteString("timestamp", _clock.GetUtcNow());
+            json.WriteStartObject("data");
+            json.WriteStartArray("events");
+            write(json);
+            json.WriteEndArray();
+            json.WriteEndObject();
+            json.WriteEndObject();
+        }
+
+        return body.WrittenSpan.ToArray();
+    }
+
+    [LoggerMessage(5020, LogLevel.Warning, "Webhook delivery to {Url} failed and will be retried: {Error}")]
+    private partial void LogFailed(string url, string error);
+
+    [LoggerMessage(
+        5021,
+        LogLevel.Error,
+        "Dropped {Count} webhook events for {Url}. The current state of the affected users (keys) will be sent later. Last error: {Error}"
+    )]
+    private partial void LogDropped(int count, string url, string error);
+
+    [LoggerMessage(5022, LogLevel.Error, "The webhook receiver {Url} answered 410 Gone. This node stops sending until it is restarted.")]
+    private partial void LogGone(string url);
+
+    [LoggerMessage(5023, LogLevel.Information, "Webhook delivery to {Url} has recovered.")]
+    private partial void LogRecovered(string url);
+}

@@ -1,0 +1,52 @@
+using PresenceTracker.Handlers;
+using PresenceTracker.Host.Settings;
+
+namespace PresenceTracker.Host.Webhooks;
+
+/// <summary>Reports this node's share of the cluster's events to the webhook receiver while the host runs.</summary>
+internal sealed class WebhookService : IHostedLifecycleService, IDisposable
+{
+    private readonly Tracker _tracker;
+    private readonly WebhookSender _sender;
+    private readonly EventReporter _reporter;
+
+    public WebhookService(HostSettings settings, Tracker tracker, ILogger<WebhookSender> logger)
+    {
+        _tracker = tracker;
+        _sender = new WebhookSender(settings.WebhookUrl!, () => settings.WebhookSecrets, tracker.Self.Address, tracker.SystemClock, logger);
+        _reporter = new EventReporter(tracker, "webhooks", _sender, logger);
+    }
+
+    public Task StartingAsync(CancellationToken cancellationToken) => _tracker.DelayReadyAsync(_reporter.StartAsync(), cancellationToken);
+
+    public Task StartAsync(CancellationToken cancellationToken)
+    {
+        _tracker.Background.Observe("webhook-stop", StopWhenGoneAsync());
+        return Task.CompletedTask;
+    }
+
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppingAsync(CancellationToken cancellationToken)
+    {
+        _reporter.AnnounceStop();
+        return Task.CompletedTask;
+    }
+
+    public async Task StopAsync(CancellationToken cancellationToken) => _sender.CountDropped(await _reporter.StopAsync(cancellationToken));
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public void Dispose()
+    {
+        _reporter.Dispose();
+        _sender.Dispose();
+    }
+
+    /// <summary>A node that cannot deliver must not keep its share of the topics, so it hands them to the other nodes.</summary>
+    private async Task StopWhenGoneAsync()
+    {
+        await _sender.Gone;
+        await StopAsync(CancellationToken.None);
+    }
+}

@@ -1,0 +1,92 @@
+using System.Collections.Concurrent;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.SignalR;
+using Microsoft.AspNetCore.SignalR.Protocol;
+using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Feeds;
+using PresenceTracker.SignalR.Http;
+using PresenceTracker.SignalR.Hubs.Calls;
+using PresenceTracker.SignalR.Hubs.Protocols;
+using PresenceTracker.SignalR.Hubs.Tokens;
+
+namespace PresenceTracker.SignalR.Hubs.Clients;
+
+/// <summary>The hub connections of this node, of all hubs. Thread-safe.</summary>
+internal sealed class HubConnections(
+    Tracker tracker,
+    SessionRegistry sessions,
+    TopicFeeds feeds,
+    AccessPolicy policy,
+    IOptions<PresenceApiOptions> api
+)
+{
+    private static readonly InvocationMessage Sample = new("presence_state", [PresencePayload.Keys(["ann"])]);
+
+    private readonly ConcurrentDictionary<string, (HubClient Client, string? UnsupportedProtocol)> _connections = [];
+
+    public void Add(HubConnectionContext connection, Type hubType)
+    {
+        var client = new HubClient(connection, HubCredentials.Of(connection.GetHttpContext(), api.Value), tracker, sessions, feeds, policy);
+        var presences = client.Presences;
+        _connections[connection.ConnectionId] = (client, NameIfUnsupported(connection.Protocol));
+
+        // The backplane writes through the same send queue.
+        connection.Features.Set(presences.Session.Outbox);
+        connection.Features.Set(new ConnectionCalls(client));
+
+        // Start the session even if it joins nothing, so that a moderator can disconnect the user. A Blazor circuit has its own session.
+        if (connection.Protocol.Name != "blazorpack")
+        {
+            presences.Session.Start();
+            HubClientIds.ReadFromRequest(client, hubType);
+            connection
+                .Features.Get<IConnectionHeartbeatFeature>()
+                ?.OnHeartbeat(static client => ((HubClient)client).CheckIdentity(), client);
+        }
+
+        HubSocket.Watch(connection, presences);
+
+        // SignalR reports a disconnect only after the running hub methods have returned, which can take minutes.
+        connection.ConnectionAborted.UnsafeRegister(static lost => ((ConnectionPresences)lost!).Session.SetConnected(false), presences);
+    }
+
+    public Task RemoveAsync(HubConnectionContext connection) =>
+        _connections.TryRemove(connection.ConnectionId, out var removed) ? removed.Client.Presences.CloseAsync() : Task.CompletedTask;
+
+    /// <summary>For calls that send the client none of our payloads.</summary>
+    public HubClient OfAnyProtocol(HubCallerContext connection) => Find(connection).Client;
+
+    public HubClient Of(HubCallerContext connection)
+    {
+        var found = Find(connection);
+        return found.UnsupportedProtocol is null
+            ? found.Client
+            : throw Refusal
+                .Invalid($"The hub protocol {found.UnsupportedProtocol} is not supported. Use SignalR's JSON or MessagePack protocol.")
+                .ToHubException();
+    }
+
+    private (HubClient Client, string? UnsupportedProtocol) Find(HubCallerContext connection) =>
+        connection.ConnectionId is { } id && _connections.TryGetValue(id, out var found)
+            ? found
+            : throw WhyNotFound(connection).ToHubException();
+
+    // A real connection always has a cancelable ConnectionAborted token, so a context without one is a mock.
+    private static Refusal WhyNotFound(HubCallerContext connection) =>
+        connection.ConnectionAborted.CanBeCanceled
+            ? Refusal.ConnectionClosed
+            : Refusal.Invalid(
+                $"The {nameof(HubCallerContext)} does not belong to a SignalR connection. {nameof(HubPresence)} cannot use a mock. "
+                    + "To test a hub, start it in a TestServer and connect with a HubConnection."
+            );
+
+    /// <returns>Null for SignalR's own JSON and MessagePack. Newtonsoft's protocol is also named json, but garbles our payloads.</returns>
+    private static string? NameIfUnsupported(IHubProtocol protocol) =>
+        protocol switch
+        {
+            MessagePackProtocol => null,
+            HubProtocolDecorator decorator => NameIfUnsupported(decorator.Inner),
+            { Name: not "json" } => protocol.Name,
+            _ => protocol.GetMessageBytes(Sample).Span.IndexOf("[\"ann\"]"u8) < 0 ? protocol.GetType().Name : null,
+        };
+}

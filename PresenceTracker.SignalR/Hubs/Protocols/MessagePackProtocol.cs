@@ -1,0 +1,132 @@
+using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.ExceptionServices;
+using System.Text.Encodings.Web;
+using System.Text.Json;
+using Microsoft.AspNetCore.SignalR;
+using Microsoft.AspNetCore.SignalR.Protocol;
+using PresenceTracker.SignalR.Feeds;
+
+namespace PresenceTracker.SignalR.Hubs.Protocols;
+
+/// <summary>
+/// Converts between JSON and MessagePack maps, for incoming metas and outgoing presence payloads. Other arguments pass through unchanged.
+/// </summary>
+/// <param name="inner">SignalR's MessagePack protocol.</param>
+internal sealed class MessagePackProtocol(IHubProtocol inner) : HubProtocolDecorator(inner)
+{
+    public const string ProtocolName = "messagepack";
+
+    private const int DepthMax = 65;
+
+    // Avoids six-byte escapes for non-ASCII letters, because the meta is stored and replicated exactly as serialized here.
+    private static readonly JsonSerializerOptions JsonOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    public override bool TryParseMessage(
+        ref ReadOnlySequence<byte> input,
+        IInvocationBinder binder,
+        [NotNullWhen(true)] out HubMessage? message
+    )
+    {
+        if (!Inner.TryParseMessage(ref input, new MapBinder(binder), out message))
+        {
+            return false;
+        }
+
+        if (message is HubMethodInvocationMessage call)
+        {
+            try
+            {
+                ConvertArgumentsToJson(call.Arguments, binder.GetParameterTypes(call.Target));
+            }
+            catch (Exception unreadable) when (unreadable is JsonException or ArgumentException or NotSupportedException)
+            {
+                // The serializer reports excessive depth as a JsonException, and other values that JSON cannot hold as the other two.
+                var failure = unreadable is JsonException ? LimitReportingProtocol.TooDeep.ToHubException() : unreadable;
+                message = new InvocationBindingFailureMessage(call.InvocationId, call.Target, ExceptionDispatchInfo.Capture(failure));
+            }
+        }
+
+        return true;
+    }
+
+    private static bool IsJson(Type type) => type == typeof(JsonElement) || type == typeof(JsonElement?);
+
+    /// <summary>Converts the arguments that the hub method declares as <see cref="JsonElement"/>.</summary>
+    private static void ConvertArgumentsToJson(object?[] arguments, IReadOnlyList<Type> types)
+    {
+        for (var i = 0; i < arguments.Length; i++)
+        {
+            // For a non-nullable JsonElement parameter, null becomes the JSON value null.
+            if (types[i] == typeof(JsonElement) || (IsJson(types[i]) && arguments[i] is not null))
+            {
+                arguments[i] = JsonSerializer.SerializeToElement(arguments[i], JsonOptions);
+            }
+        }
+    }
+
+    protected override HubMessage BeforeWrite(HubMessage message) =>
+        message switch
+        {
+            InvocationMessage call when call.Arguments.Any(argument => argument is PresencePayload) => new InvocationMessage(
+                call.InvocationId,
+                call.Target,
+                [.. call.Arguments.Select(MapOf)],
+                call.StreamIds
+            )
+            {
+                Headers = call.Headers,
+            },
+            CompletionMessage { Result: PresencePayload payload } completion => new CompletionMessage(
+                completion.InvocationId!,
+                error: null,
+                MapOf(payload),
+                hasResult: true
+            )
+            {
+                Headers = completion.Headers,
+            },
+            _ => message,
+        };
+
+    private static object? MapOf(object? argument)
+    {
+        if (argument is not PresencePayload payload)
+        {
+            return argument;
+        }
+
+        // Older nodes accept message payloads with 64 levels, and the envelope adds one.
+        var reader = new Utf8JsonReader(payload.Utf8, new JsonReaderOptions { MaxDepth = DepthMax });
+        return MapOf(JsonElement.ParseValue(ref reader));
+    }
+
+    private static object? MapOf(JsonElement json) =>
+        json.ValueKind switch
+        {
+            // If a property name is duplicated, the last value wins, as it does for JSON clients.
+            JsonValueKind.Object => json.EnumerateObject()
+                .GroupBy(field => field.Name, StringComparer.Ordinal)
+                .ToDictionary(fields => fields.Key, fields => MapOf(fields.Last().Value), StringComparer.Ordinal),
+            JsonValueKind.Array => json.EnumerateArray().Select(MapOf).ToArray(),
+            JsonValueKind.String => json.GetString(),
+            JsonValueKind.Number => json.TryGetInt64(out var integer) ? (object)integer : json.GetDouble(),
+            JsonValueKind.True => true,
+            JsonValueKind.False => false,
+            _ => null,
+        };
+
+    /// <summary>Binds <see cref="JsonElement"/> parameters as <c>object</c>, so that they accept any MessagePack value.</summary>
+    private sealed class MapBinder(IInvocationBinder inner) : IInvocationBinder
+    {
+        public Type GetReturnType(string invocationId) => inner.GetReturnType(invocationId);
+
+        public IReadOnlyList<Type> GetParameterTypes(string methodName)
+        {
+            var types = inner.GetParameterTypes(methodName);
+            return types.Any(IsJson) ? [.. types.Select(type => IsJson(type) ? typeof(object) : type)] : types;
+        }
+
+        public Type GetStreamItemType(string streamId) => inner.GetStreamItemType(streamId);
+    }
+}

@@ -1,0 +1,24 @@
+using Microsoft.AspNetCore.SignalR;
+using Microsoft.AspNetCore.SignalR.Protocol;
+
+namespace PresenceTracker.SignalR.Hubs.Protocols;
+
+/// <summary>Adapts the application's hub protocols to presence.</summary>
+/// <param name="bytesMax">The hub's <see cref="HubOptions.MaximumReceiveMessageSize"/>.</param>
+internal sealed class PresenceProtocolResolver(IHubProtocolResolver inner, Type hubType, long? bytesMax) : IHubProtocolResolver
+{
+    private readonly IReadOnlySet<string> _aliased = MethodAliasProtocol.AliasedNamesOf(hubType);
+
+    public IReadOnlyList<IHubProtocol> AllProtocols => inner.AllProtocols;
+
+    public IHubProtocol? GetProtocol(string protocolName, IReadOnlyList<string>? supportedProtocols)
+    {
+        var protocol = inner.GetProtocol(protocolName, supportedProtocols) switch
+        {
+            { Name: MessagePackProtocol.ProtocolName } found => new LimitReportingProtocol(new MessagePackProtocol(found), bytesMax),
+            { Name: "json" } found => new LimitReportingProtocol(found, bytesMax),
+            var other => other,
+        };
+        return protocol is null || _aliased.Count == 0 ? protocol : new MethodAliasProtocol(protocol, _aliased);
+    }
+}

@@ -1,0 +1,134 @@
+using System.Security.Claims;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.AspNetCore.SignalR;
+using PresenceTracker.SignalR.Hubs.Clients;
+
+namespace PresenceTracker.SignalR.Hubs.Tokens;
+
+/// <summary>The current user of a hub connection: from its first request, a later request, or a token that it sent in a hub call.</summary>
+internal sealed class HubIdentity
+{
+    private static readonly Refusal OtherUser = new(PresenceErrorCode.Unauthenticated, "The connection's user has changed. Connect again.");
+
+    private readonly HubClient _client;
+    private readonly PresenceHubOptions _options;
+    private readonly IConnectionUserFeature? _user;
+    private readonly Credentials _initialCredentials;
+    private readonly PresenceCaller _initialCaller;
+    private readonly bool _isRenewable;
+
+    // Null unless tokens are renewed in place.
+    private readonly HubTokenValidator? _tokens;
+    private ClaimsPrincipal? _lastCheckedUser;
+    private volatile Renewal? _renewal;
+
+    public HubIdentity(HubClient client, Credentials credentials, PresenceHubOptions options)
+    {
+        var connection = client.Connection;
+        (_client, _initialCredentials, _options) = (client, credentials, options);
+        _user = connection.Features.Get<IConnectionUserFeature>();
+        var request = connection.GetHttpContext();
+        _isRenewable = request?.GetEndpoint()?.Metadata.Contains(HubTokenValidator.RenewableEndpoint) == true;
+        _tokens = _isRenewable && options.RenewTokensInPlace ? new HubTokenValidator(request!) : null;
+        _initialCaller = new PresenceCaller(connection.ConnectionId, connection.UserIdentifier, _user?.User ?? connection.User);
+        _lastCheckedUser = _initialCaller.User;
+    }
+
+    // The principal changes with each long-polling request, a stateful reconnect, and the authentication refresh of .NET 11.
+    public PresenceCaller Caller =>
+        (CurrentRenewal?.User ?? LaterRequestUser) is { } user ? _initialCaller with { User = user } : _initialCaller;
+
+    public Credentials Credentials =>
+        _initialCredentials with
+        {
+            ExpiresAt = CurrentRenewal is { } renewal ? renewal.ExpiresAt : RequestExpiry,
+        };
+
+    public bool RenewsInPlace => _tokens is not null;
+
+    private ClientSession Session => _client.Session;
+
+    // SignalR sets the user id once, at connect, and bans apply to that id. Claims of a different user must therefore be ignored.
+    private ClaimsPrincipal? LaterRequestUser =>
+        _user?.User is { } user && user != _initialCaller.User && IdentityOf(user) == IdentityOf(_initialCaller.User) ? user : null;
+
+    // A later request can change an expiry, but cannot add one.
+    private DateTimeOffset? RequestExpiry =>
+        _initialCredentials.ExpiresAt is { } first && LaterRequestUser is { } user
+            ? HubCredentials.ExpiryOf(user) ?? first
+            : _initialCredentials.ExpiresAt;
+
+    // Polls and stateful reconnects may still carry an earlier token, which must not undo a renewal.
+    private Renewal? CurrentRenewal =>
+        _renewal is { } renewal && !(LaterRequestUser is { } user && HubCredentials.ExpiryOf(user) > renewal.LatestExpiry) ? renewal : null;
+
+    /// <summary>Called once a second. Closes the session if the user has changed, and reauthorizes it if the claims have.</summary>
+    public void Check(Tracker tracker)
+    {
+        if (_user?.User is not { } user || user == _lastCheckedUser)
+            return;
+
+        var before = _lastCheckedUser;
+        _lastCheckedUser = user;
+        if (IdentityOf(user) != IdentityOf(_initialCaller.User))
+            Session.Close(OtherUser);
+        else if (!ClaimsOf(user).SequenceEqual(ClaimsOf(before)))
+            tracker.Background.Observe(nameof(HubClient), _client.Presences.IdentityChangedAsync());
+
+        static IEnumerable<(string, string)> ClaimsOf(ClaimsPrincipal? user) =>
+            user?.Claims.Select(claim => (claim.Type, claim.Value)) ?? [];
+    }
+
+    /// <param name="token">Null to keep the current token.</param>
+    /// <returns>The seconds until the connection's authentication expires; null if it does not.</returns>
+    public async Task<double?> RenewTokenAsync(string? token)
+    {
+        if (!_isRenewable)
+            throw HubTokenValidator.NotRenewable.ToException();
+
+        if (token is not null)
+        {
+            // Only a new connection passes through the application's middleware and proxies.
+            if (_tokens is null)
+                throw HubTokenValidator.NotEnabled.ToException();
+
+            Session.Limits.TakeCall();
+            Accept(await _tokens.ValidateAsync(token, _client.Aborted).ConfigureAwait(false));
+            await _client.Presences.IdentityChangedAsync().ConfigureAwait(false);
+        }
+
+        Session.CloseReason?.Throw();
+        return (Credentials.ExpiresAt - Session.Registry.Time.GetUtcNow())?.TotalSeconds;
+    }
+
+    private (bool IsAuthenticated, string? Id) IdentityOf(ClaimsPrincipal? user) =>
+        (user?.Identity?.IsAuthenticated == true, _options.UserIdOf(user) ?? user?.Identity?.Name);
+
+    private void Accept(ValidatedToken token)
+    {
+        // Schemes accept an expired token for some minutes of clock skew.
+        var expiresAt = Session.Registry.Options.CloseOnAuthenticationExpiration ? token.ExpiresAt : null;
+        if (expiresAt <= Session.Registry.Time.GetUtcNow())
+            throw BearerAuthenticator.Expired.ToException();
+
+        var hasOtherId = token.UserId is not null && token.UserId != _initialCaller.UserId;
+        if (IdentityOf(token.User) != IdentityOf(_initialCaller.User) || hasOtherId)
+            Session.Close(OtherUser);
+        Session.CloseReason?.Throw();
+
+        // Without a user id, nothing shows that the token belongs to the same user.
+        if (token.UserId is null)
+            throw HubTokenValidator.NotRenewable.ToException();
+
+        // An identity from middleware or a cookie would be lost, along with the rights or restrictions in its claims.
+        var tokenTypes = token.User.Identities.Select(identity => identity.AuthenticationType);
+        if (_initialCaller.User?.Identities.Any(identity => !tokenTypes.Contains(identity.AuthenticationType)) == true)
+            throw HubTokenValidator.NotRenewable.ToException();
+
+        var latestExpiry = expiresAt is null ? null : new[] { expiresAt, Credentials.ExpiresAt, _renewal?.LatestExpiry }.Max();
+        _renewal = new Renewal(token.User, expiresAt, latestExpiry);
+    }
+
+    /// <param name="LatestExpiry">The latest expiry of the connection's tokens so far. A token that expires later is newer.</param>
+    private sealed record Renewal(ClaimsPrincipal User, DateTimeOffset? ExpiresAt, DateTimeOffset? LatestExpiry);
+}

@@ -1,0 +1,127 @@
+using System.Security.Claims;
+using Microsoft.AspNetCore.Authentication;
+using Microsoft.AspNetCore.Authorization;
+using Microsoft.AspNetCore.Authorization.Policy;
+using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Http.Connections.Features;
+using Microsoft.AspNetCore.SignalR;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Http;
+using PresenceTracker.SignalR.Hubs.Tokens;
+
+namespace PresenceTracker.SignalR.Hubs;
+
+/// <summary>Checks a hub connection's new token with the authentication schemes and the authorization policy of its endpoint.</summary>
+internal sealed partial class HubTokenValidator(HttpContext connect)
+{
+    private static readonly Refusal Rejected = new(PresenceErrorCode.Unauthenticated, "The token was rejected.");
+    private static readonly Refusal Forbidden = new(PresenceErrorCode.Forbidden, "The token does not allow access to this hub.");
+    private static readonly Refusal Failed = new(PresenceErrorCode.Unavailable, "The server could not check the token. Send it again.");
+
+    private readonly BearerAuthenticator _authenticator = new(connect);
+    private readonly Endpoint _endpoint = connect.GetEndpoint()!;
+    private readonly ConnectRequest _connect = new(connect);
+    private readonly ILogger _logger = connect.RequestServices.GetRequiredService<ILogger<HubTokenValidator>>();
+
+    /// <summary>The metadata of an endpoint on which SignalR does not close connections at the expiry of their first token.</summary>
+    public static object RenewableEndpoint { get; } = new();
+
+    public static Refusal NotRenewable { get; } = Refusal.Invalid("This connection cannot renew its token. Reconnect with the new token.");
+
+    public static Refusal NotEnabled { get; } =
+        Refusal.Invalid($"Reconnect with the new token, or set {nameof(PresenceHubOptions.RenewTokensInPlace)} on the server.");
+
+    /// <exception cref="PresenceException">The token is rejected, or could not be checked.</exception>
+    public async Task<ValidatedToken> ValidateAsync(string token, CancellationToken aborted)
+    {
+        BearerAuthenticator.CheckLength(token);
+        try
+        {
+            return await _authenticator.AuthenticateAsync(token, ValidateRequestAsync, aborted).ConfigureAwait(false);
+        }
+        catch (Exception failure) when (failure is not PresenceException && !aborted.IsCancellationRequested)
+        {
+            LogValidationFailed(failure);
+            throw Failed.ToException();
+        }
+    }
+
+    private static async Task<AuthenticateResult> AuthenticateAsync(HttpContext request, AuthorizationPolicy? policy)
+    {
+        if (policy is not { AuthenticationSchemes.Count: > 0 })
+            return await BearerAuthenticator.UseDefaultSchemeAsync(request).ConfigureAwait(false);
+
+        // The evaluator merges the identities of all schemes, but drops their failures. Each scheme caches its result.
+        var evaluator = request.RequestServices.GetRequiredService<IPolicyEvaluator>();
+        var result = await evaluator.AuthenticateAsync(policy, request).ConfigureAwait(false);
+        foreach (var scheme in policy.AuthenticationSchemes)
+            result = result.None ? await request.AuthenticateAsync(scheme).ConfigureAwait(false) : result;
+        return result;
+    }
+
+    /// <summary>The id that SignalR would give to a connection opened by this request. An application can take it from any claim.</summary>
+    public static async Task<string?> UserIdOfAsync(HttpContext request)
+    {
+        var connection = new DefaultConnectionContext { User = request.User };
+        await using var connectionLifetime = connection.ConfigureAwait(false);
+        connection.Features.Set<IHttpContextFeature>(new HttpContextFeature { HttpContext = request });
+        var hubConnection = new HubConnectionContext(connection, new HubConnectionContextOptions(), NullLoggerFactory.Instance);
+        return request.RequestServices.GetRequiredService<IUserIdProvider>().GetUserId(hubConnection);
+    }
+
+    private async Task<ValidatedToken> ValidateRequestAsync(HttpContext request)
+    {
+        var services = request.RequestServices;
+        if (Credentials.OfApiKey(request.Request, services.GetRequiredService<IOptions<PresenceApiOptions>>().Value).HasApiKey)
+            throw NotRenewable.ToException();
+
+        request.SetEndpoint(_endpoint);
+        _connect.CopyTo(request);
+        var policy = await PolicyAsync(services).ConfigureAwait(false);
+        var result = await AuthenticateAsync(request, policy).ConfigureAwait(false);
+
+        // No result means that no scheme reads bearer tokens, as with cookie authentication.
+        if (!result.Succeeded)
+            throw (result.None ? NotRenewable : BearerAuthenticator.ReasonOf(result.Failure) ?? Rejected).ToException();
+
+        request.User = result.Principal;
+        if (policy is not null && _endpoint.Metadata.GetMetadata<IAllowAnonymous>() is null)
+        {
+            var evaluator = services.GetRequiredService<IPolicyEvaluator>();
+            if (await evaluator.AuthorizeAsync(policy, result, request, request).ConfigureAwait(false) is { Succeeded: false })
+                throw Forbidden.ToException();
+        }
+
+        return new ValidatedToken(request.User, await UserIdOfAsync(request).ConfigureAwait(false), BearerAuthenticator.ExpiryOf(result));
+    }
+
+    /// <summary>Combines the same metadata as ASP.NET Core's authorization middleware.</summary>
+    private async Task<AuthorizationPolicy?> PolicyAsync(IServiceProvider services)
+    {
+        var metadata = _endpoint.Metadata;
+        var policy = await AuthorizationPolicy
+            .CombineAsync(
+                services.GetRequiredService<IAuthorizationPolicyProvider>(),
+                metadata.GetOrderedMetadata<IAuthorizeData>(),
+                metadata.GetOrderedMetadata<AuthorizationPolicy>()
+            )
+            .ConfigureAwait(false);
+        var requirements = metadata.GetOrderedMetadata<IAuthorizationRequirementData>().SelectMany(data => data.GetRequirements()).ToList();
+        return requirements.Count == 0
+            ? policy
+            : new AuthorizationPolicy(requirements.Concat(policy?.Requirements ?? []), policy?.AuthenticationSchemes ?? []);
+    }
+
+    [LoggerMessage(3210, LogLevel.Warning, "Failed to validate the new token of a hub connection")]
+    private partial void LogValidationFailed(Exception exception);
+
+    private sealed class HttpContextFeature : IHttpContextFeature
+    {
+        public HttpContext? HttpContext { get; set; }
+    }
+}
+
+internal sealed record ValidatedToken(ClaimsPrincipal User, string? UserId, DateTimeOffset? ExpiresAt);
