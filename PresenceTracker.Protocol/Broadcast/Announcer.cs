@@ -8,21 +8,20 @@ internal sealed class Announcer(BroadcastOptions options, SortedList<NodeId, Bro
 {
     private ulong? _timer;
 
-    public void Announce(BroadcastPeer peer, Announcement announcement, List<BroadcastEffect> effects)
+    public void Announce(BroadcastPeer peer, Announcement announcement, BroadcastStep step)
     {
         peer.Announcements.Add(announcement);
         if (peer.Announcements.Count >= BroadcastOptions.AnnouncementsMax)
         {
-            Send(peer, effects);
+            Send(peer, step);
         }
         else if (_timer is null)
         {
-            _timer = tokens.Next();
-            effects.Add(new BroadcastEffect.ScheduleTimer(new BroadcastTimer.AnnounceDue(_timer.Value), options.AnnounceInterval));
+            _timer = step.Schedule(new BroadcastTimer.AnnounceDue(tokens.Next()), options.AnnounceInterval);
         }
     }
 
-    public void OnDue(ulong token, List<BroadcastEffect> effects)
+    public void OnDue(ulong token, BroadcastStep step)
     {
         if (token != _timer)
             return;
@@ -31,13 +30,13 @@ internal sealed class Announcer(BroadcastOptions options, SortedList<NodeId, Bro
         foreach (var peer in peers.Values)
         {
             if (peer.Announcements.Count > 0)
-                Send(peer, effects);
+                Send(peer, step);
         }
     }
 
-    private static void Send(BroadcastPeer peer, List<BroadcastEffect> effects)
+    private static void Send(BroadcastPeer peer, BroadcastStep step)
     {
-        effects.Add(new BroadcastEffect.SendMessage(peer.Id, new BroadcastMessage.IHave([.. peer.Announcements])));
+        step.Send(peer.Id, new BroadcastMessage.IHave([.. peer.Announcements]));
         peer.Announcements.Clear();
     }
 }

@@ -60,10 +60,11 @@ public sealed class BroadcastCore
     /// <exception cref="ArgumentException">The payload to publish exceeds <see cref="BroadcastOptions.PayloadBytesMax"/>.</exception>
     public void Handle(BroadcastInput input, MonotonicTime now, List<BroadcastEffect> effects)
     {
+        var step = new BroadcastStep(now, effects);
         switch (input)
         {
             case BroadcastInput.NeighborUp up when !_peers.ContainsKey(up.Peer):
-                AddNeighbor(up.Peer, now, effects);
+                AddNeighbor(up.Peer, step);
                 break;
             case BroadcastInput.NeighborDown down:
                 _peers.Remove(down.Peer);
@@ -72,13 +73,22 @@ public sealed class BroadcastCore
                 neighbor.IsSuspect = isSuspect;
                 break;
             case BroadcastInput.Publish publish:
-                Publish(publish.Payload, now, effects);
+                Publish(publish.Payload, step);
                 break;
             case BroadcastInput.MessageReceived received:
-                Receive(received.From, received.Message, now, effects);
+                Receive(received.From, received.Message, step);
                 break;
-            case BroadcastInput.TimerFired fired:
-                TimerFired(fired.Timer, now, effects);
+            case BroadcastInput.TimerFired(BroadcastTimer.AnnounceDue due):
+                _announcer.OnDue(due.Token, step);
+                break;
+            case BroadcastInput.TimerFired(BroadcastTimer.GraftDue due):
+                _missing.OnGraftDue(due.Id, due.Token, step);
+                break;
+            case BroadcastInput.TimerFired(BroadcastTimer.ExpiryDue due) when due.Token == _expiryTimer:
+                _expiryTimer = null;
+                _store.RemoveExpired(now);
+                if (!_store.IsEmpty)
+                    ScheduleExpiry(step);
                 break;
         }
     }
@@ -87,21 +97,18 @@ public sealed class BroadcastCore
     /// Deviation from Plumtree: this node announces to a new neighbor the broadcasts of the last second that began here or came from a
     /// former neighbor. If the new neighbor replaces dead ones, this node may be the only one that has these broadcasts.
     /// </summary>
-    private void AddNeighbor(NodeId id, MonotonicTime now, List<BroadcastEffect> effects)
+    private void AddNeighbor(NodeId id, BroadcastStep step)
     {
         var peer = new BroadcastPeer(id);
         _peers.Add(id, peer);
-        foreach (
-            var broadcast in _store
-                .NewerThan(RecentFor, now)
-                .Where(broadcast => broadcast.From is not { } from || !_peers.ContainsKey(from))
-        )
+        var recent = _store.NewerThan(RecentFor, step.Now);
+        foreach (var broadcast in recent.Where(broadcast => broadcast.From is not { } from || !_peers.ContainsKey(from)))
         {
-            _announcer.Announce(peer, new Announcement(broadcast.Id, broadcast.Hops + 1), effects);
+            _announcer.Announce(peer, new Announcement(broadcast.Id, broadcast.Hops + 1), step);
         }
     }
 
-    private void Publish(ImmutableArray<byte> payload, MonotonicTime now, List<BroadcastEffect> effects)
+    private void Publish(ImmutableArray<byte> payload, BroadcastStep step)
     {
         if (payload.Length > _options.PayloadBytesMax)
         {
@@ -112,50 +119,31 @@ public sealed class BroadcastCore
         }
 
         var id = new BroadcastId(_self, ++_published);
-        Spread(new StoredBroadcast(id, Hops: 0, From: null, payload, now), effects);
+        Spread(new StoredBroadcast(id, Hops: 0, From: null, payload, step.Now), step);
     }
 
-    private void TimerFired(BroadcastTimer timer, MonotonicTime now, List<BroadcastEffect> effects)
-    {
-        switch (timer)
-        {
-            case BroadcastTimer.AnnounceDue due:
-                _announcer.OnDue(due.Token, effects);
-                break;
-            case BroadcastTimer.GraftDue due:
-                _missing.OnGraftDue(due.Id, due.Token, now, effects);
-                break;
-            case BroadcastTimer.ExpiryDue due when due.Token == _expiryTimer:
-                _expiryTimer = null;
-                _store.RemoveExpired(now);
-                if (!_store.IsEmpty)
-                    ScheduleExpiry(effects);
-                break;
-        }
-    }
-
-    private void Receive(NodeId from, BroadcastMessage message, MonotonicTime now, List<BroadcastEffect> effects)
+    private void Receive(NodeId from, BroadcastMessage message, BroadcastStep step)
     {
         var peer = _peers.GetValueOrDefault(from);
         if (ViolationOf(message) is { } violation)
         {
-            effects.Add(new BroadcastEffect.ReportViolation(violation, from));
+            step.Report(violation, from);
             return;
         }
 
         if (peer is null)
-            effects.Add(new BroadcastEffect.ReportViolation(BroadcastViolation.NotANeighbor, from));
+            step.Report(BroadcastViolation.NotANeighbor, from);
 
         switch (message)
         {
             case BroadcastMessage.Gossip gossip:
-                OnGossip(from, peer, gossip, now, effects);
+                OnGossip(from, peer, gossip, step);
                 break;
             case BroadcastMessage.IHave have when peer is not null:
-                OnIHave(peer, have, now, effects);
+                OnIHave(peer, have, step);
                 break;
             case BroadcastMessage.Graft graft when peer is not null:
-                OnGraft(peer, graft, effects);
+                OnGraft(peer, graft, step);
                 break;
             case BroadcastMessage.Prune when peer is not null:
                 peer.IsEager = false;
@@ -167,18 +155,12 @@ public sealed class BroadcastCore
     /// Plumtree, tree construction: the link that delivers a payload first becomes or stays eager. A link that delivers a duplicate becomes
     /// lazy at both ends, if the origin of the broadcast is the <see cref="TreeRoot"/>.
     /// </summary>
-    private void OnGossip(
-        NodeId from,
-        BroadcastPeer? peer,
-        BroadcastMessage.Gossip gossip,
-        MonotonicTime now,
-        List<BroadcastEffect> effects
-    )
+    private void OnGossip(NodeId from, BroadcastPeer? peer, BroadcastMessage.Gossip gossip, BroadcastStep step)
     {
         if (_known.Contains(gossip.Id))
         {
             if (peer is not null && _root.Is(gossip.Id.Origin) && !CameFirstFrom(from, gossip.Id))
-                MakeLazy(peer, effects);
+                MakeLazy(peer, step);
 
             return;
         }
@@ -186,12 +168,12 @@ public sealed class BroadcastCore
         if (peer is not null)
             peer.IsEager = true;
 
-        _missing.OnReceived(gossip.Id, from, now, isOvertaken: gossip.Id.Sequence < _known.HighestOf(gossip.Id.Origin));
-        effects.Add(new BroadcastEffect.Deliver(gossip.Id, from, gossip.Hops, gossip.Payload));
+        _missing.OnReceived(gossip.Id, from, step.Now, isOvertaken: gossip.Id.Sequence < _known.HighestOf(gossip.Id.Origin));
+        step.Emit(new BroadcastEffect.Deliver(gossip.Id, from, gossip.Hops, gossip.Payload));
         if (peer is not null)
-            RequestSkipped(peer, gossip.Id, effects);
+            RequestSkipped(peer, gossip.Id, step);
 
-        Spread(new StoredBroadcast(gossip.Id, gossip.Hops, from, gossip.Payload, now), effects);
+        Spread(new StoredBroadcast(gossip.Id, gossip.Hops, from, gossip.Payload, step.Now), step);
     }
 
     // Two copies over the same link are no sign of a cycle. The neighbor has forwarded the payload, and also answered a request for it.
@@ -202,38 +184,35 @@ public sealed class BroadcastCore
     /// sequence of an origin, that payload was lost and the tree still works. This node requests it from the same neighbor immediately.
     /// Waiting for the announcers would make a lazy link eager at every node downstream, and under load that turns the tree into a flood.
     /// </summary>
-    private void RequestSkipped(BroadcastPeer peer, BroadcastId arrived, List<BroadcastEffect> effects)
+    private void RequestSkipped(BroadcastPeer peer, BroadcastId arrived, BroadcastStep step)
     {
-        if (
-            _known.HighestOf(arrived.Origin) is not { } highest
-            || arrived.Sequence <= highest
-            || arrived.Sequence - highest - 1 > SkippedMax
-        )
+        var highest = _known.HighestOf(arrived.Origin) ?? arrived.Sequence;
+        if (arrived.Sequence <= highest || arrived.Sequence - highest - 1 > SkippedMax)
             return;
 
         for (var sequence = highest + 1; sequence < arrived.Sequence; sequence++)
         {
-            effects.Add(new BroadcastEffect.SendMessage(peer.Id, new BroadcastMessage.Graft(new BroadcastId(arrived.Origin, sequence))));
+            step.Send(peer.Id, new BroadcastMessage.Graft(new BroadcastId(arrived.Origin, sequence)));
         }
     }
 
-    private void OnIHave(BroadcastPeer peer, BroadcastMessage.IHave have, MonotonicTime now, List<BroadcastEffect> effects)
+    private void OnIHave(BroadcastPeer peer, BroadcastMessage.IHave have, BroadcastStep step)
     {
         foreach (var (id, _) in have.Announcements)
         {
             if (!_known.Contains(id))
-                _missing.OnAnnounced(id, peer.Id, now, effects);
+                _missing.OnAnnounced(id, peer.Id, step);
         }
 
-        Optimize(peer, have, effects);
+        Optimize(peer, have, step);
     }
 
     /// <summary>Plumtree, tree repair: makes the link eager at this end too, and sends the missing payload over it.</summary>
-    private void OnGraft(BroadcastPeer peer, BroadcastMessage.Graft graft, List<BroadcastEffect> effects)
+    private void OnGraft(BroadcastPeer peer, BroadcastMessage.Graft graft, BroadcastStep step)
     {
         peer.IsEager = true;
         if (graft.Missing is { } id && _store.TryGet(id, out var stored))
-            Send(peer, stored, effects);
+            Send(peer, stored, step);
     }
 
     /// <summary>
@@ -242,46 +221,43 @@ public sealed class BroadcastCore
     /// broadcasts of the <see cref="TreeRoot"/> count. Otherwise nodes swap links for different origins at the same time, which keeps
     /// breaking the tree.
     /// </summary>
-    private void Optimize(BroadcastPeer peer, BroadcastMessage.IHave have, List<BroadcastEffect> effects)
+    private void Optimize(BroadcastPeer peer, BroadcastMessage.IHave have, BroadcastStep step)
     {
         if (peer.IsEager)
             return;
 
         foreach (var (id, hops) in have.Announcements)
         {
-            if (
-                _root.Is(id.Origin)
-                && _store.TryGet(id, out var stored)
-                && stored.Hops - hops >= _options.OptimizationThreshold
-                && stored.From is { } from
-                && _peers.GetValueOrDefault(from) is { IsEager: true } parent
-            )
+            if (!_root.Is(id.Origin) || !_store.TryGet(id, out var stored) || stored.Hops - hops < _options.OptimizationThreshold)
+                continue;
+
+            if (stored.From is { } from && _peers.GetValueOrDefault(from) is { IsEager: true } parent)
             {
                 peer.IsEager = true;
-                effects.Add(new BroadcastEffect.SendMessage(peer.Id, new BroadcastMessage.Graft(Missing: null)));
-                MakeLazy(parent, effects);
+                step.Send(peer.Id, new BroadcastMessage.Graft(Missing: null));
+                MakeLazy(parent, step);
                 return;
             }
         }
     }
 
-    private static void MakeLazy(BroadcastPeer peer, List<BroadcastEffect> effects)
+    private static void MakeLazy(BroadcastPeer peer, BroadcastStep step)
     {
         peer.IsEager = false;
-        effects.Add(new BroadcastEffect.SendMessage(peer.Id, Prune));
+        step.Send(peer.Id, Prune);
     }
 
     /// <remarks>
     /// Deviation from Plumtree: a suspect gets only announcements, even over an eager link. Payloads that a stopped or slow node does not
     /// read would fill this node's memory. A wrongly suspected node requests the payloads that it lacks.
     /// </remarks>
-    private void Spread(StoredBroadcast broadcast, List<BroadcastEffect> effects)
+    private void Spread(StoredBroadcast broadcast, BroadcastStep step)
     {
         _root.OnBroadcast(broadcast.Id.Origin, broadcast.StoredAt);
         _known.Add(broadcast.Id);
         _store.Add(broadcast);
         if (_expiryTimer is null)
-            ScheduleExpiry(effects);
+            ScheduleExpiry(step);
 
         foreach (var peer in _peers.Values)
         {
@@ -290,25 +266,20 @@ public sealed class BroadcastCore
 
             if (peer is { IsEager: true, IsSuspect: false })
             {
-                Send(peer, broadcast, effects);
+                Send(peer, broadcast, step);
             }
             else
             {
-                _announcer.Announce(peer, new Announcement(broadcast.Id, broadcast.Hops + 1), effects);
+                _announcer.Announce(peer, new Announcement(broadcast.Id, broadcast.Hops + 1), step);
             }
         }
     }
 
-    private static void Send(BroadcastPeer peer, StoredBroadcast broadcast, List<BroadcastEffect> effects) =>
-        effects.Add(
-            new BroadcastEffect.SendMessage(peer.Id, new BroadcastMessage.Gossip(broadcast.Id, broadcast.Hops + 1, broadcast.Payload))
-        );
+    private static void Send(BroadcastPeer peer, StoredBroadcast broadcast, BroadcastStep step) =>
+        step.Send(peer.Id, new BroadcastMessage.Gossip(broadcast.Id, broadcast.Hops + 1, broadcast.Payload));
 
-    private void ScheduleExpiry(List<BroadcastEffect> effects)
-    {
-        _expiryTimer = _tokens.Next();
-        effects.Add(new BroadcastEffect.ScheduleTimer(new BroadcastTimer.ExpiryDue(_expiryTimer.Value), _options.StoredFor));
-    }
+    private void ScheduleExpiry(BroadcastStep step) =>
+        _expiryTimer = step.Schedule(new BroadcastTimer.ExpiryDue(_tokens.Next()), _options.StoredFor);
 
     private BroadcastViolation? ViolationOf(BroadcastMessage message) =>
         message switch
@@ -322,8 +293,27 @@ public sealed class BroadcastCore
             _ => null,
         };
 
-    private BroadcastViolation? ViolationOf(BroadcastId id, int hops) =>
-        id.Sequence == 0 || hops is < 1 or > HopsMax ? BroadcastViolation.Malformed
-        : id.Origin == _self && id.Sequence > _published ? BroadcastViolation.OwnBroadcast
-        : null;
+    private BroadcastViolation? ViolationOf(BroadcastId id, int hops)
+    {
+        if (id.Sequence == 0 || hops is < 1 or > HopsMax)
+            return BroadcastViolation.Malformed;
+        return id.Origin == _self && id.Sequence > _published ? BroadcastViolation.OwnBroadcast : null;
+    }
+}
+
+/// <summary>The time of one input, and the list that collects its effects.</summary>
+internal readonly record struct BroadcastStep(MonotonicTime Now, List<BroadcastEffect> Effects)
+{
+    public void Emit(BroadcastEffect effect) => Effects.Add(effect);
+
+    public void Send(NodeId to, BroadcastMessage message) => Emit(new BroadcastEffect.SendMessage(to, message));
+
+    public void Report(BroadcastViolation violation, NodeId from) => Emit(new BroadcastEffect.ReportViolation(violation, from));
+
+    /// <returns>The token of the timer.</returns>
+    public ulong Schedule(BroadcastTimer timer, TimeSpan after)
+    {
+        Emit(new BroadcastEffect.ScheduleTimer(timer, after));
+        return timer.Token;
+    }
 }

@@ -10,14 +10,14 @@ internal sealed class MissingBroadcasts(BroadcastOptions options, SortedList<Nod
     private readonly SortedDictionary<BroadcastId, MissingBroadcast> _byId = [];
     private readonly TreeDelay _delay = new(options);
 
-    public void OnAnnounced(BroadcastId id, NodeId announcer, MonotonicTime now, List<BroadcastEffect> effects)
+    public void OnAnnounced(BroadcastId id, NodeId announcer, BroadcastStep step)
     {
         if (!_byId.TryGetValue(id, out var missing))
         {
             if (_byId.Count >= options.MissingMax)
                 return;
 
-            missing = new MissingBroadcast { AnnouncedAt = now };
+            missing = new MissingBroadcast { FirstAnnouncedAt = step.Now };
             _byId.Add(id, missing);
         }
 
@@ -28,7 +28,7 @@ internal sealed class MissingBroadcasts(BroadcastOptions options, SortedList<Nod
 
         // If there are earlier announcers, a timer is already running for them.
         if (missing.Announcers.Count == 1)
-            ScheduleGraft(id, missing, _delay.Timeout(now), effects);
+            ScheduleGraft(id, missing, _delay.Timeout(step.Now), step);
     }
 
     /// <param name="isOvertaken">
@@ -38,10 +38,10 @@ internal sealed class MissingBroadcasts(BroadcastOptions options, SortedList<Nod
     public void OnReceived(BroadcastId id, NodeId from, MonotonicTime now, bool isOvertaken)
     {
         if (_byId.Remove(id, out var missing) && !isOvertaken)
-            _delay.Record(now - (missing.RequestedFrom == from ? missing.RequestedAt : missing.AnnouncedAt), now);
+            _delay.Record(now - (missing.RequestedFrom == from ? missing.RequestedAt : missing.FirstAnnouncedAt), now);
     }
 
-    public void OnGraftDue(BroadcastId id, ulong token, MonotonicTime now, List<BroadcastEffect> effects)
+    public void OnGraftDue(BroadcastId id, ulong token, BroadcastStep step)
     {
         if (!_byId.TryGetValue(id, out var missing) || missing.Token != token)
             return;
@@ -52,11 +52,12 @@ internal sealed class MissingBroadcasts(BroadcastOptions options, SortedList<Nod
             if (peers.GetValueOrDefault(announcer) is { } peer)
             {
                 peer.IsEager = true;
-                (missing.RequestedFrom, missing.RequestedAt) = (announcer, now);
-                effects.Add(new BroadcastEffect.SendMessage(announcer, new BroadcastMessage.Graft(id)));
+                (missing.RequestedFrom, missing.RequestedAt) = (announcer, step.Now);
+                step.Send(announcer, new BroadcastMessage.Graft(id));
 
                 // The last announcer gets the maximum timeout, so that a node with a single distant announcer learns how long answers take.
-                ScheduleGraft(id, missing, missing.Announcers.Count > 0 ? _delay.Timeout(now) : BroadcastOptions.GraftTimeoutMax, effects);
+                var timeout = missing.Announcers.Count > 0 ? _delay.Timeout(step.Now) : BroadcastOptions.GraftTimeoutMax;
+                ScheduleGraft(id, missing, timeout, step);
                 return;
             }
         }
@@ -65,11 +66,8 @@ internal sealed class MissingBroadcasts(BroadcastOptions options, SortedList<Nod
         _byId.Remove(id);
     }
 
-    private void ScheduleGraft(BroadcastId id, MissingBroadcast missing, TimeSpan after, List<BroadcastEffect> effects)
-    {
-        missing.Token = tokens.Next();
-        effects.Add(new BroadcastEffect.ScheduleTimer(new BroadcastTimer.GraftDue(id, missing.Token), after));
-    }
+    private void ScheduleGraft(BroadcastId id, MissingBroadcast missing, TimeSpan after, BroadcastStep step) =>
+        missing.Token = step.Schedule(new BroadcastTimer.GraftDue(id, tokens.Next()), after);
 }
 
 /// <summary>A broadcast that was announced and has not come.</summary>
@@ -80,13 +78,11 @@ internal sealed class MissingBroadcast
     /// </summary>
     public List<NodeId> Announcers { get; } = [];
 
-    /// <summary>When it was announced first.</summary>
-    public required MonotonicTime AnnouncedAt { get; init; }
+    public required MonotonicTime FirstAnnouncedAt { get; init; }
 
     /// <summary>The neighbor that was asked for it last; null if none was.</summary>
     public NodeId? RequestedFrom { get; set; }
 
-    /// <summary>When the last request was sent.</summary>
     public MonotonicTime RequestedAt { get; set; }
 
     /// <summary>The token of the timer at which the next announcer is asked.</summary>

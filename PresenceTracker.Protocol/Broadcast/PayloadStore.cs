@@ -32,7 +32,6 @@ internal sealed class PayloadStore(BroadcastOptions options)
         _bytes += BytesOf(broadcast);
     }
 
-    /// <summary>Forgets the broadcasts that have been kept for long enough.</summary>
     public void RemoveExpired(MonotonicTime now)
     {
         while (_byAge.TryPeek(out var oldest) && now - oldest.StoredAt >= options.StoredFor)

@@ -47,8 +47,6 @@ internal sealed class SequenceWindow
             {
                 Word(skipped) &= ~Bit(skipped);
             }
-
-            Word(highest) &= ~Bit(highest);
         }
 
         Highest = highest;

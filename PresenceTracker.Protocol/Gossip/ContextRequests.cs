@@ -10,43 +10,43 @@ namespace PresenceTracker.Protocol.Gossip;
 /// </remarks>
 internal sealed class ContextRequests(GossipState state, SyncRule sync)
 {
-    public void Request(GossipInput.ContextRequested wanted, List<GossipEffect> effects)
+    public void Request(GossipInput.ContextRequested wanted, GossipStep step)
     {
         if (state.Peers.Get(wanted.Replica.Node) is not { } owner)
             return;
 
         var request = Open(owner, wanted.Replica, requester: null, wanted.Token);
-        Send(request, effects);
+        Send(request, step);
         if (!wanted.IsRetry)
             return;
 
         foreach (var relay in state.Peers.Choose(state.Options.FanOut, peer => peer != owner && !peer.IsSuspect))
-            effects.Add(new GossipEffect.SendMessage(relay.Id, RelayMessage(request, []) with { Question = request.Question }));
+            step.Send(relay.Id, RelayMessage(request, []) with { Question = request.Question });
     }
 
     /// <summary>
     /// Call this for a peer's first root hash. It sends one when it marks this node up, and has dropped the requests that came before.
     /// </summary>
-    public void Resend(Peer peer, List<GossipEffect> effects)
+    public void Resend(Peer peer, GossipStep step)
     {
         foreach (var request in peer.ContextRequests)
-            Send(request, effects);
+            Send(request, step);
     }
 
     /// <summary>Handles a request to relay, or a relayed answer.</summary>
-    public void OnRelayMessage(Peer from, ReplicaId subject, GossipMessage.DigestContexts message, List<GossipEffect> effects)
+    public void OnRelayMessage(Peer from, ReplicaId subject, GossipMessage.DigestContexts message, GossipStep step)
     {
         if (state.Peers.Get(subject.Node) is not { } owner)
             return;
 
         if (message.AnswerTo == 0)
-            Send(Open(owner, subject, from.Id, message.Question), effects);
+            Send(Open(owner, subject, from.Id, message.Question), step);
         else
-            OnContexts(owner, message, effects);
+            OnContexts(owner, message, step);
     }
 
     /// <summary>Completes the request that the message answers, if there is one.</summary>
-    public void OnContexts(Peer owner, GossipMessage.DigestContexts message, List<GossipEffect> effects)
+    public void OnContexts(Peer owner, GossipMessage.DigestContexts message, GossipStep step)
     {
         if (owner.ContextRequests.Find(open => open.Question == message.AnswerTo) is not { } request)
             return;
@@ -55,9 +55,9 @@ internal sealed class ContextRequests(GossipState state, SyncRule sync)
         var shard = request.Replica.Shard;
         var own = message.Contexts.RemoveAll(entry => entry.Replica.Shard != shard || entry.Replica.Node.Address != owner.Id.Address);
         if (request.Requester is null)
-            effects.Add(new GossipEffect.ShowWhenCaughtUp(owner.Id, own) { Shard = shard, Token = request.Token });
+            step.Emit(new GossipEffect.ShowWhenCaughtUp(owner.Id, own) { Shard = shard, Token = request.Token });
         else if (state.Peers.Get(request.Requester) is not null)
-            effects.Add(new GossipEffect.SendMessage(request.Requester, RelayMessage(request, own) with { AnswerTo = request.Token }));
+            step.Send(request.Requester, RelayMessage(request, own) with { AnswerTo = request.Token });
     }
 
     private ContextRequest Open(Peer owner, ReplicaId replica, NodeId? requester, ulong token)
@@ -72,14 +72,13 @@ internal sealed class ContextRequests(GossipState state, SyncRule sync)
         return requests[^1];
     }
 
-    private void Send(ContextRequest request, List<GossipEffect> effects)
+    private void Send(ContextRequest request, GossipStep step)
     {
         var replica = request.Replica;
         var grid = BucketGrid.PerNode(state.Options.ShardCount, state.Peers.Count + 1);
         var bucket = grid.IndexOf(replica.Shard, StableHash.Of(replica.Node.Address));
-        var (buckets, contexts) = DigestPage.Take(state.Contexts, grid, [bucket], first: 0, state.Options.DigestBytesMax);
-        var digest = new GossipMessage.DigestContexts(grid.BucketsPerShard, buckets, contexts, Reply: true, sync.IsSynced);
-        effects.Add(new GossipEffect.SendMessage(replica.Node, digest with { Question = request.Question, Subject = replica }));
+        var page = DigestPage.Of(state, grid, [bucket], first: 0, sync.IsSynced);
+        step.Send(replica.Node, page with { Reply = true, Question = request.Question, Subject = replica });
     }
 
     private GossipMessage.DigestContexts RelayMessage(ContextRequest request, ImmutableArray<ReplicaContext> contexts) =>

@@ -82,12 +82,11 @@ internal sealed class ContextTable(int shardCount)
 
     public bool Remove(ReplicaId replica)
     {
-        if (!_entries.TryGetValue(replica, out var entry))
+        if (!_entries.Remove(replica, out var entry))
         {
             return false;
         }
 
-        _entries.Remove(replica);
         Root ^= entry.Hash;
         return true;
     }

@@ -19,23 +19,23 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
     // many. Larger requests wait for the next round.
     private const int RetryableSizeMax = 256;
 
-    public void OnRoot(Peer peer, GossipMessage.DigestRoot message, MonotonicTime now, List<GossipEffect> effects)
+    public void OnRoot(Peer peer, GossipMessage.DigestRoot message, GossipStep step)
     {
         peer.IsSynced = message.Synced;
-        peer.RootReceivedAt = now;
-        peer.Receipts.OnAckRequested(message.LastPush, effects);
+        peer.RootReceivedAt = step.Now;
+        peer.Receipts.OnAckRequested(message.LastPush, step);
         if (message.Root == state.Contexts.Root)
         {
             peer.PendingRequest = null;
-            SendEqual(peer, toSynced: message.Synced, effects);
-            Compare(peer, OwnGrid(), [], now);
+            SendEqual(peer, toSynced: message.Synced, step);
+            Compare(peer, OwnGrid(), [], step.Now);
             return;
         }
 
         // An unequal root hash does not indicate a loss yet. When presences change all the time, a root hash often crosses a push (a
         // message with new changes) in flight.
-        rounds.OnActivity(now, effects);
-        AwaitContexts(peer, message, SendBucketHashes(peer, now, effects), now, effects);
+        rounds.OnActivity(step);
+        AwaitContexts(peer, message, SendBucketHashes(peer, step), step);
     }
 
     public void OnEqual(Peer peer, GossipMessage.DigestEqual message, MonotonicTime now)
@@ -50,12 +50,9 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
     }
 
     /// <returns>False if the message is invalid. Nothing changes in that case.</returns>
-    public bool OnBuckets(Peer peer, GossipMessage.DigestBuckets message, MonotonicTime now, List<GossipEffect> effects)
+    public bool OnBuckets(Peer peer, GossipMessage.DigestBuckets message, GossipStep step)
     {
-        if (
-            BucketGrid.FromPeer(state.Options.ShardCount, message.BucketsPerShard) is not { } theirs
-            || message.Hashes.Length != theirs.Count
-        )
+        if (PeerGrid(message.BucketsPerShard) is not { } theirs || message.Hashes.Length != theirs.Count)
         {
             return false;
         }
@@ -67,49 +64,46 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         {
             // The states have become equal since the peer sent its hashes. Notify it, so that it stops retrying.
             peer.PendingRequest = null;
-            SendEqual(peer, toSynced: message.Synced, effects);
+            SendEqual(peer, toSynced: message.Synced, step);
         }
         else
         {
-            rounds.OnPossibleLoss(now, effects);
-            AwaitContexts(peer, message, RequestContexts(peer, message, grid, unequal, now, effects), now, effects);
+            rounds.OnPossibleLoss(step);
+            AwaitContexts(peer, message, RequestContexts(peer, grid, unequal, message.Question, step), step);
         }
 
-        Compare(peer, grid, unequal, now);
+        Compare(peer, grid, unequal, step.Now);
         return true;
     }
 
     /// <returns>False if the message is invalid. Nothing changes in that case.</returns>
-    public bool OnContexts(Peer peer, GossipMessage.DigestContexts message, MonotonicTime now, List<GossipEffect> effects)
+    public bool OnContexts(Peer peer, GossipMessage.DigestContexts message, GossipStep step)
     {
-        if (
-            BucketGrid.FromPeer(state.Options.ShardCount, message.BucketsPerShard) is not { } grid
-            || !AreAscending(message.Buckets, grid.Count)
-        )
+        if (PeerGrid(message.BucketsPerShard) is not { } grid || !AreAscending(message.Buckets, grid.Count))
         {
             return false;
         }
 
         peer.IsSynced = message.Synced;
-        peer.DigestTimeout.OnResponse(message.AnswerTo, now);
+        peer.DigestTimeout.OnResponse(message.AnswerTo, step.Now);
         peer.PendingRequest = null;
         foreach (var (replica, context) in message.Contexts)
         {
-            OnPeerContext(peer, replica, context, now, effects);
+            OnPeerContext(peer, replica, context, step);
         }
 
         if (message.Reply)
         {
-            rounds.OnPossibleLoss(now, effects);
-            SendContexts(peer, grid, message.Buckets, first: 0, request: null, message.Question, effects);
+            rounds.OnPossibleLoss(step);
+            step.Send(peer.Id, DigestPage.Of(state, grid, message.Buckets, first: 0, sync.IsSynced) with { AnswerTo = message.Question });
         }
 
-        Read(peer, grid, message, now, effects);
+        Read(peer, grid, message, step);
         return true;
     }
 
     /// <summary>The peer's contexts have not arrived in time. Retries the request if the difference still exists.</summary>
-    public void OnTimeout(Peer peer, GossipTimer.DigestOverdue timer, MonotonicTime now, List<GossipEffect> effects)
+    public void OnTimeout(Peer peer, GossipTimer.DigestOverdue timer, GossipStep step)
     {
         if (peer.PendingRequest is not { } request || request.Token != timer.Token)
         {
@@ -118,36 +112,33 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
 
         if (request.Retries == RetriesMax)
         {
-            rounds.OnPossibleLoss(now, effects);
-            peer.PendingRequest = null;
-            return;
+            rounds.OnPossibleLoss(step);
         }
-
-        if (!KeepsUp(peer, now) || !TryResend(peer, request.Difference, now, effects))
+        else if (KeepsUp(peer, step.Now) && TryResend(peer, request.Difference, step))
         {
-            peer.PendingRequest = null;
+            request.Retries++;
+            ScheduleTimeout(peer, request, step);
             return;
         }
 
-        request.Retries++;
-        ScheduleTimeout(peer, request, effects);
+        peer.PendingRequest = null;
     }
 
-    private bool TryResend(Peer peer, GossipMessage difference, MonotonicTime now, List<GossipEffect> effects)
+    private bool TryResend(Peer peer, GossipMessage difference, GossipStep step)
     {
         if (difference is not GossipMessage.DigestBuckets buckets)
         {
-            return ((GossipMessage.DigestRoot)difference).Root != state.Contexts.Root && SendBucketHashes(peer, now, effects) > 0;
+            return ((GossipMessage.DigestRoot)difference).Root != state.Contexts.Root && SendBucketHashes(peer, step) > 0;
         }
 
         var (grid, unequal) = CompareHashes(buckets, new BucketGrid(state.Options.ShardCount, buckets.BucketsPerShard));
-        return unequal.Count > 0 && RequestContexts(peer, buckets, grid, unequal, now, effects) > 0;
+        return unequal.Count > 0 && RequestContexts(peer, grid, unequal, buckets.Question, step) > 0;
     }
 
     /// <summary>Schedules retries for a request with a small response, so that a lost message does not hide a known difference.</summary>
-    private void AwaitContexts(Peer peer, GossipMessage difference, int size, MonotonicTime now, List<GossipEffect> effects)
+    private void AwaitContexts(Peer peer, GossipMessage difference, int size, GossipStep step)
     {
-        if (size > RetryableSizeMax || !KeepsUp(peer, now))
+        if (size > RetryableSizeMax || !KeepsUp(peer, step.Now))
         {
             return;
         }
@@ -159,44 +150,33 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         }
 
         peer.PendingRequest = new DigestRequest(state.Tokens.Next(), difference);
-        ScheduleTimeout(peer, peer.PendingRequest, effects);
+        ScheduleTimeout(peer, peer.PendingRequest, step);
     }
 
     // A blocked peer is behind with acknowledging pushes. Retrying a request to it would only fill the send buffers.
     private static bool KeepsUp(Peer peer, MonotonicTime now) => !peer.IsSuspect && !peer.Window.IsBlocked(now);
 
-    private static void ScheduleTimeout(Peer peer, DigestRequest request, List<GossipEffect> effects) =>
-        effects.Add(
-            new GossipEffect.ScheduleTimer(new GossipTimer.DigestOverdue(peer.Id, request.Token), peer.DigestTimeout.After(request.Retries))
-        );
+    private static void ScheduleTimeout(Peer peer, DigestRequest request, GossipStep step) =>
+        step.Schedule(new GossipTimer.DigestOverdue(peer.Id, request.Token), peer.DigestTimeout.After(request.Retries));
 
     /// <returns>The number of hashes sent.</returns>
-    private int SendBucketHashes(Peer peer, MonotonicTime now, List<GossipEffect> effects)
+    private int SendBucketHashes(Peer peer, GossipStep step)
     {
         var grid = OwnGrid();
         sync.RecordSentRoot(state.Contexts.Root);
-        Send(
-            peer,
-            new GossipMessage.DigestBuckets(
-                grid.BucketsPerShard,
-                [.. state.Contexts.BucketHashes(grid)],
-                sync.IsSynced,
-                StartRequest(peer, now)
-            ),
-            effects
-        );
+        ImmutableArray<ulong> hashes = [.. state.Contexts.BucketHashes(grid)];
+        step.Send(peer.Id, new GossipMessage.DigestBuckets(grid.BucketsPerShard, hashes, sync.IsSynced, StartRequest(peer, step.Now)));
         return grid.Count;
     }
 
+    /// <param name="first">The index of the wanted bucket to begin with; null for a random one.</param>
     /// <returns>The number of contexts sent.</returns>
-    private int RequestContexts(
-        Peer peer,
-        GossipMessage.DigestBuckets message,
-        BucketGrid grid,
-        List<int> unequal,
-        MonotonicTime now,
-        List<GossipEffect> effects
-    ) => SendContexts(peer, grid, unequal, state.Prng.Next(unequal.Count), StartRequest(peer, now), message.Question, effects);
+    private int RequestContexts(Peer peer, BucketGrid grid, List<int> wanted, ulong answerTo, GossipStep step, int? first = null)
+    {
+        var page = DigestPage.Of(state, grid, wanted, first ?? state.Prng.Next(wanted.Count), sync.IsSynced);
+        step.Send(peer.Id, page with { Reply = true, Question = StartRequest(peer, step.Now), AnswerTo = answerTo });
+        return page.Contexts.Length;
+    }
 
     private ulong StartRequest(Peer peer, MonotonicTime now)
     {
@@ -220,21 +200,23 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         }
     }
 
-    private void OnPeerContext(Peer peer, ReplicaId replica, ulong context, MonotonicTime now, List<GossipEffect> effects)
+    private void OnPeerContext(Peer peer, ReplicaId replica, ulong context, GossipStep step)
     {
-        if (!state.Self.Owns(replica))
+        if (!state.Owns(replica))
         {
-            pulls.Offer(replica, peer.Id, context, now, effects);
+            pulls.Offer(replica, peer.Id, context, step);
             if (state.Contexts.PositionOf(replica) is null && state.Peers.Get(replica.Node) is not null)
             {
-                effects.Add(new GossipEffect.UnknownReplicaSeen(replica));
+                step.Emit(new GossipEffect.UnknownReplicaSeen(replica));
             }
         }
         else if (!state.Contexts.IsPlausible(replica, context))
         {
-            effects.Add(new GossipEffect.ReportViolation(GossipViolation.OwnReplica, peer.Id));
+            step.Report(GossipViolation.OwnReplica, peer.Id);
         }
     }
+
+    private BucketGrid? PeerGrid(int bucketsPerShard) => BucketGrid.FromPeer(state.Options.ShardCount, bucketsPerShard);
 
     private BucketGrid OwnGrid() => BucketGrid.For(state.Options.ShardCount, state.Peers.Count + 1);
 
@@ -247,19 +229,19 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         }
     }
 
-    private void Read(Peer peer, BucketGrid grid, GossipMessage.DigestContexts message, MonotonicTime now, List<GossipEffect> effects)
+    private void Read(Peer peer, BucketGrid grid, GossipMessage.DigestContexts message, GossipStep step)
     {
         if (peer.Reading is not { } reading || !reading.Read(grid, message.Buckets, message.Contexts, message.Synced))
         {
             return;
         }
 
-        Finish(peer, reading, now);
+        Finish(peer, reading, step.Now);
         if (!message.Reply && reading.Unread.Count > 0)
         {
             // One message did not hold all contexts of the peer. This node asks for the rest immediately, and does not wait for the next
             // round.
-            SendContexts(peer, grid, [.. reading.Unread], first: 0, StartRequest(peer, now), answerTo: 0, effects);
+            RequestContexts(peer, grid, [.. reading.Unread], answerTo: 0, step, first: 0);
         }
     }
 
@@ -280,52 +262,9 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         }
     }
 
-    private int SendContexts(
-        Peer peer,
-        BucketGrid grid,
-        IReadOnlyList<int> wanted,
-        int first,
-        ulong? request,
-        ulong answerTo,
-        List<GossipEffect> effects
-    )
-    {
-        var page = DigestPage.Take(state.Contexts, grid, wanted, first, state.Options.DigestBytesMax);
-        Send(
-            peer,
-            new GossipMessage.DigestContexts(
-                grid.BucketsPerShard,
-                page.Buckets,
-                page.Contexts,
-                request is not null,
-                sync.IsSynced,
-                request ?? 0,
-                answerTo
-            ),
-            effects
-        );
-        return page.Contexts.Length;
-    }
+    private void SendEqual(Peer peer, bool toSynced, GossipStep step) =>
+        step.Send(peer.Id, new GossipMessage.DigestEqual(sync.IsSynced, toSynced, toSynced ? 0 : state.Contexts.Root));
 
-    private void SendEqual(Peer peer, bool toSynced, List<GossipEffect> effects) =>
-        Send(peer, new GossipMessage.DigestEqual(sync.IsSynced, toSynced, toSynced ? 0 : state.Contexts.Root), effects);
-
-    private static void Send(Peer peer, GossipMessage message, List<GossipEffect> effects) =>
-        effects.Add(new GossipEffect.SendMessage(peer.Id, message));
-
-    private static bool AreAscending(ImmutableArray<int> buckets, int count)
-    {
-        var previous = -1;
-        foreach (var bucket in buckets)
-        {
-            if (bucket <= previous || bucket >= count)
-            {
-                return false;
-            }
-
-            previous = bucket;
-        }
-
-        return true;
-    }
+    private static bool AreAscending(ImmutableArray<int> buckets, int count) =>
+        buckets.All(bucket => bucket >= 0 && bucket < count) && buckets.Zip(buckets.Skip(1)).All(pair => pair.First < pair.Second);
 }

@@ -3,14 +3,14 @@ using System.Text;
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// As many of the wanted buckets, with their contexts, as fit into one message. The rest can follow later, because the receiver concludes
-/// nothing from the absence of a replica.
+/// Builds a message with as many of the wanted buckets, and their contexts, as fit. The rest can follow later, because the receiver
+/// concludes nothing from the absence of a replica.
 /// </summary>
 /// <remarks>
 /// A context is the sequence number up to which a node has applied all of a replica's operations. A bucket is a group of contexts that
 /// nodes compare with one hash.
 /// </remarks>
-internal sealed record DigestPage(ImmutableArray<int> Buckets, ImmutableArray<ReplicaContext> Contexts)
+internal static class DigestPage
 {
     // The incarnation, shard, epoch and context as varints, with their tags and lengths.
     private const int ContextBytes = 48;
@@ -19,15 +19,16 @@ internal sealed record DigestPage(ImmutableArray<int> Buckets, ImmutableArray<Re
 
     /// <param name="wanted">Buckets of the grid, in ascending order.</param>
     /// <param name="first">The index of the wanted bucket to begin with. The page wraps around after the last bucket.</param>
-    public static DigestPage Take(ContextTable contexts, BucketGrid grid, IReadOnlyList<int> wanted, int first, int bytesMax)
+    public static GossipMessage.DigestContexts Of(GossipState state, BucketGrid grid, IReadOnlyList<int> wanted, int first, bool isSynced)
     {
+        var bytesMax = state.Options.DigestBytesMax;
         var members = new List<ReplicaContext>?[grid.Count];
         foreach (var bucket in wanted)
         {
             members[bucket] = [];
         }
 
-        foreach (var (member, addressHash) in contexts.Members)
+        foreach (var (member, addressHash) in state.Contexts.Members)
         {
             members[grid.IndexOf(member.Replica.Shard, addressHash)]?.Add(member);
         }
@@ -47,7 +48,8 @@ internal sealed record DigestPage(ImmutableArray<int> Buckets, ImmutableArray<Re
         }
 
         taken.Sort();
-        return new DigestPage([.. taken], [.. TakeWithinLimit(taken.SelectMany(bucket => members[bucket]!), bytesMax)]);
+        var contexts = TakeWithinLimit(taken.SelectMany(bucket => members[bucket]!), bytesMax);
+        return new(grid.BucketsPerShard, [.. taken], [.. contexts], Reply: false, isSynced);
     }
 
     // In a correct cluster a bucket always fits. This limit keeps the message small if addresses are crafted to fall into one bucket.

@@ -9,8 +9,7 @@ internal sealed class DigestReading
 {
     private readonly SortedDictionary<ReplicaId, ulong> _contexts = [];
     private SortedSet<int>? _unread;
-
-    public BucketGrid Grid { get; private set; }
+    private BucketGrid _grid;
 
     /// <summary>The buckets that differ and have not been read. Empty until the first hashes arrive.</summary>
     public IReadOnlyCollection<int> Unread => _unread ?? [];
@@ -27,10 +26,10 @@ internal sealed class DigestReading
     public void Compare(BucketGrid grid, IEnumerable<int> unequal, bool isSynced)
     {
         WasSynced &= isSynced;
-        if (_unread is null || grid != Grid)
+        if (_unread is null || grid != _grid)
         {
             _unread = [.. unequal];
-            Grid = grid;
+            _grid = grid;
             return;
         }
 
@@ -42,7 +41,7 @@ internal sealed class DigestReading
     /// <returns>Whether any of the buckets was still unread.</returns>
     public bool Read(BucketGrid grid, ImmutableArray<int> buckets, ImmutableArray<ReplicaContext> contexts, bool isSynced)
     {
-        if (_unread is null || grid != Grid || !_unread.Overlaps(buckets))
+        if (_unread is null || grid != _grid || !_unread.Overlaps(buckets))
         {
             return false;
         }

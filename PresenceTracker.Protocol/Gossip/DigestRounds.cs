@@ -35,7 +35,6 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
     private MonotonicTime _lastActivity;
     private MonotonicTime? _lastLossSignal;
 
-    /// <summary>The number of rounds so far.</summary>
     public long Count { get; private set; }
 
     // If rounds stopped before a change has crossed the overlay, only the root hashes on probes would carry the change the rest of the way.
@@ -43,39 +42,39 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
 
     private TimeSpan Interval => state.Options.RoundInterval * Slowdown;
 
-    public void Start(MonotonicTime now, List<GossipEffect> effects)
+    public void Start(GossipStep step)
     {
-        ScheduleStalledPeers(effects);
-        OnPossibleLoss(now, effects);
+        ScheduleStalledPeers(step);
+        OnPossibleLoss(step);
     }
 
     /// <summary>
     /// Records a sign that a change may have been lost. Keeps the rounds running, or restarts them, with a digest exchange in every
     /// round.
     /// </summary>
-    public void OnPossibleLoss(MonotonicTime now, List<GossipEffect> effects)
+    public void OnPossibleLoss(GossipStep step)
     {
-        _lastLossSignal = now;
-        OnActivity(now, effects);
+        _lastLossSignal = step.Now;
+        OnActivity(step);
     }
 
     /// <summary>
     /// Keeps the rounds running, or restarts them, after a change or an unequal root hash. Pushes spread the change and may explain the
     /// unequal root hash, so most of these rounds only check that pushes were acknowledged.
     /// </summary>
-    public void OnActivity(MonotonicTime now, List<GossipEffect> effects)
+    public void OnActivity(GossipStep step)
     {
-        _lastActivity = now;
+        _lastActivity = step.Now;
         if (_roundTimer is null && _stalledPeersTimer is not null)
         {
-            effects.Add(new GossipEffect.IdleStateHashChanged(null));
+            step.Emit(new GossipEffect.IdleStateHashChanged(null));
 
             // Delay the round, because the push of the change that restarted the rounds is still in flight.
-            ScheduleRound(Interval * state.Prng.NextDouble(), effects);
+            ScheduleRound(Interval * state.Prng.NextDouble(), step);
         }
     }
 
-    public void RoundDue(ulong token, MonotonicTime now, List<GossipEffect> effects)
+    public void RoundDue(ulong token, GossipStep step)
     {
         if (token != _roundTimer)
         {
@@ -83,55 +82,48 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
         }
 
         Count++;
-        foreach (var peer in ChoosePeers(now))
-        {
-            SendRoot(peer, now, effects);
-        }
+        SendRoots(ChoosePeers(step.Now), step);
 
         if (Count % RoundsPerNonNeighbor == 0)
         {
-            foreach (var peer in state.Peers.Choose(1, peer => peer.AcceptsPushes(now) && !state.Peers.IsNeighbor(peer)))
-            {
-                SendRoot(peer, now, effects);
-            }
+            SendRoots(state.Peers.Choose(1, peer => peer.AcceptsPushes(step.Now) && !state.Peers.IsNeighbor(peer)), step);
         }
 
         _roundTimer = null;
-        if (now - _lastActivity < state.Options.IdleAfter * Slowdown || !sync.IsSynced)
+        if (step.Now - _lastActivity < state.Options.IdleAfter * Slowdown || !sync.IsSynced)
         {
-            ScheduleRound(Interval * (1 - Jitter + (2 * Jitter * state.Prng.NextDouble())), effects);
+            ScheduleRound(Interval * (1 - Jitter + (2 * Jitter * state.Prng.NextDouble())), step);
         }
         else
         {
-            effects.Add(new GossipEffect.IdleStateHashChanged(state.Contexts.Root));
+            step.Emit(new GossipEffect.IdleStateHashChanged(state.Contexts.Root));
         }
     }
 
-    public void ContactStalledPeers(ulong token, MonotonicTime now, List<GossipEffect> effects)
+    public void ContactStalledPeers(ulong token, GossipStep step)
     {
         if (token != _stalledPeersTimer)
         {
             return;
         }
 
-        foreach (var peer in state.Peers.All.Where(peer => !peer.AcceptsPushes(now)))
-        {
-            SendRoot(peer, now, effects);
-        }
-
-        ScheduleStalledPeers(effects);
+        SendRoots(state.Peers.All.Where(peer => !peer.AcceptsPushes(step.Now)), step);
+        ScheduleStalledPeers(step);
     }
 
     /// <summary>Sends the root hash. The peer answers with its bucket hashes if its own root hash differs.</summary>
-    public void SendRoot(Peer peer, MonotonicTime now, List<GossipEffect> effects)
+    public void SendRoot(Peer peer, GossipStep step)
     {
         sync.RecordSentRoot(state.Contexts.Root);
-        effects.Add(
-            new GossipEffect.SendMessage(
-                peer.Id,
-                new GossipMessage.DigestRoot(state.Contexts.Root, peer.Window.AwaitedNumber(now), sync.IsSynced)
-            )
-        );
+        step.Send(peer.Id, new GossipMessage.DigestRoot(state.Contexts.Root, peer.Window.AwaitedNumber(step.Now), sync.IsSynced));
+    }
+
+    private void SendRoots(IEnumerable<Peer> peers, GossipStep step)
+    {
+        foreach (var peer in peers)
+        {
+            SendRoot(peer, step);
+        }
     }
 
     private IReadOnlyList<Peer> ChoosePeers(MonotonicTime now)
@@ -163,17 +155,9 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
         );
     }
 
-    private void ScheduleRound(TimeSpan after, List<GossipEffect> effects)
-    {
-        _roundTimer = state.Tokens.Next();
-        effects.Add(new GossipEffect.ScheduleTimer(new GossipTimer.Round(_roundTimer.Value), after));
-    }
+    private void ScheduleRound(TimeSpan after, GossipStep step) =>
+        _roundTimer = step.Schedule(new GossipTimer.Round(state.Tokens.Next()), after);
 
-    private void ScheduleStalledPeers(List<GossipEffect> effects)
-    {
-        _stalledPeersTimer = state.Tokens.Next();
-        effects.Add(
-            new GossipEffect.ScheduleTimer(new GossipTimer.StalledPeersDue(_stalledPeersTimer.Value), state.Options.StalledPeerInterval)
-        );
-    }
+    private void ScheduleStalledPeers(GossipStep step) =>
+        _stalledPeersTimer = step.Schedule(new GossipTimer.StalledPeersDue(state.Tokens.Next()), state.Options.StalledPeerInterval);
 }

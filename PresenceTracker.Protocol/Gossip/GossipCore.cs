@@ -28,16 +28,9 @@ public sealed class GossipCore
     public GossipCore(GossipOptions options, NodeId self, Prng prng)
     {
         options.Validate();
-        _state = new GossipState(
-            options,
-            new OwnNode(self),
-            new PeerTable(prng),
-            new ContextTable(options.ShardCount),
-            new TokenSource(),
-            prng
-        );
+        _state = new GossipState(options, self, prng);
         _pulls = new PullTable(_state);
-        _server = new PullServer(_state.Peers, _state.Contexts);
+        _server = new PullServer(_state);
         _sync = new SyncRule(_state);
         _rounds = new DigestRounds(_state, _sync);
         _digests = new DigestExchange(_state, _pulls, _sync, _rounds);
@@ -53,56 +46,57 @@ public sealed class GossipCore
     /// <param name="now">Must not be earlier than in a previous call.</param>
     public void Handle(GossipInput input, MonotonicTime now, List<GossipEffect> effects)
     {
-        _pause.OnInput(now, effects);
+        var step = new GossipStep(now, effects);
+        _pause.OnInput(step);
         switch (input)
         {
             case GossipInput.Started:
                 _sync.Start(now);
-                _rounds.Start(now, effects);
+                _rounds.Start(step);
                 break;
             case GossipInput.SeedsPending seeds:
                 _sync.SeedsPending(seeds.Unanswered);
                 break;
             case GossipInput.LocalChange change:
-                Push(change.Deltas, now, effects);
+                Push(change.Deltas, step);
                 break;
             case GossipInput.PushHandled handled:
-                _state.Peers.Get(handled.From)?.Receipts.Handle(handled.Number, effects);
+                _state.Peers.Get(handled.From)?.Receipts.Handle(handled.Number, step);
                 break;
             case GossipInput.PullServed served:
-                _server.OnServed(served, effects);
+                _server.OnServed(served, step);
                 break;
             case GossipInput.ContextRequested wanted:
-                _requests.Request(wanted, effects);
+                _requests.Request(wanted, step);
                 break;
             case GossipInput.LostConnectionFound:
-                _pause.OnLostConnectionFound(now, effects);
+                _pause.OnLostConnectionFound(step);
                 break;
             case GossipInput.GapFound gap when _state.Peers.Get(gap.Via) is not null:
-                _pulls.OfferGap(gap.Replica, gap.Via, _lag.HighestReported(gap.Replica), now, effects);
+                _pulls.OfferGap(gap.Replica, gap.Via, _lag.HighestReported(gap.Replica), step);
                 break;
             case GossipInput.StateHashDiffers(var differing) when _state.Peers.Get(differing) is { } other:
-                _rounds.OnPossibleLoss(now, effects);
-                _rounds.SendRoot(other, now, effects);
+                _rounds.OnPossibleLoss(step);
+                _rounds.SendRoot(other, step);
                 break;
             case GossipInput.NeighborsChanged(var neighbors):
                 _state.Peers.Neighbors = neighbors;
                 break;
             case GossipInput.BroadcastReceived(var via, var changes):
-                OnBroadcast(via, changes, now, effects);
+                OnBroadcast(via, changes, step);
                 break;
-            case GossipInput.MessageReceived received:
-                Receive(received, now, effects);
+            case GossipInput.MessageReceived(var from, var message):
+                Receive(from, message, step);
                 break;
             case GossipInput.TimerFired fired:
-                TimerFired(fired.Timer, now, effects);
+                TimerFired(fired.Timer, step);
                 break;
             default:
-                HandleMembership(input, now, effects);
+                HandleMembership(input, step);
                 break;
         }
 
-        _sync.Evaluate(_state.Self.Id, now, effects);
+        _sync.Evaluate(step);
     }
 
     /// <summary>
@@ -111,85 +105,77 @@ public sealed class GossipCore
     public IReadOnlyList<PeerProgress> Progress(MonotonicTime now)
     {
         var lags = _lag.ByNode(now);
-        return
-        [
-            .. _state.Peers.All.Select(peer =>
-            {
-                var (operations, behind) = lags.GetValueOrDefault(peer.Id);
-                var window = peer.Window;
-                return new PeerProgress(
-                    peer.Id,
-                    operations,
-                    behind,
-                    window.UnacknowledgedPushes,
-                    window.UnacknowledgedBytes,
-                    window.IsBlocked(now)
-                );
-            }),
-        ];
+        return [.. _state.Peers.All.Select(ProgressOf)];
+
+        PeerProgress ProgressOf(Peer peer)
+        {
+            var (lag, behind) = lags.GetValueOrDefault(peer.Id);
+            var window = peer.Window;
+            return new(peer.Id, lag, behind, window.UnacknowledgedPushes, window.UnacknowledgedBytes, window.IsBlocked(now));
+        }
     }
 
-    private void HandleMembership(GossipInput input, MonotonicTime now, List<GossipEffect> effects)
+    private void HandleMembership(GossipInput input, GossipStep step)
     {
         switch (input)
         {
             case GossipInput.PeerUp up when _state.Peers.Get(up.Peer) is null:
                 var peer = new Peer(up.Peer, _state.Options, _state.Tokens);
                 _state.Peers.Add(peer);
-                _sync.PeerAdded(now, effects);
-                _rounds.SendRoot(peer, now, effects);
-                _rounds.OnPossibleLoss(now, effects);
+                _sync.PeerAdded(step);
+                _rounds.SendRoot(peer, step);
+                _rounds.OnPossibleLoss(step);
                 break;
             case GossipInput.PeerSuspected suspected when _state.Peers.Get(suspected.Peer) is { } suspect:
                 suspect.IsSuspect = true;
                 break;
             case GossipInput.PeerTrusted trusted when _state.Peers.Get(trusted.Peer) is { } cleared:
                 cleared.IsSuspect = false;
-                _rounds.SendRoot(cleared, now, effects);
+                _rounds.SendRoot(cleared, step);
                 break;
             case GossipInput.PeerGone(var gone) when _state.Peers.Get(gone) is { } lost:
                 _state.Peers.Remove(gone);
-                _sync.PeerRemoved(lost, now);
-                _pulls.Forget(gone, now, effects);
+                _sync.PeerRemoved(lost, step.Now);
+                _pulls.Forget(gone, step);
                 break;
             case GossipInput.ReplicaAdded added:
-                _state.Self.UpdateIncarnation(added.Replica);
+                _state.UpdateIncarnation(added.Replica);
                 _lag.Remove(added.Replica);
                 _state.Contexts.Add(added.Replica, added.Position);
-                _rounds.OnPossibleLoss(now, effects);
+                _rounds.OnPossibleLoss(step);
                 break;
             case GossipInput.ReplicaRemoved removed when _state.Contexts.Remove(removed.Replica):
                 _lag.Remove(removed.Replica);
-                _pulls.Forget(removed.Replica, now, effects);
+                _pulls.Forget(removed.Replica, step);
                 _sync.ReplicaRemoved(removed.Replica);
-                _rounds.OnPossibleLoss(now, effects);
+                _rounds.OnPossibleLoss(step);
                 break;
             case GossipInput.ContextMoved moved when _state.Contexts.Move(moved.Replica, moved.Position):
-                _lag.OnApplied(moved.Replica, moved.Position.Context, now);
-                _pulls.OnPositionChanged(moved.Replica, now, effects);
-                _rounds.OnActivity(now, effects);
+                _lag.OnApplied(moved.Replica, moved.Position.Context, step.Now);
+                _pulls.OnPositionChanged(moved.Replica, step);
+                _rounds.OnActivity(step);
                 break;
         }
     }
 
-    private void TimerFired(GossipTimer timer, MonotonicTime now, List<GossipEffect> effects)
+    private void TimerFired(GossipTimer timer, GossipStep step)
     {
         switch (timer)
         {
             case GossipTimer.Round round:
-                _rounds.RoundDue(round.Token, now, effects);
+                _rounds.RoundDue(round.Token, step);
                 break;
             case GossipTimer.StalledPeersDue stalled:
-                _rounds.ContactStalledPeers(stalled.Token, now, effects);
+                _rounds.ContactStalledPeers(stalled.Token, step);
                 break;
             case GossipTimer.AckDue ack:
-                _state.Peers.Get(ack.Peer)?.Receipts.TimerFired(ack.Token, effects);
+                _state.Peers.Get(ack.Peer)?.Receipts.TimerFired(ack.Token, step);
                 break;
             case GossipTimer.DigestOverdue digest when _state.Peers.Get(digest.Peer) is { } asked:
-                _digests.OnTimeout(asked, digest, now, effects);
+                _digests.OnTimeout(asked, digest, step);
                 break;
             case GossipTimer.PullOverdue pull:
-                _pulls.TimerFired(pull, now, effects);
+                _pulls.TimerFired(pull, step);
                 break;
             case GossipTimer.SyncDue due:
                 _sync.TimerFired(due.Token);
@@ -197,18 +183,16 @@ public sealed class GossipCore
         }
     }
 
-    private void Receive(GossipInput.MessageReceived received, MonotonicTime now, List<GossipEffect> effects)
+    private void Receive(NodeId from, GossipMessage message, GossipStep step)
     {
-        var violation = _state.Peers.Get(received.From) is { } peer
-            ? Receive(peer, received.Message, now, effects)
-            : GossipViolation.NotAPeer;
+        var violation = _state.Peers.Get(from) is { } peer ? Dispatch(peer, message, step) : GossipViolation.NotAPeer;
         if (violation is { } found)
         {
-            effects.Add(new GossipEffect.ReportViolation(found, received.From));
+            step.Report(found, from);
             return;
         }
 
-        RecordLag(received.Message, now);
+        RecordLag(message, step.Now);
     }
 
     /// <summary>Records the contexts that the message mentions, to measure the replication lag.</summary>
@@ -223,57 +207,57 @@ public sealed class GossipCore
         };
         foreach (var (replica, context) in reported)
         {
-            if (!_state.Self.Owns(replica))
+            if (!_state.Owns(replica))
             {
                 _lag.OnReported(replica, context, now);
             }
         }
     }
 
-    private GossipViolation? Receive(Peer peer, GossipMessage message, MonotonicTime now, List<GossipEffect> effects)
+    private GossipViolation? Dispatch(Peer peer, GossipMessage message, GossipStep step)
     {
         switch (message)
         {
             case GossipMessage.Push push:
-                return OnPush(peer, push, now, effects);
+                return OnPush(peer, push, step);
             case GossipMessage.PushAck ack:
-                return OnAck(peer, ack, now, effects);
+                return OnAck(peer, ack, step);
             case GossipMessage.DigestRoot root:
                 if (peer.RootReceivedAt is null)
-                    _requests.Resend(peer, effects);
-                _digests.OnRoot(peer, root, now, effects);
+                    _requests.Resend(peer, step);
+                _digests.OnRoot(peer, root, step);
                 return null;
             case GossipMessage.DigestEqual equal:
-                _digests.OnEqual(peer, equal, now);
+                _digests.OnEqual(peer, equal, step.Now);
                 return null;
             case GossipMessage.DigestBuckets buckets:
-                return _digests.OnBuckets(peer, buckets, now, effects) ? null : GossipViolation.MalformedDigest;
+                return _digests.OnBuckets(peer, buckets, step) ? null : GossipViolation.MalformedDigest;
             case GossipMessage.DigestContexts contexts:
-                return OnContexts(peer, contexts, now, effects);
+                return OnContexts(peer, contexts, step);
             case GossipMessage.Pull pull:
-                _server.OnPull(peer, pull, effects);
+                _server.OnPull(peer, pull, step);
                 return null;
             case GossipMessage.PullReply reply:
-                return OnPullReply(peer, reply, now, effects);
+                return OnPullReply(peer, reply, step);
             default:
                 throw new InvariantViolationException($"Unknown gossip message type {message.GetType()}.");
         }
     }
 
-    private GossipViolation? OnContexts(Peer peer, GossipMessage.DigestContexts message, MonotonicTime now, List<GossipEffect> effects)
+    private GossipViolation? OnContexts(Peer peer, GossipMessage.DigestContexts message, GossipStep step)
     {
         if (message.Subject?.Shard >= _state.Options.ShardCount)
             return GossipViolation.MalformedDigest;
 
         if (message is { Subject: { } subject, Buckets.IsEmpty: true })
         {
-            _requests.OnRelayMessage(peer, subject, message, effects);
+            _requests.OnRelayMessage(peer, subject, message, step);
         }
-        else if (message.Subject is null || _pause.TryAdmitRequest(now, effects))
+        else if (message.Subject is null || _pause.TryAdmitRequest(step))
         {
-            if (!_digests.OnContexts(peer, message, now, effects))
+            if (!_digests.OnContexts(peer, message, step))
                 return GossipViolation.MalformedDigest;
-            _requests.OnContexts(peer, message, effects);
+            _requests.OnContexts(peer, message, step);
         }
 
         return null;
@@ -283,7 +267,7 @@ public sealed class GossipCore
     /// Sends a local change to every peer that keeps up. In a full mesh receivers do not forward it. In a large cluster, this node instead
     /// broadcasts the change through its overlay neighbors, which forward it.
     /// </summary>
-    private void Push(ImmutableArray<ReplicaChanges> deltas, MonotonicTime now, List<GossipEffect> effects)
+    private void Push(ImmutableArray<ReplicaChanges> deltas, GossipStep step)
     {
         if (!_state.Options.PushEnabled)
         {
@@ -292,7 +276,7 @@ public sealed class GossipCore
 
         if (_state.Peers.Neighbors is not null)
         {
-            effects.AddRange(deltas.Select(delta => new GossipEffect.Publish(delta)));
+            step.Effects.AddRange(deltas.Select(delta => new GossipEffect.Publish(delta)));
             return;
         }
 
@@ -304,15 +288,15 @@ public sealed class GossipCore
             var bytes = ChangesSize.Of(delta);
             foreach (var peer in _state.Peers.All.Where(peer => !peer.IsSuspect))
             {
-                if (peer.Window.Reserve(bytes, now) is var number and > 0)
+                if (peer.Window.Reserve(bytes, step.Now) is var number and > 0)
                 {
-                    effects.Add(new GossipEffect.SendMessage(peer.Id, new GossipMessage.Push(number, delta)));
+                    step.Send(peer.Id, new GossipMessage.Push(number, delta));
                 }
             }
         }
     }
 
-    private GossipViolation? OnPush(Peer peer, GossipMessage.Push push, MonotonicTime now, List<GossipEffect> effects)
+    private GossipViolation? OnPush(Peer peer, GossipMessage.Push push, GossipStep step)
     {
         var lacksEarlier = peer.Receipts.HasGapBefore(push.Number);
         if (!peer.Receipts.Receive(push.Number, ChangesSize.Of(push.Changes)))
@@ -324,63 +308,66 @@ public sealed class GossipCore
         {
             // An earlier push was lost. The shard of this push sees the gap only if the lost push was for the same shard, so compare
             // digests.
-            _rounds.SendRoot(peer, now, effects);
+            _rounds.SendRoot(peer, step);
         }
 
         if (CanApply(push.Changes.Replica))
         {
-            Deliver(new GossipEffect.DeliverChanges(push.Changes, peer.Id, push.Number), now, effects);
+            Deliver(new GossipEffect.DeliverChanges(push.Changes, peer.Id, push.Number), step);
             return null;
         }
 
-        peer.Receipts.Handle(push.Number, effects);
-        return _state.Self.Owns(push.Changes.Replica) ? GossipViolation.OwnReplica : null;
+        peer.Receipts.Handle(push.Number, step);
+        return _state.Owns(push.Changes.Replica) ? GossipViolation.OwnReplica : null;
     }
 
     /// <summary>
     /// Handles changes from a broadcast. Drops them if their replica is not known yet, and the digests repair that later.
     /// </summary>
-    private void OnBroadcast(NodeId via, ReplicaChanges changes, MonotonicTime now, List<GossipEffect> effects)
+    private void OnBroadcast(NodeId via, ReplicaChanges changes, GossipStep step)
     {
-        if (_state.Self.Owns(changes.Replica))
+        if (_state.Owns(changes.Replica))
         {
-            effects.Add(new GossipEffect.ReportViolation(GossipViolation.OwnReplica, via));
+            step.Report(GossipViolation.OwnReplica, via);
             return;
         }
 
-        _lag.OnReported(changes.Replica, changes.LatestVersion, now);
+        _lag.OnReported(changes.Replica, changes.LatestVersion, step.Now);
         if (CanApply(changes.Replica))
-            Deliver(new GossipEffect.DeliverChanges(changes, via, PushNumber: 0, IsBroadcast: true), now, effects);
+            Deliver(new GossipEffect.DeliverChanges(changes, via, PushNumber: 0, IsBroadcast: true), step);
     }
 
-    private void Deliver(GossipEffect.DeliverChanges delivery, MonotonicTime now, List<GossipEffect> effects)
+    private void Deliver(GossipEffect.DeliverChanges delivery, GossipStep step)
     {
         // Changes that were pushed during a pause may add users who have left since. A pull fetches only the net change.
-        if ((delivery.PushNumber > 0 || delivery.IsBroadcast) && _pause.IsReadingBacklog(now) && _state.Peers.Get(delivery.From) is { } via)
+        var isPushed = delivery.PushNumber > 0 || delivery.IsBroadcast;
+        if (isPushed && _pause.IsReadingBacklog(step.Now) && _state.Peers.Get(delivery.From) is { } via)
         {
             if (delivery.PushNumber > 0)
-                via.Receipts.Handle(delivery.PushNumber, effects);
-            _pulls.Offer(delivery.Changes.Replica, via.Id, delivery.Changes.To, now, effects);
+                via.Receipts.Handle(delivery.PushNumber, step);
+            _pulls.Offer(delivery.Changes.Replica, via.Id, delivery.Changes.To, step);
             return;
         }
 
-        _sync.ChangesReceived(delivery.Changes, now);
-        effects.Add(delivery);
+        _sync.ChangesReceived(delivery.Changes, step.Now);
+        step.Emit(delivery);
     }
 
-    private GossipViolation? OnAck(Peer peer, GossipMessage.PushAck ack, MonotonicTime now, List<GossipEffect> effects)
+    private GossipViolation? OnAck(Peer peer, GossipMessage.PushAck ack, GossipStep step)
     {
-        var outcome = peer.Window.Acknowledge(ack.Number);
-        if (outcome == PushAckOutcome.Reopened)
+        if (!peer.Window.HasSent(ack.Number))
+            return GossipViolation.AckOfUnsentPush;
+
+        if (peer.Window.Acknowledge(ack.Number))
         {
             // The peer missed the pushes that this node skipped while the peer was behind with its acknowledgements.
-            _rounds.SendRoot(peer, now, effects);
+            _rounds.SendRoot(peer, step);
         }
 
-        return outcome == PushAckOutcome.Unsent ? GossipViolation.AckOfUnsentPush : null;
+        return null;
     }
 
-    private GossipViolation? OnPullReply(Peer peer, GossipMessage.PullReply reply, MonotonicTime now, List<GossipEffect> effects)
+    private GossipViolation? OnPullReply(Peer peer, GossipMessage.PullReply reply, GossipStep step)
     {
         if (reply.Changes is { } changes)
         {
@@ -389,18 +376,18 @@ public sealed class GossipCore
                 return GossipViolation.ReplicaMismatch;
             }
 
-            if (_state.Self.Owns(changes.Replica))
+            if (_state.Owns(changes.Replica))
             {
                 return GossipViolation.OwnReplica;
             }
 
             if (CanApply(changes.Replica))
             {
-                Deliver(new GossipEffect.DeliverChanges(changes, peer.Id, PushNumber: 0), now, effects);
+                Deliver(new GossipEffect.DeliverChanges(changes, peer.Id, PushNumber: 0), step);
             }
         }
 
-        _pulls.OnReply(peer, reply, now, effects);
+        _pulls.OnReply(peer, reply, step);
         return null;
     }
 
@@ -408,15 +395,5 @@ public sealed class GossipCore
     /// Whether changes of this replica can be applied. Changes of a replica that the membership has not reported yet are dropped, and the
     /// next digest round recovers them.
     /// </summary>
-    private bool CanApply(ReplicaId replica) => !_state.Self.Owns(replica) && _state.Contexts.PositionOf(replica) is not null;
+    private bool CanApply(ReplicaId replica) => !_state.Owns(replica) && _state.Contexts.PositionOf(replica) is not null;
 }
-
-/// <summary>The state that the parts of one <see cref="GossipCore"/> share.</summary>
-internal sealed record GossipState(
-    GossipOptions Options,
-    OwnNode Self,
-    PeerTable Peers,
-    ContextTable Contexts,
-    TokenSource Tokens,
-    Prng Prng
-);

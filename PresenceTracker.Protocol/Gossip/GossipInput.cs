@@ -101,8 +101,7 @@ public static class PeerInputs
     public static IEnumerable<GossipInput> Of(MembershipEffect effect) =>
         effect switch
         {
-            MembershipEffect.NodeUp(var record) => [new GossipInput.PeerUp(record.Node)],
-            MembershipEffect.NodeReturned(var record) => [new GossipInput.PeerUp(record.Node)],
+            MembershipEffect.NodeLive(var record) => [new GossipInput.PeerUp(record.Node)],
             MembershipEffect.NodeSuspected(var node) => [new GossipInput.PeerSuspected(node)],
             MembershipEffect.NodeTrusted(var node) => [new GossipInput.PeerTrusted(node)],
             MembershipEffect.NodeDown(var node) => [new GossipInput.PeerGone(node)],

@@ -27,15 +27,15 @@ internal sealed class PauseRecovery(TimeSpan tickInterval)
     private MonotonicTime? _withholdsUntil;
     private TimeSpan _duration;
 
-    public void OnInput(MonotonicTime now, List<GossipEffect> effects)
+    public void OnInput(GossipStep step)
     {
-        if (now - _lastInputAt is { } silence && silence > tickInterval + PauseMin)
+        if (step.Now - _lastInputAt is { } silence && silence > tickInterval + PauseMin)
         {
-            (_resumedAt, _duration, _withholdsUntil) = (now, silence, null);
-            effects.Add(new GossipEffect.ReportPause(silence));
+            (_resumedAt, _duration, _withholdsUntil) = (step.Now, silence, null);
+            step.Emit(new GossipEffect.ReportPause(silence));
         }
 
-        _lastInputAt = now;
+        _lastInputAt = step.Now;
     }
 
     /// <summary>Whether a message that arrives now may have been sent during the pause.</summary>
@@ -43,23 +43,23 @@ internal sealed class PauseRecovery(TimeSpan tickInterval)
 
     /// <summary>Handles a request for this node's context, which proves that a peer had marked this node down.</summary>
     /// <returns>False if it is too early to answer. The peer retries.</returns>
-    public bool TryAdmitRequest(MonotonicTime now, List<GossipEffect> effects)
+    public bool TryAdmitRequest(GossipStep step)
     {
-        if (_withholdsUntil is null && now - _resumedAt < ReturnsWithin)
-            Withhold(now, effects);
-        return !(now < _withholdsUntil);
+        if (_withholdsUntil is null && step.Now - _resumedAt < ReturnsWithin)
+            Withhold(step);
+        return !(step.Now < _withholdsUntil);
     }
 
     /// <summary>Keeps withholding answers, because a node with thousands of clients needs seconds to find all closed connections.</summary>
-    public void OnLostConnectionFound(MonotonicTime now, List<GossipEffect> effects)
+    public void OnLostConnectionFound(GossipStep step)
     {
-        if (now + BacklogTime - _withholdsUntil >= ExtensionMin && now - _resumedAt < ReturnsWithin)
-            Withhold(now, effects);
+        if (step.Now + BacklogTime - _withholdsUntil >= ExtensionMin && step.Now - _resumedAt < ReturnsWithin)
+            Withhold(step);
     }
 
-    private void Withhold(MonotonicTime now, List<GossipEffect> effects)
+    private void Withhold(GossipStep step)
     {
-        _withholdsUntil = now + BacklogTime;
-        effects.Add(new GossipEffect.EndLeaveGraces(_duration, _withholdsUntil.Value));
+        _withholdsUntil = step.Now + BacklogTime;
+        step.Emit(new GossipEffect.EndLeaveGraces(_duration, _withholdsUntil.Value));
     }
 }

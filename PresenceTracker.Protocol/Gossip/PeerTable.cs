@@ -88,24 +88,3 @@ public sealed record PeerProgress(
     int UnacknowledgedBytes,
     bool IsBlocked
 );
-
-/// <summary>This node, and which replicas are its own.</summary>
-internal sealed class OwnNode(NodeId id)
-{
-    public NodeId Id { get; private set; } = id;
-
-    /// <summary>Whether this process writes the replica. Ignores the incarnation counter, because a running process may raise it.</summary>
-    public bool Owns(ReplicaId replica) =>
-        replica.Node.Address == Id.Address && replica.Node.Incarnation.ProcessId == Id.Incarnation.ProcessId;
-
-    /// <summary>
-    /// Called when a shard adds a replica. If the replica belongs to this node and has a higher incarnation, adopts that incarnation.
-    /// </summary>
-    public void UpdateIncarnation(ReplicaId replica)
-    {
-        if (Owns(replica) && replica.Node.Supersedes(Id))
-        {
-            Id = replica.Node;
-        }
-    }
-}

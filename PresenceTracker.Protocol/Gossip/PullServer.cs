@@ -1,41 +1,37 @@
-using PresenceTracker.Protocol.Replication;
-
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>Answers pulls, the requests of peers for changes that they lack, with data from the shards.</summary>
-internal sealed class PullServer(PeerTable peers, ContextTable contexts)
+internal sealed class PullServer(GossipState state)
 {
-    public void OnPull(Peer peer, GossipMessage.Pull pull, List<GossipEffect> effects)
+    public void OnPull(Peer peer, GossipMessage.Pull pull, GossipStep step)
     {
         // Involve the shard only if this node has applied more operations than the peer.
-        if (contexts.PositionOf(pull.Replica) is { } position && position.Context > pull.Position.Context)
+        if (state.Contexts.PositionOf(pull.Replica) is { } position && position.Context > pull.Position.Context)
         {
-            effects.Add(new GossipEffect.ServePull(peer.Id, pull.Token, pull.Replica, pull.Position));
+            step.Emit(new GossipEffect.ServePull(peer.Id, pull.Token, pull.Replica, pull.Position));
             return;
         }
 
-        Send(new GossipInput.PullServed(peer.Id, pull.Token, pull.Replica, []), part: null, isLast: true, effects);
+        step.Send(peer.Id, new GossipMessage.PullReply(pull.Token, pull.Replica, Changes: null, Last: true));
     }
 
-    public void OnServed(GossipInput.PullServed served, List<GossipEffect> effects)
+    public void OnServed(GossipInput.PullServed served, GossipStep step)
     {
-        if (peers.Get(served.To) is null)
+        var (to, token, replica, parts) = served;
+        if (state.Peers.Get(to) is null)
         {
             return;
         }
 
-        if (served.Parts.IsEmpty)
+        if (parts.IsEmpty)
         {
-            Send(served, part: null, isLast: true, effects);
+            step.Send(to, new GossipMessage.PullReply(token, replica, Changes: null, Last: true));
         }
 
-        for (var i = 0; i < served.Parts.Length; i++)
+        for (var i = 0; i < parts.Length; i++)
         {
-            contexts.RecordServed(served.Replica, served.Parts[i].AsOf);
-            Send(served, served.Parts[i], isLast: i == served.Parts.Length - 1, effects);
+            state.Contexts.RecordServed(replica, parts[i].AsOf);
+            step.Send(to, new GossipMessage.PullReply(token, replica, parts[i], Last: i == parts.Length - 1));
         }
     }
-
-    private static void Send(GossipInput.PullServed served, ReplicaChanges? part, bool isLast, List<GossipEffect> effects) =>
-        effects.Add(new GossipEffect.SendMessage(served.To, new GossipMessage.PullReply(served.Token, served.Replica, part, isLast)));
 }

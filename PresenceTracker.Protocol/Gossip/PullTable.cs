@@ -23,7 +23,7 @@ internal sealed class PullTable(GossipState state)
     /// <summary>
     /// Records that a peer has reached that context of another node's replica, and pulls if this node holds the replica and lags.
     /// </summary>
-    public void Offer(ReplicaId replica, NodeId peer, ulong context, MonotonicTime now, List<GossipEffect> effects)
+    public void Offer(ReplicaId replica, NodeId peer, ulong context, GossipStep step)
     {
         if (state.Contexts.PositionOf(replica) is not { } position || position.Context >= context)
         {
@@ -32,50 +32,44 @@ internal sealed class PullTable(GossipState state)
 
         if (!_wanted.TryGetValue(replica, out var wanted))
         {
-            wanted = new WantedReplica();
-            _wanted.Add(replica, wanted);
+            _wanted[replica] = wanted = new WantedReplica(replica);
         }
 
         wanted.Add(peer, context);
-        StartIfPossible(replica, wanted, now, effects);
+        StartIfPossible(wanted, step);
     }
 
     /// <summary>A shard has received new changes from a peer, but lacks earlier ones. That peer must have them.</summary>
     /// <param name="reported">The highest context of the replica that any peer has reported.</param>
-    public void OfferGap(ReplicaId replica, NodeId via, ulong reported, MonotonicTime now, List<GossipEffect> effects)
+    public void OfferGap(ReplicaId replica, NodeId via, ulong reported, GossipStep step)
     {
         if (state.Contexts.PositionOf(replica) is { } position)
         {
-            Offer(replica, via, Math.Max(reported, position.Context + 1), now, effects);
+            Offer(replica, via, Math.Max(reported, position.Context + 1), step);
         }
     }
 
     /// <summary>Called when a shard has applied changes of the replica.</summary>
-    public void OnPositionChanged(ReplicaId replica, MonotonicTime now, List<GossipEffect> effects)
+    public void OnPositionChanged(ReplicaId replica, GossipStep step)
     {
         if (_wanted.TryGetValue(replica, out var wanted))
         {
-            Continue(replica, wanted, now, effects);
+            Continue(wanted, step);
         }
     }
 
     /// <summary>
     /// Handles a part of a response. The shard applies its changes whatever the token, but only the awaited token advances the pull.
     /// </summary>
-    public void OnReply(Peer from, GossipMessage.PullReply reply, MonotonicTime now, List<GossipEffect> effects)
+    public void OnReply(Peer from, GossipMessage.PullReply reply, GossipStep step)
     {
-        from.PullTimeout.OnResponse(reply.Token, now);
-        if (
-            !_wanted.TryGetValue(reply.Replica, out var wanted)
-            || wanted.Pull is not { } pull
-            || pull.Token != reply.Token
-            || pull.Peer != from.Id
-        )
+        from.PullTimeout.OnResponse(reply.Token, step.Now);
+        if (_wanted.GetValueOrDefault(reply.Replica) is not { Pull: { } pull } wanted || pull.Token != reply.Token || pull.Peer != from.Id)
         {
             return;
         }
 
-        pull.OnPart(reply.Changes, reply.Last, now);
+        pull.OnPart(reply.Changes, reply.Last, step.Now);
         if (reply.Changes is { } changes)
         {
             wanted.OnResponse(from.Id, changes.LatestVersion);
@@ -83,157 +77,145 @@ internal sealed class PullTable(GossipState state)
 
         if (reply.Last && !pull.IsUseful)
         {
-            DropSource(reply.Replica, wanted, now, effects);
+            DropSource(wanted, step);
             return;
         }
 
-        Continue(reply.Replica, wanted, now, effects);
+        Continue(wanted, step);
     }
 
-    public void TimerFired(GossipTimer.PullOverdue timer, MonotonicTime now, List<GossipEffect> effects)
+    public void TimerFired(GossipTimer.PullOverdue timer, GossipStep step)
     {
-        if (!_wanted.TryGetValue(timer.Replica, out var wanted) || wanted.Pull is not { } pull || pull.Token != timer.Token)
+        if (_wanted.GetValueOrDefault(timer.Replica) is not { Pull: { } pull } wanted || pull.Token != timer.Token)
         {
             return;
         }
 
-        var quiet = now - pull.LastProgress;
+        var quiet = step.Now - pull.LastProgress;
         var wait = pull.HasBegun ? state.Options.PullTimeout : pull.Timeout;
         if (quiet >= wait)
         {
             wanted.OnTimeout(pull.Peer, wait, state.Options.PullTimeout);
-            Abort(timer.Replica, wanted, now, effects);
+            Abort(wanted, step);
             return;
         }
 
-        effects.Add(new GossipEffect.ScheduleTimer(timer, wait - quiet));
+        step.Schedule(timer, wait - quiet);
     }
 
     /// <summary>The peer will not answer any more. Moves its pulls to other sources immediately.</summary>
-    public void Forget(NodeId peer, MonotonicTime now, List<GossipEffect> effects)
+    public void Forget(NodeId peer, GossipStep step)
     {
-        foreach (var (replica, wanted) in _wanted.ToList())
+        foreach (var wanted in _wanted.Values.ToList())
         {
             wanted.Remove(peer);
-            DropIfDone(replica, wanted);
+            DropIfDone(wanted);
         }
 
-        foreach (var (replica, wanted) in _wanted.Where(pair => pair.Value.Pull?.Peer == peer).ToList())
+        foreach (var wanted in _wanted.Values.Where(wanted => wanted.Pull?.Peer == peer).ToList())
         {
-            DropSource(replica, wanted, now, effects);
+            DropSource(wanted, step);
         }
     }
 
     /// <summary>The replica is no longer held.</summary>
-    public void Forget(ReplicaId replica, MonotonicTime now, List<GossipEffect> effects)
+    public void Forget(ReplicaId replica, GossipStep step)
     {
         if (_wanted.Remove(replica, out var wanted) && wanted.Pull is not null)
         {
             _outstanding--;
-            StartNext(now, effects);
+            StartNext(step);
         }
     }
 
-    private void Continue(ReplicaId replica, WantedReplica wanted, MonotonicTime now, List<GossipEffect> effects)
+    private void Continue(WantedReplica wanted, GossipStep step)
     {
-        var position = state.Contexts.PositionOf(replica)!.Value;
+        var position = PositionOf(wanted);
         wanted.DropReached(position.Context);
         if (wanted.Pull is not { } pull)
         {
-            DropIfDone(replica, wanted);
+            DropIfDone(wanted);
             return;
         }
 
-        if (!pull.HasBegun && wanted.Best is null)
-        {
-            // A push, or a late response from another peer, has already delivered the requested changes.
-            EndPull(replica, wanted, now, effects);
-            return;
-        }
-
-        if (!pull.IsAppliedAt(position))
+        // A push, or a late response from another peer, may have delivered the requested changes already.
+        var isObsolete = !pull.HasBegun && wanted.Best is null;
+        if (!isObsolete && !pull.IsAppliedAt(position))
         {
             return;
         }
 
         if (wanted.Has(pull.Peer))
         {
-            Send(replica, wanted, pull.Peer, now, effects);
+            Send(wanted, pull.Peer, step);
             return;
         }
 
-        EndPull(replica, wanted, now, effects);
+        EndPull(wanted, step);
     }
 
     /// <summary>Drops a source that did not deliver. This node asks it again only after it reports once more that it is ahead.</summary>
-    private void DropSource(ReplicaId replica, WantedReplica wanted, MonotonicTime now, List<GossipEffect> effects)
+    private void DropSource(WantedReplica wanted, GossipStep step)
     {
         wanted.Remove(wanted.Pull!.Peer);
-        Abort(replica, wanted, now, effects);
+        Abort(wanted, step);
     }
 
-    private void Abort(ReplicaId replica, WantedReplica wanted, MonotonicTime now, List<GossipEffect> effects)
+    private void Abort(WantedReplica wanted, GossipStep step)
     {
-        wanted.DropReached(state.Contexts.PositionOf(replica)!.Value.Context);
-        EndPull(replica, wanted, now, effects);
+        wanted.DropReached(PositionOf(wanted).Context);
+        EndPull(wanted, step);
     }
 
-    private void EndPull(ReplicaId replica, WantedReplica wanted, MonotonicTime now, List<GossipEffect> effects)
+    private void EndPull(WantedReplica wanted, GossipStep step)
     {
         wanted.Pull = null;
         _outstanding--;
-        StartIfPossible(replica, wanted, now, effects);
-        DropIfDone(replica, wanted);
-        StartNext(now, effects);
+        StartIfPossible(wanted, step);
+        DropIfDone(wanted);
+        StartNext(step);
     }
 
-    private void DropIfDone(ReplicaId replica, WantedReplica wanted)
+    private void DropIfDone(WantedReplica wanted)
     {
         if (wanted.Pull is null && wanted.Best is null)
         {
-            _wanted.Remove(replica);
+            _wanted.Remove(wanted.Id);
         }
     }
 
     /// <summary>
-    /// Starts the next waiting pull. Every waiting replica has a source, so the loop skips at most one entry per outstanding pull.
+    /// Starts the next waiting pull. Every waiting replica has a source, so the search skips at most one entry per outstanding pull.
     /// </summary>
-    private void StartNext(MonotonicTime now, List<GossipEffect> effects)
+    private void StartNext(GossipStep step)
     {
-        if (_outstanding >= state.Options.PullsMax)
+        if (_outstanding < state.Options.PullsMax && _wanted.Values.FirstOrDefault(wanted => wanted.Pull is null) is { } next)
         {
-            return;
-        }
-
-        foreach (var (replica, wanted) in _wanted)
-        {
-            if (wanted.Pull is null)
-            {
-                StartIfPossible(replica, wanted, now, effects);
-                return;
-            }
+            StartIfPossible(next, step);
         }
     }
 
-    private void StartIfPossible(ReplicaId replica, WantedReplica wanted, MonotonicTime now, List<GossipEffect> effects)
+    private void StartIfPossible(WantedReplica wanted, GossipStep step)
     {
         if (wanted.Pull is null && wanted.Best is { } best && _outstanding < state.Options.PullsMax)
         {
             _outstanding++;
-            Send(replica, wanted, best.Peer, now, effects);
+            Send(wanted, best.Peer, step);
         }
     }
 
-    private void Send(ReplicaId replica, WantedReplica wanted, NodeId peer, MonotonicTime now, List<GossipEffect> effects)
+    private void Send(WantedReplica wanted, NodeId peer, GossipStep step)
     {
-        var position = state.Contexts.PositionOf(replica)!.Value;
+        var position = PositionOf(wanted);
         var token = state.Tokens.Next();
         var wait = TimeoutFor(wanted.Get(peer)!.Value, position);
-        wanted.Pull = new OutstandingPull(token, peer, position, wait, now);
-        state.Peers.Get(peer)!.PullTimeout.OnRequest(token, now);
-        effects.Add(new GossipEffect.SendMessage(peer, new GossipMessage.Pull(token, replica, position)));
-        effects.Add(new GossipEffect.ScheduleTimer(new GossipTimer.PullOverdue(replica, token), wait));
+        wanted.Pull = new OutstandingPull(token, peer, position, wait, step.Now);
+        state.Peers.Get(peer)!.PullTimeout.OnRequest(token, step.Now);
+        step.Send(peer, new GossipMessage.Pull(token, wanted.Id, position));
+        step.Schedule(new GossipTimer.PullOverdue(wanted.Id, token), wait);
     }
+
+    private PullPosition PositionOf(WantedReplica wanted) => state.Contexts.PositionOf(wanted.Id)!.Value;
 
     private TimeSpan TimeoutFor(PullSource source, PullPosition position)
     {

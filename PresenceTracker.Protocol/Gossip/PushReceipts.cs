@@ -32,14 +32,15 @@ internal sealed class PushReceipts(GossipOptions options, NodeId from, TokenSour
             return false;
         }
 
-        RestartUnless(number > _highest);
+        if (number <= _highest)
+            Restart();
         _highest = number;
         _unhandled.Add(number, bytes);
         return true;
     }
 
     /// <summary>A shard is done with the push.</summary>
-    public void Handle(ulong number, List<GossipEffect> effects)
+    public void Handle(ulong number, GossipStep step)
     {
         if (!_unhandled.Remove(number, out var bytes))
         {
@@ -54,58 +55,53 @@ internal sealed class PushReceipts(GossipOptions options, NodeId from, TokenSour
 
         if (_handledBytes >= options.AckBytesMax)
         {
-            Send(effects);
+            Send(step);
         }
         else if (_timer is null)
         {
-            _timer = tokens.Next();
-            effects.Add(new GossipEffect.ScheduleTimer(new GossipTimer.AckDue(from, _timer.Value), options.AckDelay));
+            _timer = step.Schedule(new GossipTimer.AckDue(from, tokens.Next()), options.AckDelay);
         }
     }
 
     /// <summary>
     /// The sender still awaits the acknowledgement of its last push, <paramref name="lastPush"/>. Any push that has not arrived is lost.
     /// </summary>
-    public void OnAckRequested(ulong lastPush, List<GossipEffect> effects)
+    public void OnAckRequested(ulong lastPush, GossipStep step)
     {
         if (lastPush == 0)
         {
             return;
         }
 
-        RestartUnless(lastPush >= _highest);
+        if (lastPush < _highest)
+            Restart();
         _highest = lastPush;
         if (Acknowledgeable > 0)
         {
             // Acknowledge even if nothing is new, because the last acknowledgement may have been lost.
-            Send(effects);
+            Send(step);
         }
     }
 
-    public void TimerFired(ulong token, List<GossipEffect> effects)
+    public void TimerFired(ulong token, GossipStep step)
     {
         if (token == _timer)
-            Send(effects);
+            Send(step);
     }
 
-    private void RestartUnless(bool isIncreasing)
+    private void Restart()
     {
-        if (isIncreasing)
-        {
-            return;
-        }
-
         _unhandled.Clear();
         _acknowledged = 0;
         _handledBytes = 0;
         _timer = null;
     }
 
-    private void Send(List<GossipEffect> effects)
+    private void Send(GossipStep step)
     {
         _timer = null;
         _handledBytes = 0;
         _acknowledged = Acknowledgeable;
-        effects.Add(new GossipEffect.SendMessage(from, new GossipMessage.PushAck(_acknowledged)));
+        step.Send(from, new GossipMessage.PushAck(_acknowledged));
     }
 }

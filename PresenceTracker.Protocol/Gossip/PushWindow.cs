@@ -8,12 +8,11 @@ internal sealed class PushWindow(GossipOptions options)
 {
     private readonly Queue<(ulong Number, int Bytes, MonotonicTime SentAt)> _unacknowledged = new();
     private ulong _last;
-    private int _bytes;
     private bool _isClosed;
 
     public int UnacknowledgedPushes => _unacknowledged.Count;
 
-    public int UnacknowledgedBytes => _bytes;
+    public int UnacknowledgedBytes { get; private set; }
 
     /// <summary>Whether <see cref="IsOpen"/> would return false. Has no side effects.</summary>
     public bool IsBlocked(MonotonicTime now) => _isClosed || IsOlder(now, options.PushAgeMax);
@@ -37,54 +36,38 @@ internal sealed class PushWindow(GossipOptions options)
     /// <returns>The number of the push, or 0 if it must not be sent.</returns>
     public ulong Reserve(int bytes, MonotonicTime now)
     {
-        _isClosed |= _unacknowledged.Count > 0 && _bytes + bytes > options.PushBytesMax;
+        _isClosed |= _unacknowledged.Count > 0 && UnacknowledgedBytes + bytes > options.PushBytesMax;
         if (!IsOpen(now))
         {
             return 0;
         }
 
         _last++;
-        _bytes += bytes;
+        UnacknowledgedBytes += bytes;
         _unacknowledged.Enqueue((_last, bytes, now));
         return _last;
     }
 
-    /// <summary>Every push up to <paramref name="number"/> is handled or lost.</summary>
-    public PushAckOutcome Acknowledge(ulong number)
-    {
-        if (number > _last)
-        {
-            return PushAckOutcome.Unsent;
-        }
+    public bool HasSent(ulong number) => number <= _last;
 
+    /// <summary>Every push up to <paramref name="number"/> is handled or lost.</summary>
+    /// <returns>Whether this reopens the window, because a peer that had fallen behind has now acknowledged every push.</returns>
+    public bool Acknowledge(ulong number)
+    {
         while (_unacknowledged.TryPeek(out var oldest) && oldest.Number <= number)
         {
-            _bytes -= oldest.Bytes;
+            UnacknowledgedBytes -= oldest.Bytes;
             _unacknowledged.Dequeue();
         }
 
         if (!_isClosed || _unacknowledged.Count > 0)
         {
-            return PushAckOutcome.Accepted;
+            return false;
         }
 
         _isClosed = false;
-        return PushAckOutcome.Reopened;
+        return true;
     }
 
     private bool IsOlder(MonotonicTime now, TimeSpan age) => _unacknowledged.TryPeek(out var oldest) && now - oldest.SentAt > age;
-}
-
-/// <summary>The effect of an acknowledgement on a <see cref="PushWindow"/>.</summary>
-internal enum PushAckOutcome
-{
-    Accepted,
-
-    /// <summary>
-    /// The peer had fallen behind and has now acknowledged every push. It has missed the pushes that were skipped meanwhile.
-    /// </summary>
-    Reopened,
-
-    /// <summary>No such push was ever sent.</summary>
-    Unsent,
 }

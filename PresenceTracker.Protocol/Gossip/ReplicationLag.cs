@@ -19,12 +19,8 @@ internal sealed class ReplicationLag(ContextTable contexts)
             return;
         }
 
-        _missing[replica] = _missing.TryGetValue(replica, out var known)
-            ? known with
-            {
-                Reported = Math.Max(context, known.Reported),
-            }
-            : new Missing(context, context, now);
+        var known = _missing.GetValueOrDefault(replica, new Missing(context, context, now));
+        _missing[replica] = known with { Reported = Math.Max(context, known.Reported) };
     }
 
     /// <summary>The highest context that a peer has reported, or 0 if nothing is known to be missing.</summary>

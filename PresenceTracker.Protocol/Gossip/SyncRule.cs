@@ -56,17 +56,17 @@ internal sealed class SyncRule(GossipState state)
     public bool HasSentRoot(ulong root) => root == 0 || _sentRoots.Contains(root);
 
     /// <summary>Call this after adding the peer.</summary>
-    public void PeerAdded(MonotonicTime now, List<GossipEffect> effects)
+    public void PeerAdded(GossipStep step)
     {
         _hasHadPeer = true;
         if (state.Peers.Count == 1)
         {
-            _firstPeerAt = now;
+            _firstPeerAt = step.Now;
         }
 
         if (_isAlone)
         {
-            BecomeSynced(isAlone: false, effects);
+            BecomeSynced(isAlone: false, step);
         }
     }
 
@@ -125,56 +125,56 @@ internal sealed class SyncRule(GossipState state)
     }
 
     /// <summary>Call this after every input, because any input may complete the sync.</summary>
-    public void Evaluate(NodeId self, MonotonicTime now, List<GossipEffect> effects)
+    public void Evaluate(GossipStep step)
     {
         if (IsSynced || !_isStarted)
         {
             return;
         }
 
-        var due = state.Peers.Count == 0 ? EvaluateAlone(now, effects) : EvaluateAmongPeers(self, now, effects);
+        var due = state.Peers.Count == 0 ? EvaluateAlone(step) : EvaluateAmongPeers(step);
         if (IsSynced || due is null || _timer?.At <= due)
         {
             return;
         }
 
         _timer = (state.Tokens.Next(), due.Value);
-        effects.Add(new GossipEffect.ScheduleTimer(new GossipTimer.SyncDue(_timer.Value.Token), due.Value - now));
+        step.Schedule(new GossipTimer.SyncDue(_timer.Value.Token), due.Value - step.Now);
     }
 
-    private MonotonicTime? EvaluateAlone(MonotonicTime now, List<GossipEffect> effects)
+    private MonotonicTime? EvaluateAlone(GossipStep step)
     {
         var due = _aloneSince + state.Options.LongSyncTimeout;
         if (_unansweredSeeds == 0 && !_hasHadPeer)
         {
-            BecomeSynced(isAlone: false, effects);
+            BecomeSynced(isAlone: false, step);
         }
-        else if (now >= due)
+        else if (step.Now >= due)
         {
-            BecomeSynced(isAlone: true, effects);
+            BecomeSynced(isAlone: true, step);
         }
 
         return due;
     }
 
-    private MonotonicTime? EvaluateAmongPeers(NodeId self, MonotonicTime now, List<GossipEffect> effects)
+    private MonotonicTime? EvaluateAmongPeers(GossipStep step)
     {
         // Unsynced peers do not count towards the peers that must be read. Otherwise two nodes that join at the same time would wait for
         // each other.
         var required = Math.Max(1, state.Peers.All.Where(peer => peer.IsSynced != false).Take(PeersRequired).Count());
         var peersRead = state.Peers.All.Count(peer => peer.IsInTarget);
         MonotonicTime? due = null;
-        if (peersRead >= required && _target.IsReached(now, out due))
+        if (peersRead >= required && _target.IsReached(step.Now, out due))
         {
-            BecomeSynced(isAlone: false, effects);
+            BecomeSynced(isAlone: false, step);
         }
-        else if (peersRead == 0 && state.Peers.All.All(peer => peer.IsSynced == false && Precedes(self, peer.Id)))
+        else if (peersRead == 0 && state.Peers.All.All(peer => peer.IsSynced == false && Precedes(state.Self, peer.Id)))
         {
             // Wait longer if a synced peer was lost, because it had the full state and may be wrongly considered dead.
             due = _lostSyncedAt is { } lostAt ? lostAt + state.Options.LongSyncTimeout : _firstPeerAt + state.Options.ShortSyncTimeout;
-            if ((_unansweredSeeds == 0 && _lostSyncedAt is null) || now >= due)
+            if ((_unansweredSeeds == 0 && _lostSyncedAt is null) || step.Now >= due)
             {
-                BecomeSynced(isAlone: false, effects);
+                BecomeSynced(isAlone: false, step);
             }
         }
 
@@ -188,10 +188,10 @@ internal sealed class SyncRule(GossipState state)
         return byIncarnation != 0 ? byIncarnation < 0 : string.CompareOrdinal(self.Address, other.Address) < 0;
     }
 
-    private void BecomeSynced(bool isAlone, List<GossipEffect> effects)
+    private void BecomeSynced(bool isAlone, GossipStep step)
     {
         IsSynced = true;
         _isAlone = isAlone;
-        effects.Add(new GossipEffect.BecameSynced(isAlone));
+        step.Emit(new GossipEffect.BecameSynced(isAlone));
     }
 }

@@ -33,7 +33,6 @@ internal sealed class SyncTarget(GossipState state)
             Add([new ReplicaContext(changes.Replica, changes.LatestVersion)], now);
     }
 
-    /// <summary>Removes a replica that is no longer held from the target.</summary>
     public void Remove(ReplicaId replica) => _missing.Remove(replica);
 
     /// <summary>
@@ -50,11 +49,12 @@ internal sealed class SyncTarget(GossipState state)
         {
             var isInFlight = state.Peers.Get(replica.Node) is not null && !state.Contexts.HasLaterEpoch(replica);
             var waitsUntil = readAt + (isInFlight ? state.Options.LongSyncTimeout : state.Options.ShortSyncTimeout);
-            if (state.Contexts.PositionOf(replica) is { } position ? position.Context >= context : now >= waitsUntil)
+            var reached = state.Contexts.PositionOf(replica)?.Context;
+            if (reached is null ? now >= waitsUntil : reached >= context)
             {
                 settled.Add(replica);
             }
-            else if (state.Contexts.PositionOf(replica) is not null)
+            else if (reached is not null)
             {
                 // One lagging replica decides the result. This method runs after every context change, so it stops here instead of
                 // scanning the whole target.
@@ -67,11 +67,7 @@ internal sealed class SyncTarget(GossipState state)
             }
         }
 
-        foreach (var replica in settled)
-        {
-            _missing.Remove(replica);
-        }
-
+        settled.ForEach(Remove);
         return _missing.Count == 0;
     }
 }

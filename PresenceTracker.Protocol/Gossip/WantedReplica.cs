@@ -5,12 +5,14 @@ namespace PresenceTracker.Protocol.Gossip;
 /// for the missing changes).
 /// </summary>
 /// <remarks>A context is the sequence number up to which a node has applied all of a replica's operations.</remarks>
-internal sealed class WantedReplica
+internal sealed class WantedReplica(ReplicaId id)
 {
     // Enough to try another peer when a source fails. The next digest names more sources.
     private const int SourcesMax = 4;
 
     private readonly List<PullSource> _sources = [];
+
+    public ReplicaId Id { get; } = id;
 
     public OutstandingPull? Pull { get; set; }
 

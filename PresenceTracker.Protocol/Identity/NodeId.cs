@@ -19,6 +19,9 @@ public sealed record NodeId(string Address, Incarnation Incarnation) : IComparab
     /// <summary>Returns whether this is a later incarnation at the same address.</summary>
     public bool Supersedes(NodeId other) => Address == other.Address && Incarnation > other.Incarnation;
 
+    /// <summary>Returns whether both ids name one process, which may have raised its counter in between.</summary>
+    internal bool IsSameProcess(NodeId other) => Address == other.Address && Incarnation.ProcessId == other.Incarnation.ProcessId;
+
     public override string ToString() => $"{Address}#{Incarnation}";
 }
 

@@ -22,8 +22,11 @@ public abstract record MembershipEffect
     /// <summary>Schedules the timer. The caller hands it back after the delay.</summary>
     public sealed record ScheduleTimer(MembershipTimer Timer, TimeSpan After) : MembershipEffect;
 
+    /// <summary>A node that was unknown, removed or down is up.</summary>
+    public abstract record NodeLive(NodeRecord Node) : MembershipEffect;
+
     /// <summary>A node is seen for the first time, or again after its removal. Its state starts empty.</summary>
-    public sealed record NodeUp(NodeRecord Node) : MembershipEffect;
+    public sealed record NodeUp(NodeRecord Node) : NodeLive(Node);
 
     /// <summary>
     /// The node has not answered a probe of some member. Its presences stay visible, but this node no longer relies on it.
@@ -40,7 +43,7 @@ public abstract record MembershipEffect
     /// A down node has proved to be alive, so its presences must be shown again. An <see cref="EpochRaised"/> has already reported each
     /// new epoch.
     /// </summary>
-    public sealed record NodeReturned(NodeRecord Node) : MembershipEffect;
+    public sealed record NodeReturned(NodeRecord Node) : NodeLive(Node);
 
     /// <summary>The node is removed. Its presences must be purged, and leave with the given reason.</summary>
     /// <param name="Node">The incarnation that was removed.</param>
@@ -86,17 +89,10 @@ public abstract record MembershipEffect
 }
 
 /// <summary>A timer of the core. The caller passes it back unchanged when it is due.</summary>
+/// <param name="Token">Distinguishes the pending timer from an older one.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record MembershipTimer
+public abstract record MembershipTimer(ulong Token)
 {
-    private MembershipTimer(ulong token)
-    {
-        Token = token;
-    }
-
-    /// <summary>Distinguishes the pending timer from an older one.</summary>
-    public ulong Token { get; }
-
     /// <summary>A protocol period is over. The core evaluates the period's probes and sends the next ones.</summary>
     public sealed record PeriodOver(ulong Token) : MembershipTimer(Token);
 
