@@ -81,13 +81,7 @@ internal sealed class Dissemination(MembershipState state)
         if (!HasUpdatesToSend)
             return;
 
-        foreach (
-            var receiver in state.Members.Choose(
-                ReceiversMax,
-                member => member.State != MemberState.Down && state.GossipsTo(member.Address),
-                state.Prng
-            )
-        )
+        foreach (var receiver in state.Members.Choose(ReceiversMax, IsReceiver, state.Prng))
         {
             if (!state.Updates.IsEmpty)
                 Announce(receiver, step);
@@ -96,6 +90,8 @@ internal sealed class Dissemination(MembershipState state)
         if (HasUpdatesToSend)
             Schedule(Interval, step);
     }
+
+    private bool IsReceiver(Member member) => member.State != MemberState.Down && state.GossipsTo(member.Address);
 
     private void Schedule(TimeSpan after, MembershipStep step)
     {

@@ -5,7 +5,7 @@ namespace PresenceTracker.Protocol.Membership;
 /// The counter orders the runs of processes at one address. The refutation is a number that the node raises to show that it is alive. An
 /// epoch is one run of a shard, until the shard crashes.
 /// </remarks>
-internal sealed class LocalIncarnation
+internal sealed class LocalIncarnation(NodeId self)
 {
     // A dead process cannot answer a raise with a higher counter. So a process that does this repeatedly within a minute is alive at our
     // address.
@@ -16,28 +16,22 @@ internal sealed class LocalIncarnation
 
     private readonly Queue<(ulong ProcessId, MonotonicTime At)> _forcedRaises = [];
 
-    public LocalIncarnation(NodeId self)
-    {
-        // Refutations start at 1. That reserves 0 for a removal notice that names a newer, live incarnation instead of a removed one.
-        Record = new NodeRecord(self, 1, [])
+    // Refutations start at 1. That reserves 0 for a removal notice that names a newer, live incarnation instead of a removed one.
+    public NodeRecord Record { get; private set; } =
+        new(self, 1, [])
         {
             TakesMessages = true,
             ReplicatesTables = true,
             StoresInvisible = true,
             EndsStreams = true,
         };
-    }
-
-    public NodeRecord Record { get; private set; }
 
     public NodeId Node => Record.Node;
 
     public string Address => Record.Node.Address;
 
     /// <summary>Whether the initial contact with the seeds is over, so that the shards may use this identity.</summary>
-    public bool IsConfirmed { get; private set; }
-
-    public void Confirm() => IsConfirmed = true;
+    public bool IsConfirmed { get; set; }
 
     public void RaiseCounterAbove(ulong counter) =>
         Record = Record with { Node = Node with { Incarnation = Node.Incarnation with { Counter = counter + 1 } } };

@@ -87,7 +87,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
             return Precedence.Newcomer;
         if (member.Node == node)
             return Precedence.SameIncarnation;
-        return member.Node.Incarnation.ProcessId == node.Incarnation.ProcessId ? Precedence.Renamed : Precedence.LaterIncarnation;
+        return member.Node.IsSameProcess(node) ? Precedence.Renamed : Precedence.LaterIncarnation;
     }
 
     /// <summary>
@@ -189,7 +189,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         updates.Add(member.SuspicionOrDown!);
     }
 
-    /// <summary>Removes the members that have been down for too long.</summary>
+    /// <summary>Removes the members that have been down for too long, and forgets old removal records.</summary>
     public void RemoveOverdue(MembershipStep step)
     {
         foreach (var member in _members.Values.Where(member => member.State == MemberState.Down).ToArray())
@@ -197,6 +197,8 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
             if (step.Now - member.Since >= options.RemovedAfter)
                 RemoveDown(member, step);
         }
+
+        _removed.Expire(step.Now);
     }
 
     /// <summary>Removes a member that is down. The member can still refute its removal.</summary>
@@ -219,7 +221,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         {
             Forget(member);
             updates.Add(new MemberUpdate(node, 0, UpdateKind.Left));
-            var isSameProcess = member.Node.Incarnation.ProcessId == node.Incarnation.ProcessId;
+            var isSameProcess = member.Node.IsSameProcess(node);
             step.Emit(new MembershipEffect.NodeRemoved(member.Node, isSameProcess ? LeaveReason.NodeLeft : LeaveReason.NodeDown));
         }
     }
@@ -246,8 +248,6 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
             member.DiscountPause(pause, now, notBefore);
         }
     }
-
-    public void ExpireRemovals(MonotonicTime now) => _removed.Expire(now);
 
     /// <summary>Returns the current and the removed members, in address order.</summary>
     public IReadOnlyList<MemberView> Views()

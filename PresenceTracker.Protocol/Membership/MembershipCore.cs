@@ -81,10 +81,7 @@ public sealed class MembershipCore
         {
             switch (effects[i])
             {
-                case MembershipEffect.NodeUp(var record):
-                    _detector.OnUp(record.Node.Address);
-                    break;
-                case MembershipEffect.NodeReturned(var record):
+                case MembershipEffect.NodeLive(var record):
                     _detector.OnUp(record.Node.Address);
                     break;
                 case MembershipEffect.NodeDown:
@@ -92,8 +89,6 @@ public sealed class MembershipCore
                     break;
                 case MembershipEffect.StopNode:
                     _hasEnded = true;
-                    break;
-                default:
                     break;
             }
         }
@@ -188,7 +183,6 @@ public sealed class MembershipCore
                 break;
             case MembershipTimer.ContactDue when _contacts.OnContactDue(timer.Token, step):
                 _state.Members.RemoveOverdue(step);
-                _state.Members.ExpireRemovals(step.Now);
                 _suspicions.NotifySuspects(step);
                 _suspicions.SendMissedFailures(step);
                 _refuter.StopIfAddressTakenOver(_state.Options.Swim.ProtocolPeriod * SilentPeriodsMax, step);
@@ -216,26 +210,23 @@ public sealed class MembershipCore
             case MembershipMessage.Welcome welcome when IsAcceptable(welcome.Self, step):
                 _handshake.OnWelcome(welcome, step);
                 break;
-            case MembershipMessage.Ping ping when IsAcceptable(ping.Self, step):
+            case MembershipMessage.Ping ping when TryAccept(ping.Self, ping.Updates, willReply: true, step):
                 OnPing(ping, step);
                 break;
-            case MembershipMessage.PingRequest request
-                when IsAcceptable(request.Self, step) && _receiver.Receive(request.Self, request.Updates, willReply: false, step):
+            case MembershipMessage.PingRequest request when TryAccept(request.Self, request.Updates, willReply: false, step):
                 _indirectProbes.OnRequest(request, step);
                 break;
-            case MembershipMessage.Ack ack
-                when IsAcceptable(ack.Self, step) && _receiver.Receive(ack.Self, ack.Updates, willReply: false, step):
+            case MembershipMessage.Ack ack when TryAccept(ack.Self, ack.Updates, willReply: false, step):
                 LearnNeighbors(ack);
                 _detector.OnAck(ack);
                 _indirectProbes.OnAck(ack, step);
                 CompareStateHash(ack.Self.Node, ack.Root, step);
                 break;
-            case MembershipMessage.Nack nack
-                when IsAcceptable(nack.Self, step) && _receiver.Receive(nack.Self, nack.Updates, willReply: false, step):
+            case MembershipMessage.Nack nack when TryAccept(nack.Self, nack.Updates, willReply: false, step):
                 _detector.OnNack(nack);
                 break;
-            case MembershipMessage.Announcement announcement when IsAcceptable(announcement.Self, step):
-                _receiver.Receive(announcement.Self, announcement.Updates, willReply: false, step);
+            case MembershipMessage.Announcement announcement:
+                TryAccept(announcement.Self, announcement.Updates, willReply: false, step);
                 break;
             case MembershipMessage.Refused refused:
                 _handshake.OnRefused(refused, from, step);
@@ -247,30 +238,21 @@ public sealed class MembershipCore
                 when RecordCheck.IsValidNode(leaving.Node) && leaving.Node.Address != _state.Self.Address:
                 _state.Members.Leave(leaving.Node, step);
                 break;
-            default:
-                break;
         }
     }
 
     // SWIM §3.1: a node answers a probe immediately.
     private void OnPing(MembershipMessage.Ping ping, MembershipStep step)
     {
-        var prober = ping.Self.Node.Address;
-        if (_receiver.Receive(ping.Self, ping.Updates, willReply: true, step))
-        {
-            step.Send(
-                prober,
-                new MembershipMessage.Ack(
-                    ping.Token,
-                    _state.Self.Record,
-                    _dissemination.UpdatesFor(prober),
-                    _state.Root,
-                    _state.Neighbors ?? []
-                )
-            );
-            CompareStateHash(ping.Self.Node, ping.Root, step);
-        }
+        var prober = ping.Self.Node;
+        var updates = _dissemination.UpdatesFor(prober.Address);
+        step.Send(prober.Address, new MembershipMessage.Ack(ping.Token, _state.Self.Record, updates, _state.Root, _state.Neighbors ?? []));
+        CompareStateHash(prober, ping.Root, step);
     }
+
+    /// <inheritdoc cref="UpdateReceiver.Receive"/>
+    private bool TryAccept(NodeRecord sender, ImmutableArray<MemberUpdate> updates, bool willReply, MembershipStep step) =>
+        IsAcceptable(sender, step) && _receiver.Receive(sender, updates, willReply, step);
 
     private void ChangeLink(bool isUp, MembershipStep step)
     {
@@ -325,11 +307,8 @@ public sealed class MembershipCore
 
     private void LearnNeighbors(MembershipMessage.Ack ack)
     {
-        if (
-            !ack.Neighbors.IsDefaultOrEmpty
-            && ack.Neighbors.Length <= MembershipOptions.NeighborsMax
-            && _state.Members.TryGet(ack.Self.Node.Address, out var member)
-        )
+        var isValid = !ack.Neighbors.IsDefaultOrEmpty && ack.Neighbors.Length <= MembershipOptions.NeighborsMax;
+        if (isValid && _state.Members.TryGet(ack.Self.Node.Address, out var member))
         {
             member.Neighbors = ack.Neighbors;
         }
@@ -345,8 +324,7 @@ public sealed class MembershipCore
             step.Emit(new MembershipEffect.StateHashDiffers(member));
     }
 
-    private bool IsOwn(NodeRecord record) =>
-        record.Node.Address == _state.Self.Address && record.Node.Incarnation.ProcessId == _state.Self.Node.Incarnation.ProcessId;
+    private bool IsOwn(NodeRecord record) => record.Node.IsSameProcess(_state.Self.Node);
 
     /// <summary>Whether the record is valid and belongs to another node that may be a member.</summary>
     private bool IsAcceptable(NodeRecord record, MembershipStep step)

@@ -6,15 +6,14 @@ public sealed class NodeDirectory(NodeId self)
 {
     private const int RecentFailuresMax = 100;
 
-    private ImmutableSortedDictionary<NodeId, Entry> _nodes = ImmutableSortedDictionary<NodeId, Entry>.Empty;
-    private (long Number, NodeId Node)[] _failures = [];
-    private NodeId _self = self;
+    private volatile ImmutableSortedDictionary<NodeId, Entry> _nodes = ImmutableSortedDictionary<NodeId, Entry>.Empty;
+    private volatile (long Number, NodeId Node)[] _failures = [];
+    private volatile NodeId _self = self;
 
-    public NodeId Self => Volatile.Read(ref _self);
+    public NodeId Self => _self;
 
     /// <summary>Every other node that is known and not removed, with its latest record.</summary>
-    public IEnumerable<(NodeRecord Record, MemberState State)> Nodes =>
-        Volatile.Read(ref _nodes).Values.Select(entry => (entry.Record, entry.State));
+    public IEnumerable<(NodeRecord Record, MemberState State)> Nodes => _nodes.Values.Select(entry => (entry.Record, entry.State));
 
     /// <summary>
     /// The effects that introduce the known nodes to a shard that starts or restarts: one for each node that is up or suspect.
@@ -26,9 +25,9 @@ public sealed class NodeDirectory(NodeId self)
     /// The most recent nodes that were removed after a failure, numbered from 1. Polling <see cref="Nodes"/> would miss a node that joins
     /// and fails between two polls.
     /// </summary>
-    internal IReadOnlyList<(long Number, NodeId Node)> RecentFailures => Volatile.Read(ref _failures);
+    internal IReadOnlyList<(long Number, NodeId Node)> RecentFailures => _failures;
 
-    public bool Knows(NodeId node) => Volatile.Read(ref _nodes).ContainsKey(node);
+    public bool Knows(NodeId node) => _nodes.ContainsKey(node);
 
     public bool Knows(string address) => Nodes.Any(node => node.Record.Node.Address == address);
 
@@ -40,10 +39,7 @@ public sealed class NodeDirectory(NodeId self)
     {
         switch (effect)
         {
-            case MembershipEffect.NodeUp(var record):
-                Put(record, MemberState.Up);
-                break;
-            case MembershipEffect.NodeReturned(var record):
+            case MembershipEffect.NodeLive(var record):
                 Put(record, MemberState.Up);
                 break;
             case MembershipEffect.NodeSuspected(var node):
@@ -56,46 +52,32 @@ public sealed class NodeDirectory(NodeId self)
                 Change(node, MemberState.Down);
                 break;
             case MembershipEffect.NodeRemoved(var node, var reason):
-                Volatile.Write(ref _nodes, _nodes.Remove(node));
+                _nodes = _nodes.Remove(node);
                 if (reason == LeaveReason.NodeDown)
-                    Volatile.Write(
-                        ref _failures,
-                        [.. _failures.TakeLast(RecentFailuresMax - 1), (_failures.LastOrDefault().Number + 1, node)]
-                    );
+                    _failures = [.. _failures.TakeLast(RecentFailuresMax - 1), (_failures.LastOrDefault().Number + 1, node)];
                 break;
             case MembershipEffect.NodeRenamed(var old, var record):
-                Volatile.Write(ref _nodes, _nodes.Remove(old).SetItem(record.Node, new Entry(record, MemberState.Up)));
+                _nodes = _nodes.Remove(old).SetItem(record.Node, new Entry(record, MemberState.Up));
                 break;
-            case MembershipEffect.EpochRaised(var node, var epoch):
-                RaiseEpoch(node, epoch);
+            case MembershipEffect.EpochRaised(var node, var epoch) when _nodes.TryGetValue(node, out var entry):
+                Put(entry.Record.With(epoch) ?? entry.Record, entry.State);
                 break;
             case MembershipEffect.IdentityConfirmed(var node):
-                Volatile.Write(ref _self, node);
+                _self = node;
                 break;
             case MembershipEffect.IncarnationRaised(_, var node):
-                Volatile.Write(ref _self, node);
-                break;
-            default:
+                _self = node;
                 break;
         }
     }
 
-    private void Put(NodeRecord record, MemberState state) =>
-        Volatile.Write(ref _nodes, _nodes.SetItem(record.Node, new Entry(record, state)));
+    private void Put(NodeRecord record, MemberState state) => _nodes = _nodes.SetItem(record.Node, new Entry(record, state));
 
     private void Change(NodeId node, MemberState state)
     {
         if (_nodes.TryGetValue(node, out var entry))
         {
             Put(entry.Record, state);
-        }
-    }
-
-    private void RaiseEpoch(NodeId node, ShardEpoch epoch)
-    {
-        if (_nodes.TryGetValue(node, out var entry) && entry.Record.With(epoch) is { } raised)
-        {
-            Put(raised, entry.State);
         }
     }
 

@@ -22,22 +22,15 @@ internal static class RecordCheck
     public static bool IsValidRecord(NodeRecord record, int shardCount) =>
         IsValidNode(record.Node) && record.Refutation < RefutationMax && AreValidEpochs(record.Epochs, shardCount);
 
-    public static bool AreValidUpdates(ImmutableArray<MemberUpdate> updates)
-    {
-        if (updates.IsDefault || updates.Length > MembershipOptions.UpdatesPerMessageMax)
-            return false;
-        foreach (var update in updates)
-        {
-            var isAccusation = update.Kind == UpdateKind.Suspect;
-            var hasValidAccuser = isAccusation == (update.Accuser is not null) && (!isAccusation || NodeAddress.IsValid(update.Accuser!));
-            if (!hasValidAccuser || !IsValidNode(update.Node) || update.Refutation >= RefutationMax)
-                return false;
-        }
-
-        return true;
-    }
+    public static bool AreValidUpdates(ImmutableArray<MemberUpdate> updates) =>
+        !updates.IsDefault && updates.Length <= MembershipOptions.UpdatesPerMessageMax && updates.All(IsValidUpdate);
 
     public static bool IsValidEpoch(ShardEpoch epoch, int shardCount) => epoch.Shard >= 0 && epoch.Shard < shardCount && epoch.Epoch >= 1;
+
+    private static bool IsValidUpdate(MemberUpdate update) =>
+        (update.Kind == UpdateKind.Suspect ? NodeAddress.IsValid(update.Accuser) : update.Accuser is null)
+        && IsValidNode(update.Node)
+        && update.Refutation < RefutationMax;
 
     private static bool AreValidEpochs(ImmutableArray<ShardEpoch> epochs, int shardCount)
     {

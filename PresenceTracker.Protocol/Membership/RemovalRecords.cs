@@ -15,8 +15,6 @@ internal sealed class RemovalRecords(int recordsMax, TimeSpan lifetime)
     private readonly SortedDictionary<string, RemovalRecord> _byAddress = new(StringComparer.Ordinal);
     private readonly SortedSet<RemovalRecord> _byAge = new(Comparer<RemovalRecord>.Create(CompareAge));
 
-    public int Count => _byAddress.Count;
-
     /// <summary>All records, in address order.</summary>
     public IEnumerable<RemovalRecord> All => _byAddress.Values;
 
@@ -27,7 +25,7 @@ internal sealed class RemovalRecords(int recordsMax, TimeSpan lifetime)
     {
         if (_byAddress.TryGetValue(record.Node.Address, out var known))
         {
-            if (IsNewer(known, record))
+            if ((known.Node.Incarnation, known.Refutation).CompareTo((record.Node.Incarnation, record.Refutation)) > 0)
                 return;
             _byAge.Remove(known);
         }
@@ -46,12 +44,6 @@ internal sealed class RemovalRecords(int recordsMax, TimeSpan lifetime)
         {
             Forget(oldest);
         }
-    }
-
-    private static bool IsNewer(RemovalRecord known, RemovalRecord other)
-    {
-        var byIncarnation = known.Node.Incarnation.CompareTo(other.Node.Incarnation);
-        return byIncarnation != 0 ? byIncarnation > 0 : known.Refutation > other.Refutation;
     }
 
     private static int CompareAge(RemovalRecord left, RemovalRecord right)

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
@@ -72,14 +74,7 @@ public sealed record SwimOptions
     /// period ends. The available time is the probe timeout, or the rest of the period after that timeout if the rest is shorter, as with
     /// <see cref="Wan"/>.
     /// </summary>
-    internal TimeSpan NackAfter
-    {
-        get
-        {
-            var rest = ProtocolPeriod - ProbeTimeout;
-            return NackShare * (ProbeTimeout < rest ? ProbeTimeout : rest);
-        }
-    }
+    internal TimeSpan NackAfter => NackShare * TimeSpan.FromTicks(Math.Min(ProbeTimeout.Ticks, (ProtocolPeriod - ProbeTimeout).Ticks));
 
     /// <summary>
     /// Lifeguard §IV-B: the shortest suspicion grows with the logarithm of the number of nodes, like the time that a refutation needs to
@@ -102,28 +97,20 @@ public sealed record SwimOptions
     /// <summary>Adds a line for each value that is outside its limits.</summary>
     internal void Validate(List<string> errors)
     {
-        Check(ProtocolPeriod > TimeSpan.Zero, nameof(ProtocolPeriod), ProtocolPeriod, "must be positive");
-        Check(
-            ProbeTimeout > TimeSpan.Zero && ProbeTimeout < ProtocolPeriod,
-            nameof(ProbeTimeout),
-            ProbeTimeout,
-            $"must be positive and below {nameof(ProtocolPeriod)}"
-        );
-        Check(IndirectProbes is >= 0 and <= HelpersLimit, nameof(IndirectProbes), IndirectProbes, $"must be 0 to {HelpersLimit}");
-        Check(SuspicionAlpha is >= 1 and <= MultiplierMax, nameof(SuspicionAlpha), SuspicionAlpha, $"must be 1 to {MultiplierMax}");
-        Check(SuspicionBeta is >= 1 and <= MultiplierMax, nameof(SuspicionBeta), SuspicionBeta, $"must be 1 to {MultiplierMax}");
-        Check(
-            TransmitMultiplier is >= 1 and <= MultiplierMax,
-            nameof(TransmitMultiplier),
-            TransmitMultiplier,
-            $"must be 1 to {MultiplierMax}"
-        );
-        Check(LocalHealthMax is >= 1 and <= HealthLimit, nameof(LocalHealthMax), LocalHealthMax, $"must be 1 to {HealthLimit}");
+        if (ProtocolPeriod <= TimeSpan.Zero)
+            errors.Add($"{nameof(ProtocolPeriod)} must be positive, but is {ProtocolPeriod}");
+        if (ProbeTimeout <= TimeSpan.Zero || ProbeTimeout >= ProtocolPeriod)
+            errors.Add($"{nameof(ProbeTimeout)} must be positive and below {nameof(ProtocolPeriod)}, but is {ProbeTimeout}");
+        CheckRange(IndirectProbes, 0, HelpersLimit);
+        CheckRange(SuspicionAlpha, 1, MultiplierMax);
+        CheckRange(SuspicionBeta, 1, MultiplierMax);
+        CheckRange(TransmitMultiplier, 1, MultiplierMax);
+        CheckRange(LocalHealthMax, 1, HealthLimit);
 
-        void Check(bool isValid, string option, object value, string rule)
+        void CheckRange(int value, int min, int max, [CallerArgumentExpression(nameof(value))] string option = "")
         {
-            if (!isValid)
-                errors.Add($"{option} {rule}, but is {value}");
+            if (value < min || value > max)
+                errors.Add($"{option} must be {min} to {max}, but is {value}");
         }
     }
 }

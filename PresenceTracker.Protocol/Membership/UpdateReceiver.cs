@@ -154,8 +154,6 @@ internal sealed class UpdateReceiver(
             case Precedence.Removed when state.Members.LeaveUpdateFor(update.Node.Address) is { } leave:
                 state.Updates.Add(leave);
                 break;
-            default:
-                break;
         }
     }
 

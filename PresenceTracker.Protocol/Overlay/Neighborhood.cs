@@ -9,29 +9,19 @@ namespace PresenceTracker.Protocol.Overlay;
 /// The passive view holds the known nodes that can replace a neighbor. Messages between two nodes stay in order, so a node's latest message
 /// wins. Only the requester needs to tell its requests apart.
 /// </remarks>
-internal sealed class Neighborhood
+internal sealed class Neighborhood(OverlayOptions options, PartialView active, PassiveView passive, TokenSource tokens)
 {
     private static readonly OverlayMessage.Disconnect Disconnect = new();
 
-    private readonly OverlayOptions _options;
-    private readonly TokenSource _tokens;
     private readonly SortedList<NodeId, PendingRequest> _requests = [];
     private bool _isContactWanted;
     private int _contactsLost;
     private MonotonicTime? _linksCheckedAt;
     private int _recentlyLost;
 
-    public Neighborhood(OverlayOptions options, NodeId self, TokenSource tokens, Prng prng)
-    {
-        _options = options;
-        _tokens = tokens;
-        Active = new PartialView(options.ActiveMax, prng);
-        Passive = new PassiveView(options, self, Active, prng);
-    }
+    public PartialView Active { get; } = active;
 
-    public PartialView Active { get; }
-
-    public PassiveView Passive { get; }
+    public PassiveView Passive { get; } = passive;
 
     /// <summary>Asks the peer for a link. If the peer grants it, this node drops another neighbor if it needs the room.</summary>
     public void RequestLink(NodeId peer, OverlayStep step)
@@ -46,7 +36,7 @@ internal sealed class Neighborhood
         if (Active.Contains(contact))
             return;
 
-        var token = _tokens.Next();
+        var token = tokens.Next();
         SendRequest(contact, new PendingRequest(token, IsUrgent: true, MakesRoom: true), new OverlayMessage.Join(token), step);
     }
 
@@ -55,7 +45,7 @@ internal sealed class Neighborhood
     /// </summary>
     public void OnWalkEnded(NodeId newcomer, OverlayStep step)
     {
-        if (_requests.Count < _options.RequestsMax)
+        if (_requests.Count < options.RequestsMax)
         {
             RequestLink(newcomer, step);
         }
@@ -175,7 +165,7 @@ internal sealed class Neighborhood
         // Deviation from the paper: a node that loses most of its neighbors within one period assumes a mass failure. Some nodes have
         // then lost all their neighbors. They receive nothing, and notice nothing until they send. So this node sends one message to each
         // node in its passive view, and each receiver checks its own neighbors.
-        if (++_recentlyLost == (_options.ActiveMax / 2) + 1)
+        if (++_recentlyLost == (options.ActiveMax / 2) + 1)
             SendKeepLink(Passive.Nodes, step);
     }
 
@@ -218,7 +208,7 @@ internal sealed class Neighborhood
     public void Refill(OverlayStep step)
     {
         var isAlone = Active.Count == 0;
-        var freeSlots = isAlone ? 1 : _options.ActiveMax - Active.Count;
+        var freeSlots = isAlone ? 1 : options.ActiveMax - Active.Count;
         while (_requests.Count < freeSlots && Passive.PickCandidate(_requests.ContainsKey) is { } candidate)
         {
             Request(candidate, makesRoom: false, step);
@@ -234,7 +224,7 @@ internal sealed class Neighborhood
 
     private void Request(NodeId peer, bool makesRoom, OverlayStep step)
     {
-        var token = _tokens.Next();
+        var token = tokens.Next();
         var isUrgent = Active.Count == 0;
         var priority = isUrgent ? NeighborPriority.High : NeighborPriority.Low;
         SendRequest(peer, new PendingRequest(token, isUrgent, makesRoom), new OverlayMessage.NeighborRequest(token, priority), step);
@@ -244,7 +234,7 @@ internal sealed class Neighborhood
     {
         _requests[peer] = request;
         step.Send(peer, message);
-        step.Schedule(new OverlayTimer.RequestOverdue(peer, request.Token), _options.RequestTimeout);
+        step.Schedule(new OverlayTimer.RequestOverdue(peer, request.Token), options.RequestTimeout);
     }
 
     private bool IsAwaited(NodeId peer, ulong token, out PendingRequest request) =>
@@ -256,7 +246,7 @@ internal sealed class Neighborhood
     /// </summary>
     private void GiveUpRequest(NodeId peer)
     {
-        if (_requests.Remove(peer) && _isContactWanted && ++_contactsLost < _options.PassiveMax)
+        if (_requests.Remove(peer) && _isContactWanted && ++_contactsLost < options.PassiveMax)
             _isContactWanted = false;
     }
 
@@ -281,7 +271,7 @@ internal sealed class Neighborhood
     /// </summary>
     private void CheckLinks(OverlayStep step)
     {
-        if (_linksCheckedAt is { } last && step.Now - last < _options.RequestTimeout)
+        if (_linksCheckedAt is { } last && step.Now - last < options.RequestTimeout)
             return;
 
         _linksCheckedAt = step.Now;

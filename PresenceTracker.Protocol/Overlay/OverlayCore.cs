@@ -30,8 +30,9 @@ public sealed class OverlayCore
         _options = options;
         _self = self;
         _prng = prng;
-        _neighborhood = new Neighborhood(options, self, _tokens, prng);
-        _shuffler = new Shuffler(options, self, _neighborhood, _tokens);
+        var active = new PartialView(options.ActiveMax, prng);
+        _neighborhood = new Neighborhood(options, active, new PassiveView(options, self, active, prng), _tokens);
+        _shuffler = new Shuffler(options, self, _neighborhood, _tokens, prng);
     }
 
     /// <summary>The neighbors, in no particular order. The next input may change the list.</summary>
@@ -71,29 +72,19 @@ public sealed class OverlayCore
             case OverlayInput.MessageReceived received:
                 Receive(received.From, received.Message, step);
                 break;
-            case OverlayInput.TimerFired fired:
-                TimerFired(fired.Timer, step);
-                break;
-        }
-
-        if (IsRunning)
-            _neighborhood.Refill(step);
-    }
-
-    private void TimerFired(OverlayTimer timer, OverlayStep step)
-    {
-        switch (timer)
-        {
-            case OverlayTimer.ShuffleDue due when due.Token == _shuffleDue:
+            case OverlayInput.TimerFired(OverlayTimer.ShuffleDue due) when due.Token == _shuffleDue:
                 _neighborhood.BeginPeriod(step);
                 _shuffler.Begin(step);
                 var jitter = 1 + (JitterShare * ((2 * _prng.NextDouble()) - 1));
                 ScheduleShuffle(_options.ShufflePeriod * jitter, step);
                 break;
-            case OverlayTimer.RequestOverdue overdue:
+            case OverlayInput.TimerFired(OverlayTimer.RequestOverdue overdue):
                 _neighborhood.OnOverdue(overdue.Peer, overdue.Token, step);
                 break;
         }
+
+        if (IsRunning)
+            _neighborhood.Refill(step);
     }
 
     private void ScheduleShuffle(TimeSpan after, OverlayStep step)
@@ -181,7 +172,7 @@ public sealed class OverlayCore
         var newcomer = walk.Newcomer;
 
         // The walk has returned to its newcomer, or names a superseded incarnation.
-        if (newcomer.Address == _self.Address || KnownAt(newcomer.Address) is { } known && known.Supersedes(newcomer))
+        if (newcomer.Address == _self.Address || IsSuperseded(newcomer))
             return;
 
         if (walk.HopsLeft > 0 && _neighborhood.Active.Pick(node => node != from && node.Address != newcomer.Address) is { } next)
@@ -224,10 +215,10 @@ public sealed class OverlayCore
         if (neighbor == from)
             return true;
 
-        var candidate = _neighborhood.Passive.At(from.Address);
-        if (neighbor is not null && neighbor.Supersedes(from) || candidate is not null && candidate.Supersedes(from))
+        if (IsSuperseded(from))
             return false;
 
+        var candidate = _neighborhood.Passive.At(from.Address);
         if (neighbor is not null)
             _neighborhood.Remove(neighbor, step);
 
@@ -237,12 +228,8 @@ public sealed class OverlayCore
         return true;
     }
 
-    private NodeId? KnownAt(string address)
-    {
-        var neighbor = _neighborhood.Active.At(address);
-        var candidate = _neighborhood.Passive.At(address);
-        return neighbor is null || candidate is not null && candidate.Supersedes(neighbor) ? candidate : neighbor;
-    }
+    private bool IsSuperseded(NodeId node) =>
+        _neighborhood.Active.At(node.Address)?.Supersedes(node) == true || _neighborhood.Passive.At(node.Address)?.Supersedes(node) == true;
 
     private bool IsWellFormed(OverlayMessage message) =>
         message switch

@@ -15,17 +15,7 @@ internal sealed class PartialView(int capacity, Prng prng)
 
     public bool Contains(NodeId node) => _nodes.Contains(node);
 
-    /// <summary>Returns the node with that address, or null if the view has none.</summary>
-    public NodeId? At(string address)
-    {
-        foreach (var node in _nodes)
-        {
-            if (node.Address == address)
-                return node;
-        }
-
-        return null;
-    }
+    public NodeId? At(string address) => _nodes.Find(node => node.Address == address);
 
     public void Add(NodeId node)
     {
@@ -50,7 +40,4 @@ internal sealed class PartialView(int capacity, Prng prng)
 
         return picked;
     }
-
-    /// <summary>Distinct random nodes, at most that many.</summary>
-    public NodeId[] Sample(int count) => prng.Sample(_nodes, count);
 }

@@ -8,7 +8,6 @@ internal sealed class PassiveView(OverlayOptions options, NodeId self, PartialVi
 
     public IReadOnlyList<NodeId> Nodes => _nodes.Nodes;
 
-    /// <summary>Returns the node with that address, or null if the view has none.</summary>
     public NodeId? At(string address) => _nodes.At(address);
 
     /// <summary>
@@ -49,22 +48,11 @@ internal sealed class PassiveView(OverlayOptions options, NodeId self, PartialVi
     /// <param name="isAsked">Whether a request to that node is already outstanding.</param>
     public NodeId? PickCandidate(Func<NodeId, bool> isAsked) => _nodes.Pick(node => !_rejectedBy.Contains(node) && !isAsked(node));
 
-    /// <summary>Distinct random nodes, at most that many.</summary>
-    public IEnumerable<NodeId> Sample(int count) => _nodes.Sample(count);
-
     private bool KnowsSameOrLaterIncarnation(NodeId node) =>
         active.At(node.Address) is { } neighbor && neighbor.Incarnation >= node.Incarnation
         || _nodes.At(node.Address) is { } known && known.Incarnation >= node.Incarnation;
 
     // As in the HyParView paper, first evict the nodes that this node has just sent to a peer, because that peer now remembers them.
-    private NodeId ChooseEvicted(ImmutableArray<NodeId> evictFirst)
-    {
-        foreach (var node in evictFirst)
-        {
-            if (_nodes.Contains(node))
-                return node;
-        }
-
-        return _nodes.Pick(_ => true)!;
-    }
+    private NodeId ChooseEvicted(ImmutableArray<NodeId> evictFirst) =>
+        evictFirst.FirstOrDefault(_nodes.Contains) ?? _nodes.Pick(_ => true)!;
 }

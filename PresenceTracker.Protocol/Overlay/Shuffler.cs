@@ -5,7 +5,7 @@ namespace PresenceTracker.Protocol.Overlay;
 /// of a random walk. So passive views become a random sample of all nodes, and dead nodes drop out of them.
 /// </summary>
 /// <remarks>The passive view holds the nodes that can replace a neighbor. One exchange is called a shuffle.</remarks>
-internal sealed class Shuffler(OverlayOptions options, NodeId self, Neighborhood neighborhood, TokenSource tokens)
+internal sealed class Shuffler(OverlayOptions options, NodeId self, Neighborhood neighborhood, TokenSource tokens, Prng prng)
 {
     private ulong? _pendingToken;
     private ImmutableArray<NodeId> _sent = [];
@@ -22,8 +22,8 @@ internal sealed class Shuffler(OverlayOptions options, NodeId self, Neighborhood
         _pendingToken = tokens.Next();
         _sent =
         [
-            .. neighborhood.Active.Sample(options.ShuffleActive).Where(node => node != first),
-            .. neighborhood.Passive.Sample(options.ShufflePassive),
+            .. prng.Sample(neighborhood.Active.Nodes, options.ShuffleActive).Where(node => node != first),
+            .. prng.Sample(neighborhood.Passive.Nodes, options.ShufflePassive),
         ];
         step.Send(first, new OverlayMessage.Shuffle(self, _pendingToken.Value, options.WalkLength - 1, _sent));
     }
@@ -44,7 +44,8 @@ internal sealed class Shuffler(OverlayOptions options, NodeId self, Neighborhood
             return;
         }
 
-        ImmutableArray<NodeId> answer = [.. neighborhood.Passive.Sample(shuffle.Nodes.Length + 1).Where(node => node != shuffle.Origin)];
+        var sample = prng.Sample(neighborhood.Passive.Nodes, shuffle.Nodes.Length + 1);
+        ImmutableArray<NodeId> answer = [.. sample.Where(node => node != shuffle.Origin)];
         step.Send(shuffle.Origin, new OverlayMessage.ShuffleReply(shuffle.Token, answer));
         AddToPassiveView(shuffle.Nodes.Add(shuffle.Origin), evictFirst: answer);
     }

@@ -69,13 +69,11 @@ public sealed class TopologyCore
             case TopologyInput.Publish publish:
                 Dispatch(new BroadcastInput.Publish(publish.Payload), now, effects);
                 break;
-            case TopologyInput.OverlayReceived(var from, var message):
-                if (IsMember(from, effects))
-                    Dispatch(new OverlayInput.MessageReceived(from, message), now, effects);
+            case TopologyInput.OverlayReceived(var from, var message) when IsMember(from, effects):
+                Dispatch(new OverlayInput.MessageReceived(from, message), now, effects);
                 break;
-            case TopologyInput.BroadcastReceived(var from, var message):
-                if (IsMember(from, effects))
-                    Dispatch(new BroadcastInput.MessageReceived(from, message), now, effects);
+            case TopologyInput.BroadcastReceived(var from, var message) when IsMember(from, effects):
+                Dispatch(new BroadcastInput.MessageReceived(from, message), now, effects);
                 break;
             case TopologyInput.TimerFired(var timer):
                 OnTimer(timer, now, effects);
@@ -89,10 +87,7 @@ public sealed class TopologyCore
     {
         switch (effect)
         {
-            case MembershipEffect.NodeUp(var record):
-                AddMember(record.Node, now, effects);
-                break;
-            case MembershipEffect.NodeReturned(var record):
+            case MembershipEffect.NodeLive(var record):
                 AddMember(record.Node, now, effects);
                 break;
             case MembershipEffect.NodeSuspected(var node):
@@ -298,21 +293,22 @@ public sealed class TopologyCore
         _broadcast.Handle(input, now, _broadcastEffects);
         foreach (var effect in _broadcastEffects)
         {
-            effects.Add(
-                effect switch
-                {
-                    BroadcastEffect.SendMessage(var to, var message) => new TopologyEffect.SendBroadcast(to, message),
-                    BroadcastEffect.ScheduleTimer(var timer, var after) => new TopologyEffect.ScheduleTimer(
-                        new TopologyTimer.OfBroadcast(Self.Incarnation.Counter, timer),
-                        after
-                    ),
-                    BroadcastEffect.Deliver deliver => new TopologyEffect.Deliver(deliver.Id.Origin, deliver.From, deliver.Payload),
-                    BroadcastEffect.ReportViolation(var violation, var from) => new TopologyEffect.ReportBroadcast(violation, from),
-                    _ => throw new InvariantViolationException($"{effect.GetType()} is not a broadcast effect."),
-                }
-            );
+            effects.Add(Translate(effect));
         }
 
         _broadcastEffects.Clear();
     }
+
+    private TopologyEffect Translate(BroadcastEffect effect) =>
+        effect switch
+        {
+            BroadcastEffect.SendMessage(var to, var message) => new TopologyEffect.SendBroadcast(to, message),
+            BroadcastEffect.ScheduleTimer(var timer, var after) => new TopologyEffect.ScheduleTimer(
+                new TopologyTimer.OfBroadcast(Self.Incarnation.Counter, timer),
+                after
+            ),
+            BroadcastEffect.Deliver deliver => new TopologyEffect.Deliver(deliver.Id.Origin, deliver.From, deliver.Payload),
+            BroadcastEffect.ReportViolation(var violation, var from) => new TopologyEffect.ReportBroadcast(violation, from),
+            _ => throw new InvariantViolationException($"{effect.GetType()} is not a broadcast effect."),
+        };
 }

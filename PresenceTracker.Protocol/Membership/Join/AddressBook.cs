@@ -16,8 +16,6 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
     private string _lastSlowOther = self.Address;
     private bool _areSeedsNext;
 
-    public int Count => _contacts.Count;
-
     /// <summary>The seeds that have never answered, in address order.</summary>
     public ImmutableArray<string> UnansweredSeeds =>
         [.. _seeds.Values.Where(contact => !contact.HasAnswered).Select(contact => contact.Address)];
@@ -121,16 +119,12 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
     {
         var isMixed = slow.Exists(contact => contact.IsSeed) && slow.Exists(contact => !contact.IsSeed);
         _areSeedsNext = isMixed ? !_areSeedsNext : slow[0].IsSeed;
-        return _areSeedsNext ? NextAfter(ref _lastSlowSeed) : NextAfter(ref _lastSlowOther);
-
-        Contact NextAfter(ref string last)
-        {
-            var ofKind = slow.FindAll(contact => contact.IsSeed == _areSeedsNext);
-            var after = last;
-            var next = ofKind.Find(contact => string.CompareOrdinal(contact.Address, after) > 0) ?? ofKind[0];
-            last = next.Address;
-            return next;
-        }
+        var ofKind = slow.FindAll(contact => contact.IsSeed == _areSeedsNext);
+        ref var last = ref _areSeedsNext ? ref _lastSlowSeed : ref _lastSlowOther;
+        var after = last;
+        var next = ofKind.Find(contact => string.CompareOrdinal(contact.Address, after) > 0) ?? ofKind[0];
+        last = next.Address;
+        return next;
     }
 
     private bool UpdatePending(Contact contact, MonotonicTime now)
@@ -151,14 +145,7 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
 
             // A node that left has no reason to come back to this address. A seed is different, because its successor will use the same
             // address.
-            if (members.HasLeft(contact.AdvertisedAddress) && !contact.IsSeed)
-            {
-                contact.MarkPendingAfterLeave(now);
-            }
-            else
-            {
-                contact.MarkPending(now);
-            }
+            contact.MarkPending(now, hasLeft: members.HasLeft(contact.AdvertisedAddress) && !contact.IsSeed);
         }
 
         return contact.IsPending;

@@ -35,21 +35,15 @@ internal sealed class Contact(string address)
     /// <summary>When the address was lost, or when this node began to wait for its response.</summary>
     public MonotonicTime PendingSince { get; private set; }
 
-    public MonotonicTime? ContactedAt { get; private set; }
+    public MonotonicTime? ContactedAt { get; set; }
 
-    public void MarkContacted(MonotonicTime now) => ContactedAt = now;
+    public bool WasContactedWithin(TimeSpan interval, MonotonicTime now) => now - ContactedAt < interval;
 
-    public void MarkPending(MonotonicTime now)
+    public void MarkPending(MonotonicTime now, bool hasLeft = false)
     {
         IsPending = true;
-        HasLeft = false;
+        HasLeft = hasLeft;
         PendingSince = now;
-    }
-
-    public void MarkPendingAfterLeave(MonotonicTime now)
-    {
-        MarkPending(now);
-        HasLeft = true;
     }
 
     public void MarkAnswered(string advertisedAddress)
@@ -62,7 +56,6 @@ internal sealed class Contact(string address)
     public void MarkSelf()
     {
         IsSelf = true;
-        HasAnswered = true;
-        IsPending = false;
+        MarkAnswered(AdvertisedAddress);
     }
 }

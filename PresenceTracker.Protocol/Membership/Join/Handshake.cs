@@ -72,15 +72,15 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
             }
 
             state.Members.Admit(hello.Self, precedence, step);
-            if (!WasJustContacted(contact, precedence, step))
+
+            // Skip a known member that was just contacted, or two nodes would keep responding to each other's hello with another hello.
+            if (precedence != Precedence.SameIncarnation || !contact.WasContactedWithin(state.Options.ContactInterval, step.Now))
                 contacts.ContactUnlessRecent(joiner.Address, step);
         }
 
         var proof = HandshakeProof.OfWelcome(state.Options.Token, state.Self.Node, hello.Target);
-        step.Send(
-            joiner.Address,
-            new MembershipMessage.Welcome(state.Self.Record, hello.Target, MembersExcept(joiner.Address), counterAbove, proof)
-        );
+        var members = MembersExcept(joiner.Address);
+        step.Send(joiner.Address, new MembershipMessage.Welcome(state.Self.Record, hello.Target, members, counterAbove, proof));
         receiver.SendSuspicion(joiner.Address, step);
     }
 
@@ -103,21 +103,16 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
 
         if (!HandshakeProof.IsValid(state.Options.Token, welcome))
         {
-            step.Report(
-                MembershipViolationKind.OtherToken,
-                sender.Address,
-                $"a welcome whose {SettingName.Token} is {DescribeProof(welcome.Proof)}"
-            );
+            var detail = $"a welcome whose {SettingName.Token} is {DescribeProof(welcome.Proof)}";
+            step.Report(MembershipViolationKind.OtherToken, sender.Address, detail);
             return;
         }
 
         if (welcome.KnownCounter >= RecordCheck.CounterMax || UnknownNodesAmong(welcome.Members) is not { } unknown)
         {
-            step.Report(
-                MembershipViolationKind.MalformedRecord,
-                sender.Address,
-                $"a welcome with counter {welcome.KnownCounter} and {(welcome.Members.IsDefault ? 0 : welcome.Members.Length)} members"
-            );
+            var detail =
+                $"a welcome with counter {welcome.KnownCounter} and {(welcome.Members.IsDefault ? 0 : welcome.Members.Length)} members";
+            step.Report(MembershipViolationKind.MalformedRecord, sender.Address, detail);
             return;
         }
 
@@ -154,19 +149,15 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
     /// </summary>
     public void OnRefused(MembershipMessage.Refused refused, string from, MembershipStep step)
     {
+        var (setting, expected, received) = refused;
         if (IsJoiner)
         {
-            step.Emit(
-                new MembershipEffect.StopNode(new StopCause.SettingDiffers(refused.Setting, refused.Expected, refused.Received, from))
-            );
+            step.Emit(new MembershipEffect.StopNode(new StopCause.SettingDiffers(setting, expected, received, from)));
             return;
         }
 
-        step.Report(
-            MembershipViolationKind.RefusedWhileRunning,
-            from,
-            $"the {refused.Setting} is {refused.Expected} on that node, but {refused.Received} on this node"
-        );
+        var detail = $"the {setting} is {expected} on that node, but {received} on this node";
+        step.Report(MembershipViolationKind.RefusedWhileRunning, from, detail);
         if (state.Addresses.TryGet(from, out var contact))
             state.Addresses.ForgetIfNeverSeen(contact);
     }
@@ -178,49 +169,32 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
 
     private (MembershipViolationKind Kind, string Setting, string Expected, string Received)? FindMismatch(MembershipMessage.Hello hello)
     {
-        if (!ProtocolVersions.Own.Overlap(hello.Versions))
+        var (options, versions) = (state.Options, ProtocolVersions.Own);
+        if (!versions.Overlap(hello.Versions))
         {
-            return (
-                MembershipViolationKind.OtherProtocolVersion,
-                SettingName.ProtocolVersion,
-                $"{ProtocolVersions.Own}",
-                $"{hello.Versions}"
-            );
+            return (MembershipViolationKind.OtherProtocolVersion, SettingName.ProtocolVersion, $"{versions}", $"{hello.Versions}");
         }
 
-        if (hello.ClusterName != state.Options.ClusterName)
+        if (hello.ClusterName != options.ClusterName)
         {
-            return (MembershipViolationKind.OtherClusterName, SettingName.ClusterName, state.Options.ClusterName, hello.ClusterName);
+            return (MembershipViolationKind.OtherClusterName, SettingName.ClusterName, options.ClusterName, hello.ClusterName);
         }
 
-        if (!HandshakeProof.IsValid(state.Options.Token, hello))
+        if (!HandshakeProof.IsValid(options.Token, hello))
         {
-            var isDifferent = state.Options.Token is not null && !hello.Proof.IsDefaultOrEmpty;
-            var expected =
-                isDifferent ? "set to another value"
-                : state.Options.Token is null ? "not set"
-                : "set";
+            var ownToken = hello.Proof.IsDefaultOrEmpty ? "set" : "set to another value";
+            var expected = options.Token is null ? "not set" : ownToken;
             return (MembershipViolationKind.OtherToken, SettingName.Token, expected, DescribeProof(hello.Proof));
         }
 
-        return hello.ShardCount == state.Options.ShardCount
+        return hello.ShardCount == options.ShardCount
             ? null
-            : (
-                MembershipViolationKind.OtherShardCount,
-                SettingName.ShardCount,
-                state.Options.ShardCount.ToString(CultureInfo.InvariantCulture),
-                hello.ShardCount.ToString(CultureInfo.InvariantCulture)
-            );
+            : (MembershipViolationKind.OtherShardCount, SettingName.ShardCount, Text(options.ShardCount), Text(hello.ShardCount));
+
+        static string Text(int count) => count.ToString(CultureInfo.InvariantCulture);
     }
 
     private static string DescribeProof(ImmutableArray<byte> proof) => proof.IsDefaultOrEmpty ? "not set" : "set";
-
-    // Whether this node has just sent a hello to this known member. Without this check, two nodes would keep responding to each other's
-    // hello with another hello.
-    private bool WasJustContacted(Contact contact, Precedence precedence, MembershipStep step) =>
-        precedence == Precedence.SameIncarnation
-        && contact.ContactedAt is { } contactedAt
-        && step.Now - contactedAt < state.Options.ContactInterval;
 
     // A welcome must fit in one message however many members there are. Each node lists the members that follow it in address order, so a
     // joiner that contacts them all learns of every member.
@@ -250,17 +224,8 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
         if (listed.IsDefault || listed.Length > state.Options.AddressesMax)
             return null;
 
-        var unknown = new List<NodeId>();
-        foreach (var node in listed)
-        {
-            if (state.Members.Contains(node.Address))
-                continue;
-            if (!RecordCheck.IsValidNode(node))
-                return null;
-            unknown.Add(node);
-        }
-
-        return unknown;
+        var unknown = listed.Where(node => !state.Members.Contains(node.Address)).ToList();
+        return unknown.TrueForAll(RecordCheck.IsValidNode) ? unknown : null;
     }
 
     private void ContactNew(List<NodeId> listed, MembershipStep step)

@@ -94,11 +94,8 @@ internal sealed class PeerContacts(MembershipState state)
     /// <summary>Like <see cref="SendHello"/>, but waits for the next regular contact attempt if the address was just contacted.</summary>
     public void ContactUnlessRecent(string address, MembershipStep step)
     {
-        if (
-            state.Addresses.TryGet(address, out var contact)
-            && contact is { IsSelf: false, ContactedAt: { } last }
-            && step.Now - last < state.Options.ContactInterval
-        )
+        var interval = state.Options.ContactInterval;
+        if (state.Addresses.TryGet(address, out var contact) && !contact.IsSelf && contact.WasContactedWithin(interval, step.Now))
         {
             contact.MarkPending(step.Now);
         }
@@ -124,36 +121,26 @@ internal sealed class PeerContacts(MembershipState state)
             ConfirmIdentity(step);
     }
 
-    public void ReportAddressLimit(string address, MembershipStep step) =>
-        step.Report(
-            MembershipViolationKind.TooManyAddresses,
-            address,
-            $"the limit is {state.Options.AddressesMax} addresses ({nameof(MembershipOptions.AddressesMax)})"
-        );
+    public void ReportAddressLimit(string address, MembershipStep step)
+    {
+        var detail = $"the limit is {state.Options.AddressesMax} addresses ({nameof(MembershipOptions.AddressesMax)})";
+        step.Report(MembershipViolationKind.TooManyAddresses, address, detail);
+    }
 
     private void ConfirmIdentity(MembershipStep step)
     {
         if (state.Self.IsConfirmed)
             return;
-        state.Self.Confirm();
+        state.Self.IsConfirmed = true;
         step.Emit(new MembershipEffect.IdentityConfirmed(state.Self.Node));
     }
 
     private void SendHelloMessage(Contact contact, MembershipStep step)
     {
-        contact.MarkContacted(step.Now);
-        var proof = HandshakeProof.OfHello(state.Options.Token, state.Self.Node, contact.Address);
-        step.Send(
-            contact.Address,
-            new MembershipMessage.Hello(
-                state.Self.Record,
-                contact.Address,
-                ProtocolVersions.Own,
-                state.Options.ClusterName,
-                state.Options.ShardCount,
-                proof
-            )
-        );
+        contact.ContactedAt = step.Now;
+        var (options, self, to) = (state.Options, state.Self.Record, contact.Address);
+        var proof = HandshakeProof.OfHello(options.Token, self.Node, to);
+        step.Send(to, new MembershipMessage.Hello(self, to, ProtocolVersions.Own, options.ClusterName, options.ShardCount, proof));
     }
 
     private void ScheduleNext(MembershipStep step) =>
