@@ -41,11 +41,8 @@ internal static class ApplicationJson
             endless.ShouldSerialize = (_, _) => false;
 
         const BindingFlags publicInstance = BindingFlags.Instance | BindingFlags.Public;
-        if (
-            type
-                .Type.GetProperties(publicInstance)
-                .Any(property => property.GetSetMethod() is not null && property.GetIndexParameters().Length == 0)
-        )
+        var properties = type.Type.GetProperties(publicInstance);
+        if (properties.Any(property => property.GetSetMethod() is not null && property.GetIndexParameters().Length == 0))
             return;
 
         foreach (var field in type.Type.GetFields(publicInstance).Where(IsSerializable))

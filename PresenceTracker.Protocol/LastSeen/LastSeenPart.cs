@@ -145,22 +145,11 @@ public sealed class LastSeenPart
             }
             else if (reason is LeaveReason.NodeDown or LeaveReason.NodeLeft || _sync.IsOfEarlierRelease(presence.Node))
             {
-                var aliveAt = Math.Clamp(_silentNodes.SilentSince(presence.Node) ?? now, since, now);
-                var listedAt = Math.Clamp(now - presence.LeaveGrace.Ticks - _options.SilenceMax.Ticks, since, aliveAt);
-
-                // A node that has handed over its presences knew which connections were already lost.
-                var rank = _table[key].Rank;
-                if (reason != LeaveReason.NodeLeft || rank < since || Math.Abs(aliveAt - rank) > HandoverWithin)
-                    Replace(key, listedAt, aliveAt, hasTimedOut: aliveAt < now, now);
+                InferFromDeparture(presence, reason, since, now);
             }
             else if (!IsErasedTimeout(presence, reason, now))
             {
-                var leave = new SeenLeave(presence.Node, since, now);
-                _unreported.Add(key, leave);
-                if (!_sync.IsLive(leave.Node))
-                    Share([(key, leave)], now);
-                if (_unreported.CurrentGenerationCount >= _options.KeysMin)
-                    Share(_unreported.Rotate(), now);
+                AwaitReport(key, new SeenLeave(presence.Node, since, now), now);
             }
         }
 
@@ -240,6 +229,28 @@ public sealed class LastSeenPart
         if (_awaitedShards is not null)
             ContinueHandover(isOverdue: message is HandoverOverdue, context);
         ScheduleTimers(context);
+    }
+
+    /// <summary>Records the leave of a presence whose node will not report it, because that node is gone or runs release 0.2.</summary>
+    private void InferFromDeparture(Presence presence, LeaveReason? reason, long since, long now)
+    {
+        var key = presence.Key;
+        var aliveAt = Math.Clamp(_silentNodes.SilentSince(presence.Node) ?? now, since, now);
+        var listedAt = Math.Clamp(now - presence.LeaveGrace.Ticks - _options.SilenceMax.Ticks, since, aliveAt);
+
+        // A node that has handed over its presences knew which connections were already lost.
+        var rank = _table[key].Rank;
+        if (reason != LeaveReason.NodeLeft || rank < since || Math.Abs(aliveAt - rank) > HandoverWithin)
+            Replace(key, listedAt, aliveAt, hasTimedOut: aliveAt < now, now);
+    }
+
+    private void AwaitReport(string key, SeenLeave leave, long now)
+    {
+        _unreported.Add(key, leave);
+        if (!_sync.IsLive(leave.Node))
+            Share([(key, leave)], now);
+        if (_unreported.CurrentGenerationCount >= _options.KeysMin)
+            Share(_unreported.Rotate(), now);
     }
 
     private void BeginHandover(int shards, IPartContext context)

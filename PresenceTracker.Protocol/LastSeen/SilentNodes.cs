@@ -17,8 +17,7 @@ internal sealed class SilentNodes
     {
         var (node, isSilent) = effect switch
         {
-            MembershipEffect.NodeUp(var record) => (record.Node, false),
-            MembershipEffect.NodeReturned(var record) => (record.Node, false),
+            MembershipEffect.NodeLive(var record) => (record.Node, false),
             MembershipEffect.NodeRenamed(_, var record) => (record.Node, false),
             MembershipEffect.NodeTrusted(var trusted) => (trusted, false),
             MembershipEffect.NodeSuspected(var suspect) => (suspect, true),

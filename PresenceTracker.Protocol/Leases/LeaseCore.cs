@@ -63,11 +63,11 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
                 break;
             case LeaseInput.Asked(var number, var at, var calls):
                 if (PeerFor(number, at, effects) is { } asked)
-                    SendCalls(number, asked, calls, now + options.AnswerWait, now, effects);
+                    SendCalls(new OutstandingLeaseRequest(number, asked, now + options.AnswerWait), calls, now, effects);
                 break;
             case LeaseInput.HolderAsked(var number, var at, var call):
                 if (PeerFor(number, at, effects) is { } holder)
-                    SendCalls(number, holder, call, now, effects);
+                    SendHolderCall(number, holder, call, now, effects);
                 break;
             case LeaseInput.ResendLeaseEnds(var at, var ends):
                 ResendEnds(at, ends, clock: null, now, effects);
@@ -104,8 +104,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         message is LeaseMessage.LeaseAnswer ? _peers.TryGetValue(from.Address, out var peer) && IsAnswerOf(peer, from) : IsPeer(from);
 
     /// <summary>A starting node may answer under its initial incarnation, although its peers have made it take a higher one.</summary>
-    private static bool IsAnswerOf(NodeId peer, NodeId from) =>
-        from.Address == peer.Address && from.Incarnation.ProcessId == peer.Incarnation.ProcessId && from.Incarnation <= peer.Incarnation;
+    private static bool IsAnswerOf(NodeId peer, NodeId from) => from.IsSameProcess(peer) && from.Incarnation <= peer.Incarnation;
 
     private void OnPeerGone(NodeId peer, List<LeaseEffect> effects)
     {
@@ -130,7 +129,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
     {
         // Compare process ids: while a node moves to a higher incarnation, readers still see its presences under the old one. A newer
         // process at the same address would answer that the presence does not exist, although all other nodes list it.
-        var isUp = _peers.TryGetValue(holder.Address, out var peer) && peer.Incarnation.ProcessId == holder.Incarnation.ProcessId;
+        var isUp = _peers.TryGetValue(holder.Address, out var peer) && peer.IsSameProcess(holder);
         if (isUp && _outstanding.Count < options.OutstandingMax)
             return peer;
 
@@ -138,33 +137,18 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         return null;
     }
 
-    private void SendCalls(ulong number, NodeId holder, HolderCall call, MonotonicTime now, List<LeaseEffect> effects)
+    private void SendHolderCall(ulong number, NodeId holder, HolderCall call, MonotonicTime now, List<LeaseEffect> effects)
     {
-        _outstanding[_nextToken] = new OutstandingLeaseRequest(
-            number,
-            holder,
-            call.Ids.Length,
-            now,
-            now + options.AnswerWait,
-            Next: default
-        );
+        _outstanding[_nextToken] = new OutstandingLeaseRequest(number, holder, now + options.AnswerWait, call.Ids.Length, now);
         Request(holder, new LeaseMessage.HolderRequest(_nextToken, call), options.AnswerWait, effects);
     }
 
-    /// <param name="until">When the caller stops waiting.</param>
-    private void SendCalls(
-        ulong number,
-        NodeId holder,
-        ImmutableArray<LeaseCall> calls,
-        MonotonicTime until,
-        MonotonicTime now,
-        List<LeaseEffect> effects
-    )
+    private void SendCalls(OutstandingLeaseRequest request, ImmutableArray<LeaseCall> calls, MonotonicTime now, List<LeaseEffect> effects)
     {
         var (sent, next) = (calls, default(ImmutableArray<LeaseCall>));
-        if (_clocks.TryGetValue(holder.Address, out var clock))
+        if (_clocks.TryGetValue(request.Holder.Address, out var clock))
         {
-            sent = WithRenewalDeadlines(calls, clock, until);
+            sent = WithRenewalDeadlines(calls, clock, request.Until);
         }
         else if (calls.FirstOrDefault(call => !call.IsEnd) is { } renewal)
         {
@@ -173,8 +157,8 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
             (sent, next) = ([LeaseCall.EndAgain(renewal.Id, default)], calls);
         }
 
-        _outstanding[_nextToken] = new OutstandingLeaseRequest(number, holder, sent.Length, now, until, next);
-        Request(holder, new LeaseMessage.LeaseRequest(_nextToken, sent), until - now, effects);
+        _outstanding[_nextToken] = request with { CallCount = sent.Length, SentAt = now, Next = next };
+        Request(request.Holder, new LeaseMessage.LeaseRequest(_nextToken, sent), request.Until - now, effects);
     }
 
     /// <summary>
@@ -277,7 +261,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         else if (now < request.Until)
         {
             _outstanding.Remove(answer.Token);
-            SendCalls(request.Number, request.Holder, request.Next, request.Until, now, effects);
+            SendCalls(request, request.Next, now, effects);
         }
     }
 
@@ -291,13 +275,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
 
         _repeated.Remove(answer.Token);
         RecordClock(from, repeated.SentAt, answer);
-        ImmutableArray<LeaseEnd> held =
-        [
-            .. repeated
-                .Ends.Zip(answer.Results)
-                .Where(entry => entry.Second.Status == TrackStatus.AlreadyTracked)
-                .Select(entry => entry.First),
-        ];
+        var held = repeated.Ends.Where((_, index) => answer.Results[index].Status == TrackStatus.AlreadyTracked).ToImmutableArray();
         if (repeated.HasEndTimes && !held.IsEmpty)
         {
             effects.Add(new LeaseEffect.ForgetEnds(held));
@@ -340,10 +318,10 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
 internal readonly record struct OutstandingLeaseRequest(
     ulong Number,
     NodeId Holder,
-    int CallCount,
-    MonotonicTime SentAt,
     MonotonicTime Until,
-    ImmutableArray<LeaseCall> Next
+    int CallCount = 0,
+    MonotonicTime SentAt = default,
+    ImmutableArray<LeaseCall> Next = default
 );
 
 /// <summary>Ends of leases that were resent to a holder and are not answered yet.</summary>

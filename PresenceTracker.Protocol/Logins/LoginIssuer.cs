@@ -79,26 +79,27 @@ public sealed class LoginIssuer(ulong processId, Action<Login> onSuperseded)
     }
 
     /// <summary>A connection shares the stamp of its client's other connections, and arrives after them whatever the clocks say.</summary>
-    private static LoginClaim Continue(LoginClaim claim, LoginId other) =>
-        claim.Attempt.HasSameClient(other.Attempt)
-            ? new(
-                claim.Attempt with
-                {
-                    Arrival = Math.Max(claim.Attempt.Arrival, unchecked(other.Attempt.Arrival + 1)),
-                },
-                Math.Max(claim.Stamp, other.Stamp)
-            )
-            : claim;
+    private static LoginClaim Continue(LoginClaim claim, LoginId other)
+    {
+        if (!claim.Attempt.HasSameClient(other.Attempt))
+            return claim;
+
+        var arrival = Math.Max(claim.Attempt.Arrival, unchecked(other.Attempt.Arrival + 1));
+        return new LoginClaim(claim.Attempt with { Arrival = arrival }, Math.Max(claim.Stamp, other.Stamp));
+    }
 
     private static uint SecondsOf(long utcTicks) =>
         (uint)Math.Clamp((utcTicks - UtcTicks.UnixEpoch) / TimeSpan.TicksPerSecond, 0, uint.MaxValue);
 
-    // A login without an ID may be this client's own on a node of release 0.4, and would replace a remembered stamp.
-    private long? EarlierStampOf(LoginClaim claim, IReadOnlyList<Presence> listed) =>
-        claim.Stamp > 0 ? claim.Stamp
-        : claim.Attempt.Number == 0 && !listed.Any(presence => presence is { LoginStamp: not 0, Attempt.Client: 0 })
-            ? _recentStamps.Find(claim.Attempt.Client)
-        : null;
+    private long? EarlierStampOf(LoginClaim claim, IReadOnlyList<Presence> listed)
+    {
+        if (claim.Stamp > 0)
+            return claim.Stamp;
+
+        // A login without an ID may be this client's own on a node of release 0.4, and would replace a remembered stamp.
+        var mayRecall = claim.Attempt.Number == 0 && !listed.Any(presence => presence is { LoginStamp: not 0, Attempt.Client: 0 });
+        return mayRecall ? _recentStamps.Find(claim.Attempt.Client) : null;
+    }
 
     private void SupersedeIfEarlier(Login login, LoginId listed)
     {

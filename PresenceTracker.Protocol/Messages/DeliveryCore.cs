@@ -251,9 +251,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
 
         // A process can return from a long partition, also with a higher incarnation. It may then route by an old list of groups, whereas
         // a new one sends everything until it has the list.
-        var earlier = _formerInboxes.LastOrDefault(inbox =>
-            inbox.Peer.Address == node.Address && inbox.Peer.Incarnation.ProcessId == node.Incarnation.ProcessId
-        );
+        var earlier = _formerInboxes.LastOrDefault(inbox => inbox.Peer.IsSameProcess(node));
         var inbox = _formerInboxes.FirstOrDefault(inbox => inbox.Peer == node)
             ?? new Inbox(node, options) { StreamCount = earlier?.StreamCount ?? 0 };
         _byAddress[node.Address] = new Peer(node, new PeerQueue(node, options, _streams, hasGap: HasPublished), inbox)

@@ -25,7 +25,6 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
     /// <summary>Whether the peer is stopping, and all of its messages were delivered or reported as missed.</summary>
     public bool HasEnded { get; set; }
 
-    /// <summary>Whether the inbox owes the peer an acknowledgement.</summary>
     public bool OwesAck { get; private set; }
 
     /// <summary>Whether enough bytes have arrived to acknowledge them immediately.</summary>

@@ -14,7 +14,7 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
     // A group update tells the peer which message groups have members on this node. This many updates take a few hundred kilobytes.
     private const int GroupUpdatesMax = 10_000;
 
-    private readonly Queue<(ulong Number, ReadOnlyMemory<byte> Content)> _queue = [];
+    private readonly Queue<ReadOnlyMemory<byte>> _queue = [];
     private readonly Queue<ReadOnlyMemory<byte>> _groupUpdates = [];
     private readonly Queue<(ulong Number, long End)> _callers = [];
     private readonly Queue<DeliveryMessage.Frame> _inFlight = [];
@@ -72,7 +72,7 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
             return false;
         }
 
-        _queue.Enqueue((number, content));
+        _queue.Enqueue(content);
         _totalEnqueuedBytes += content.Length + MessageOverheadBytes;
         if (!IsResponsive || QueuedBytes <= options.QueueBytesMax)
             return false;
@@ -286,12 +286,7 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
         if (_currentOffset == 0)
             _isSendingGroupUpdate = _groupUpdates.Count > 0;
 
-        if (_isSendingGroupUpdate)
-            return _groupUpdates.TryPeek(out content);
-
-        var hasMessage = _queue.TryPeek(out var message);
-        content = message.Content;
-        return hasMessage;
+        return (_isSendingGroupUpdate ? _groupUpdates : _queue).TryPeek(out content);
     }
 
     private void DequeueCurrent()
@@ -299,7 +294,7 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
         if (_isSendingGroupUpdate)
             _groupUpdates.Dequeue();
         else
-            _totalDequeuedBytes += _queue.Dequeue().Content.Length + MessageOverheadBytes;
+            _totalDequeuedBytes += _queue.Dequeue().Length + MessageOverheadBytes;
 
         _currentOffset = 0;
     }
@@ -310,9 +305,9 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
         var kept = _queue.ToList();
         _queue.Clear();
         _totalEnqueuedBytes = _totalDequeuedBytes;
-        foreach (var (number, content) in kept)
+        foreach (var content in kept)
         {
-            Add(number, content, effects);
+            Add(number: 0, content, effects);
         }
     }
 

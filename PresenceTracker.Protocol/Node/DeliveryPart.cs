@@ -36,10 +36,7 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
             case DeliveryInput input:
                 Handle(input, context);
                 break;
-            case MembershipEffect.NodeUp(var node):
-                AddPeer(node, context);
-                break;
-            case MembershipEffect.NodeReturned(var node):
+            case MembershipEffect.NodeLive(var node):
                 AddPeer(node, context);
                 break;
             case MembershipEffect.NodeSuspected(var peer):

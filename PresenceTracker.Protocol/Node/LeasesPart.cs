@@ -15,10 +15,15 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
 {
     private readonly LeaseCore _core = new(options, self.Incarnation.ProcessId);
     private readonly List<LeaseEffect> _effects = [];
-    private readonly LookupTable<ulong, Action<LeaseEffect.RequestCompleted>> _callbacks = new();
+    private readonly LookupTable<ulong, OnCompleted> _callbacks = new();
     private ulong _lastNumber;
     private bool _isExecuting;
     private bool _haveShardsStarted;
+
+    /// <param name="results">In the order of the operations; default if a shard has failed.</param>
+    private delegate void Responder(ImmutableArray<TrackResult> results);
+
+    private delegate void OnCompleted(LeaseOutcome outcome, ImmutableArray<TrackResult> results);
 
     public void Receive(object message, IPartContext context)
     {
@@ -49,8 +54,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
     private static ImmutableArray<LeaseInput> InputsOf(MembershipEffect effect) =>
         effect switch
         {
-            MembershipEffect.NodeUp(var record) => [new LeaseInput.PeerUp(record.Node)],
-            MembershipEffect.NodeReturned(var record) => [new LeaseInput.PeerUp(record.Node)],
+            MembershipEffect.NodeLive(var record) => [new LeaseInput.PeerUp(record.Node)],
             MembershipEffect.NodeDown(var peer) => [new LeaseInput.PeerGone(peer)],
             MembershipEffect.NodeRemoved(var peer, _) => [new LeaseInput.PeerGone(peer, MayReturn: false)],
             MembershipEffect.NodeRenamed(var old, var record) => [new LeaseInput.PeerGone(old), new LeaseInput.PeerUp(record.Node)],
@@ -85,10 +89,8 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
                 context.Schedule(new LeaseInput.AnswerOverdue(token), after);
                 break;
             case LeaseEffect.Serve(var to, var token, var calls):
-                Serve(
-                    new IncomingRequest(to, [.. calls.Select(call => call.ToOperation(nextRef))], ResponderFor(to, token, context)),
-                    context
-                );
+                var operations = calls.Select(call => call.ToOperation(nextRef));
+                Serve(new IncomingRequest(to, [.. operations], ResponderFor(to, token, context)), context);
                 break;
             case LeaseEffect.ServeHolder(var to, var token, var call):
                 context.Execute(effect);
@@ -97,7 +99,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
             case LeaseEffect.RequestCompleted completed:
                 context.Execute(completed);
                 _callbacks.Remove(completed.Number, out var onCompleted);
-                onCompleted!(completed);
+                onCompleted!(completed.Outcome, completed.Results);
                 break;
             case LeaseEffect.ForgetEnds(var ends):
                 foreach (var end in ends)
@@ -112,39 +114,24 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
         }
     }
 
-    private Action<ImmutableArray<TrackResult>> ResponderFor(NodeId to, ulong token, IPartContext context) =>
+    private Responder ResponderFor(NodeId to, ulong token, IPartContext context) =>
         results => Handle(new LeaseInput.Served(to, token, results), context);
 
-    private void SendRequest(
-        NodeId holder,
-        ImmutableArray<LeaseCall> calls,
-        HolderCall? holderCall,
-        Action<LeaseEffect.RequestCompleted> onCompleted,
-        IPartContext context
-    )
+    private static LeaseOutcome OutcomeOf(ImmutableArray<TrackResult> results) =>
+        results.IsDefault ? LeaseOutcome.Unanswered : LeaseOutcome.Answered;
+
+    private void Ask(NodeId holder, ImmutableArray<LeaseCall> calls, HolderCall? action, OnCompleted onCompleted, IPartContext context)
     {
-        holderCall = holderCall is null ? null : holderCall with { Ids = [.. calls.Select(call => call.Id)] };
-        if (holderCall is not null && holder.Address == self.Address)
+        var call = action is null ? null : action with { Ids = [.. calls.Select(lease => lease.Id)] };
+        if (call is not null && holder.Address == self.Address)
         {
-            Serve(
-                holder,
-                holderCall,
-                results =>
-                    onCompleted(
-                        new LeaseEffect.RequestCompleted(0, results.IsDefault ? LeaseOutcome.Unanswered : LeaseOutcome.Answered, results)
-                    ),
-                context
-            );
+            Serve(holder, call, results => onCompleted(OutcomeOf(results), results), context);
             return;
         }
 
-        _callbacks[++_lastNumber] = onCompleted;
-        Handle(
-            holderCall is null
-                ? new LeaseInput.Asked(_lastNumber, holder, calls)
-                : new LeaseInput.HolderAsked(_lastNumber, holder, holderCall),
-            context
-        );
+        var number = ++_lastNumber;
+        _callbacks[number] = onCompleted;
+        Handle(call is null ? new LeaseInput.Asked(number, holder, calls) : new LeaseInput.HolderAsked(number, holder, call), context);
     }
 
     /// <summary>
@@ -161,13 +148,8 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
             // A call to this node needs no message, so it is not split. Each connection is then notified only once, after all of its
             // presences have ended.
             var calls = ofHolder.Select(index => step.Calls[index].Call);
-            var messages =
-                step.HolderCall is not null && ofHolder.Key.Address == self.Address
-                    ?
-                    [
-                        [.. calls],
-                    ]
-                    : LeaseCore.Split(calls, options);
+            var isLocal = step.HolderCall is not null && ofHolder.Key.Address == self.Address;
+            var messages = isLocal ? [calls.ToImmutableArray()] : LeaseCore.Split(calls, options);
             SendNext(ofHolder.Key, new Queue<ImmutableArray<LeaseCall>>(messages), new Queue<int>(ofHolder));
         }
 
@@ -175,7 +157,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
         {
             if (forwarded.IsAwaited && messages.TryDequeue(out var calls))
             {
-                SendRequest(holder, calls, step.HolderCall, completed => OnResponse(completed, holder, messages, indexes), context);
+                Ask(holder, calls, step.HolderCall, OnResponse, context);
             }
             else if (--waiting == 0)
             {
@@ -184,38 +166,27 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
                 else
                     forwarded.Complete();
             }
-        }
 
-        void OnResponse(
-            LeaseEffect.RequestCompleted completed,
-            NodeId holder,
-            Queue<ImmutableArray<LeaseCall>> messages,
-            Queue<int> indexes
-        )
-        {
-            isRejected |= completed.Outcome == LeaseOutcome.Refused;
-            if (completed.Outcome != LeaseOutcome.Answered)
+            void OnResponse(LeaseOutcome outcome, ImmutableArray<TrackResult> results)
             {
-                messages.Clear();
-            }
-            else
-            {
-                foreach (var result in completed.Results)
-                    step.Answers[indexes.Dequeue()] = result;
-            }
+                isRejected |= outcome == LeaseOutcome.Refused;
+                if (outcome != LeaseOutcome.Answered)
+                {
+                    messages.Clear();
+                }
+                else
+                {
+                    foreach (var result in results)
+                        step.Answers[indexes.Dequeue()] = result;
+                }
 
-            SendNext(holder, messages, indexes);
+                SendNext(holder, messages, indexes);
+            }
         }
     }
 
-    private void Serve(NodeId from, HolderCall call, Action<ImmutableArray<TrackResult>> respond, IPartContext context) =>
-        Serve(
-            new IncomingRequest(from, call.ToOperations(nextRef), respond)
-            {
-                DisconnectCall = call.Action is HolderAction.Disconnect or HolderAction.Remove ? call : null,
-            },
-            context
-        );
+    private void Serve(NodeId from, HolderCall call, Responder respond, IPartContext context) =>
+        Serve(new IncomingRequest(from, call.ToOperations(nextRef), respond) { Call = call }, context);
 
     private void Serve(IncomingRequest request, IPartContext context)
     {
@@ -254,7 +225,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
         {
             context.Execute(new HolderRequestFailed(request.From, request.Results.Length, request.Fault));
         }
-        else if (request.DisconnectCall is { } call)
+        else if (request.Call is { Action: HolderAction.Disconnect or HolderAction.Remove } call)
         {
             // Disconnect only after all shards have answered. Otherwise each connection would be notified of its own leave.
             context.Execute(new OwnersDisconnected(call));
@@ -264,24 +235,13 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
     }
 
     /// <summary>A request that the shards of this node are executing.</summary>
-    /// <param name="from">The node that made the request; this node if the caller is local.</param>
-    /// <param name="respond">Receives the results in the order of the operations, or default if a shard has failed.</param>
-    private sealed class IncomingRequest(
-        NodeId from,
-        ImmutableArray<WriteOperation> operations,
-        Action<ImmutableArray<TrackResult>> respond
-    )
+    /// <param name="From">The node that made the request; this node if the caller is local.</param>
+    private sealed record IncomingRequest(NodeId From, ImmutableArray<WriteOperation> Operations, Responder Respond)
     {
-        public NodeId From { get; } = from;
+        public TrackResult[] Results { get; } = new TrackResult[Operations.Length];
 
-        public ImmutableArray<WriteOperation> Operations { get; } = operations;
-
-        public Action<ImmutableArray<TrackResult>> Respond { get; } = respond;
-
-        public TrackResult[] Results { get; } = new TrackResult[operations.Length];
-
-        /// <summary>The call, if it also ends connections or their subscriptions; otherwise null.</summary>
-        public HolderCall? DisconnectCall { get; init; }
+        /// <summary>Null for a request about leases.</summary>
+        public HolderCall? Call { get; init; }
 
         /// <summary>How many shards have yet to answer.</summary>
         public int PendingShards { get; set; }

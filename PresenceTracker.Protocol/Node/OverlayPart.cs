@@ -31,24 +31,13 @@ public sealed class OverlayPart(
 
     public void Receive(object message, IPartContext context)
     {
-        switch (message)
+        var input = message switch
         {
-            case TopologyInput input:
-                Handle(input, context);
-                break;
-            case GossipEffect.Publish(var changes):
-                Handle(new TopologyInput.Publish(encode(changes)), context);
-                break;
-            case MembershipEffect.Broadcast(var announcement):
-                Handle(new TopologyInput.Publish(encode(announcement)), context);
-                break;
-            default:
-                throw InvariantViolationException.UnknownMessage(this, message);
-        }
-    }
-
-    private void Handle(TopologyInput input, IPartContext context)
-    {
+            TopologyInput topologyInput => topologyInput,
+            GossipEffect.Publish(var changes) => new TopologyInput.Publish(encode(changes)),
+            MembershipEffect.Broadcast(var announcement) => new TopologyInput.Publish(encode(announcement)),
+            _ => throw InvariantViolationException.UnknownMessage(this, message),
+        };
         Core.Handle(input, context.Now, _effects);
         foreach (var effect in _effects)
         {

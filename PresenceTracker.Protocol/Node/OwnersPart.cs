@@ -138,14 +138,8 @@ public sealed class OwnersPart(int shardCount)
 
         foreach (var (batch, isLast) in Batches(byIsEnding[false]))
         {
-            context.Tell(
-                Part.Shard0 + shard,
-                new ReplicationInput.Replayed(
-                    epoch,
-                    [.. batch.Select(owned => new ReplayedPresence(owned.Presence, owned.RenewedAt, owned.IsDisconnected))],
-                    isLast
-                )
-            );
+            var presences = batch.Select(owned => new ReplayedPresence(owned.Presence, owned.RenewedAt, owned.IsDisconnected));
+            context.Tell(Part.Shard0 + shard, new ReplicationInput.Replayed(epoch, [.. presences], isLast));
         }
     }
 
@@ -157,18 +151,13 @@ public sealed class OwnersPart(int shardCount)
         {
             if (notice.IsConnectionLost)
                 Array.ForEach(batch, id => _owned.Get(id).IsDisconnected = true);
-            ImmutableArray<WriteOperation> operations =
-            [
-                .. batch.Select(id =>
-                    (WriteOperation)(
-                        notice.IsConnectionLost
-                            ? new WriteOperation.Disconnect(id, notice.Silence, notice.ExtraGrace)
-                            : new WriteOperation.Untrack(id, RemovalCause.Untracked)
-                    )
-                ),
-            ];
-            context.Tell(Part.Shard0 + notice.Shard, new OwnerCleanup(notice, operations, isLast ? ids.Count : null));
+            context.Tell(Part.Shard0 + notice.Shard, new OwnerCleanup(notice, [.. batch.Select(EndOf)], isLast ? ids.Count : null));
         }
+
+        WriteOperation EndOf(PresenceId id) =>
+            notice.IsConnectionLost
+                ? new WriteOperation.Disconnect(id, notice.Silence, notice.ExtraGrace)
+                : new WriteOperation.Untrack(id, RemovalCause.Untracked);
     }
 
     /// <summary>Asks the shards to end these presences, because their owners are gone.</summary>

@@ -39,16 +39,15 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
     /// <summary>Begins an epoch: the first, or the next one after <see cref="Crashed"/>.</summary>
     public void Start(IPartContext context)
     {
+        _requests = new ShardRequests();
         if (identity.IsDown)
         {
             Core = null;
-            _requests = new ShardRequests();
             TakeUnanswered().ForEach(request => request.Fail(new RequestFault.StaysDown(identity.Shard), context));
             return;
         }
 
         _effects.Clear();
-        _requests = new ShardRequests();
         Core = new ReplicationCore(options, identity.BeginEpoch(), published());
         Handle(new ReplicationInput.Started(), context);
 
@@ -148,13 +147,10 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
 
         // The core reports only once that it has dropped a node's data, so these pending effects must not be lost. Otherwise gossip would
         // advertise that data to peers forever.
-        foreach (
-            var gone in _effects.Where(effect =>
-                effect is ReplicationEffect.ForgetProgress or ReplicationEffect.TellGossip(GossipInput.ReplicaRemoved)
-            )
-        )
+        foreach (var effect in _effects)
         {
-            Execute(gone, context);
+            if (effect is ReplicationEffect.ForgetProgress or ReplicationEffect.TellGossip(GossipInput.ReplicaRemoved))
+                Execute(effect, context);
         }
 
         _effects.Clear();
@@ -193,7 +189,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
 
     private void WriteBatch(IPartContext context)
     {
-        if (_requests.TryTake(out var writes))
+        if (_requests.TakeBatch() is { } writes)
             Handle(writes, context);
     }
 
@@ -258,7 +254,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
 
     private void NotifyOwners(IPartContext context)
     {
-        if (_requests.TryTakeChanges(out var changes))
+        if (_requests.TakeChanges() is { } changes)
             context.Tell(Part.Owners, changes);
     }
 

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Node;
@@ -37,13 +36,13 @@ internal sealed class ShardRequests
         return _batch.Count == 1;
     }
 
-    /// <summary>Removes and returns the writes of the next batch.</summary>
-    public bool TryTake([NotNullWhen(true)] out ReplicationInput.Writes? writes)
+    /// <summary>Removes and returns the writes of the next batch; null if there are none.</summary>
+    public ReplicationInput.Writes? TakeBatch()
     {
-        writes = _batch.Count == 0 ? null : new ReplicationInput.Writes([.. _batch]);
+        var writes = _batch.Count == 0 ? null : new ReplicationInput.Writes([.. _batch]);
         _batch.Clear();
         _operations = 0;
-        return writes is not null;
+        return writes;
     }
 
     public ShardRequest Get(ulong token) =>
@@ -84,19 +83,17 @@ internal sealed class ShardRequests
     }
 
     /// <summary>Records that the shard no longer lists the presence, as if a caller had untracked it.</summary>
-    public void RecordEnded(PresenceId id) =>
-        _changes.Add(
-            new OwnerChange(
-                [new WriteOperation.Untrack(id, RemovalCause.Untracked)],
-                [new WriteResult(new TrackResult(TrackStatus.Untracked, null), null, default)]
-            )
-        );
-
-    /// <summary>Removes and returns the changes that <see cref="OwnersPart"/> has not received yet.</summary>
-    public bool TryTakeChanges([NotNullWhen(true)] out OwnerMessage.Changes? changes)
+    public void RecordEnded(PresenceId id)
     {
-        changes = _changes.Count == 0 ? null : new OwnerMessage.Changes([.. _changes]);
+        var result = new WriteResult(new TrackResult(TrackStatus.Untracked, null), null, default);
+        _changes.Add(new OwnerChange([new WriteOperation.Untrack(id, RemovalCause.Untracked)], [result]));
+    }
+
+    /// <summary>Removes and returns the changes that <see cref="OwnersPart"/> has not received yet; null if there are none.</summary>
+    public OwnerMessage.Changes? TakeChanges()
+    {
+        var changes = _changes.Count == 0 ? null : new OwnerMessage.Changes([.. _changes]);
         _changes.Clear();
-        return changes is not null;
+        return changes;
     }
 }

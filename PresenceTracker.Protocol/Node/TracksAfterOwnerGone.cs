@@ -9,9 +9,7 @@ namespace PresenceTracker.Protocol.Node;
 /// <remarks>An epoch is one run of a shard. A shard that crashes restarts in the next epoch.</remarks>
 internal sealed class TracksAfterOwnerGone
 {
-    private readonly SortedDictionary<string, List<(OwnerGone Notice, LookupTable<PresenceId, bool> Ids)>> _byOwner = new(
-        StringComparer.Ordinal
-    );
+    private readonly LookupTable<string, List<(OwnerGone Notice, LookupTable<PresenceId, bool> Ids)>> _byOwner = new();
 
     /// <summary>Call this for each request, in the order in which the shard executes them.</summary>
     /// <returns>The request that the shard must execute instead.</returns>
@@ -20,8 +18,7 @@ internal sealed class TracksAfterOwnerGone
         switch (request)
         {
             case OwnerGone notice:
-                if (!_byOwner.TryGetValue(notice.Owner, out var notices))
-                    _byOwner[notice.Owner] = notices = [];
+                var notices = _byOwner.GetOrAddRef(notice.Owner) ??= [];
                 notices.Add((notice, new LookupTable<PresenceId, bool>()));
                 return notice;
             case OwnerCleanup cleanup:
@@ -40,18 +37,16 @@ internal sealed class TracksAfterOwnerGone
     /// <summary>Leaves out the presences that callers have tracked since the notice went to <see cref="OwnersPart"/>.</summary>
     private OwnerCleanup ExcludeLaterTracks(OwnerCleanup cleanup)
     {
-        if (
-            !_byOwner.TryGetValue(cleanup.Notice.Owner, out var notices)
-            || notices.Find(known => known.Notice == cleanup.Notice).Ids is not { } laterTracks
-        )
+        var notice = cleanup.Notice;
+        if (!_byOwner.TryGet(notice.Owner, out var notices) || notices.Find(known => known.Notice == notice).Ids is not { } laterTracks)
         {
             // The notice is from an earlier epoch. OwnersPart has already told the current epoch which connections are lost.
-            return cleanup.Notice.IsConnectionLost ? cleanup.Without(_ => true) : cleanup;
+            return notice.IsConnectionLost ? cleanup.Without(_ => true) : cleanup;
         }
 
-        if (cleanup.IsLast && notices.RemoveAll(known => known.Notice == cleanup.Notice) > 0 && notices.Count == 0)
+        if (cleanup.IsLast && notices.RemoveAll(known => known.Notice == notice) > 0 && notices.Count == 0)
         {
-            _byOwner.Remove(cleanup.Notice.Owner);
+            _byOwner.Remove(notice.Owner);
         }
 
         return laterTracks.Count == 0 ? cleanup : cleanup.Without(laterTracks.Contains);
@@ -62,7 +57,7 @@ internal sealed class TracksAfterOwnerGone
     {
         foreach (var track in request.Operations.OfType<WriteOperation.Track>())
         {
-            if (_byOwner.TryGetValue(track.Id.Owner, out var notices))
+            if (_byOwner.TryGet(track.Id.Owner, out var notices))
                 notices.ForEach(notice => change(notice.Ids, track.Id));
         }
     }

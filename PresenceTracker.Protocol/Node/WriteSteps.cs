@@ -61,10 +61,8 @@ public sealed class WriteSteps(NodeDirectory directory, Func<string, string, IEn
     /// <param name="results">Receives the results in the order of the presences; null where the holder has not answered.</param>
     public IEnumerable<WriteStep> CallHolders(HolderCall holderCall, IReadOnlyList<Presence> presences, TrackResult?[] results)
     {
-        if (
-            WriteStep.AtHolders.Of(presences.Select((presence, index) => (index, presence.Node, LeaseCall.End(presence.Id))), holderCall)
-            is not { } atHolders
-        )
+        var callsToHolders = presences.Select((presence, index) => (index, presence.Node, LeaseCall.End(presence.Id)));
+        if (WriteStep.AtHolders.Of(callsToHolders, holderCall) is not { } atHolders)
             yield break;
 
         yield return atHolders;
@@ -104,15 +102,14 @@ public sealed class WriteSteps(NodeDirectory directory, Func<string, string, IEn
     }
 
     /// <summary>Keeps an invisible lease invisible if this node takes it over, unless the caller requests a visibility.</summary>
-    private WriteOperation KeepInvisible(WriteOperation operation) =>
-        operation is WriteOperation.Track { IsLease: true, IsInvisible: null } track
-        && Listed(track.Id).Any(presence => presence.IsInvisible)
-        && HolderOf(track.Id) is not null
-            ? track with
-            {
-                IsInvisible = true,
-            }
-            : operation;
+    private WriteOperation KeepInvisible(WriteOperation operation)
+    {
+        if (operation is not WriteOperation.Track { IsLease: true, IsInvisible: null } track)
+            return operation;
+
+        var isInvisibleElsewhere = Listed(track.Id).Any(presence => presence.IsInvisible) && HolderOf(track.Id) is not null;
+        return isInvisibleElsewhere ? track with { IsInvisible = true } : track;
+    }
 
     private IEnumerable<(int, NodeId, LeaseCall)> RenewalsOf(IReadOnlyList<WriteOperation> operations)
     {
@@ -122,11 +119,9 @@ public sealed class WriteSteps(NodeDirectory directory, Func<string, string, IEn
             {
                 // Send the meta only if the caller wants to update it.
                 var call = LeaseCall.Renewal(track.Id, track.Lease, track.OrUpdate ? track.Meta : null);
-                yield return (
-                    index,
-                    holder,
-                    track.IsInvisible is null ? call : call with { IsInvisible = track.IsInvisible, Since = track.Since }
-                );
+                if (track.IsInvisible is not null)
+                    call = call with { IsInvisible = track.IsInvisible, Since = track.Since };
+                yield return (index, holder, call);
             }
         }
     }
@@ -213,11 +208,8 @@ public abstract class WriteStep
         /// </summary>
         public TrackResult?[] Answers { get; } = new TrackResult?[calls.Length];
 
-        internal static AtHolders? Of(IEnumerable<(int Index, NodeId Holder, LeaseCall Call)> calls, HolderCall? holderCall = null)
-        {
-            ImmutableArray<(int, NodeId, LeaseCall)> all = [.. calls];
-            return all.IsEmpty ? null : new AtHolders(all, holderCall);
-        }
+        internal static AtHolders? Of(IEnumerable<(int Index, NodeId Holder, LeaseCall Call)> calls, HolderCall? holderCall = null) =>
+            calls.ToImmutableArray() is { IsEmpty: false } all ? new AtHolders(all, holderCall) : null;
 
         internal void ForEachAnswer(Action<int, TrackResult?> action)
         {
