@@ -26,7 +26,7 @@ public sealed class ClientErrorCodeTests
 
         Assert.Equal(codes, typeof(PresenceErrorCodes).GetFields().Select(field => field.GetRawConstantValue()));
         Assert.All(codes, code =>
-            Assert.Contains($"| \"{code}\"", Repository.Read("clients/js/src/refused-error.ts"), StringComparison.Ordinal)
+            Assert.Contains($"| \"{code}\"", Repository.Read("clients/js/src/common/refused-error.ts"), StringComparison.Ordinal)
         );
     }
 }

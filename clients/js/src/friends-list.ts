@@ -1,12 +1,12 @@
-import type { Connection } from "./connection.js";
-import { KeySubscription } from "./key-subscription.js";
-import { Listeners } from "./listeners.js";
-import type { Log } from "./log.js";
-import { isValidName, NAME_BYTES_MAX, RESERVED_KEY, splitNames } from "./names.js";
-import type { Reconciler } from "./reconciler.js";
-import { RefusedError } from "./refused-error.js";
-import type { SubscriptionStatus } from "./types.js";
-import { Unproxied } from "./unproxied.js";
+import { Listeners } from "./common/listeners.js";
+import type { Log } from "./common/log.js";
+import { isValidName, NAME_BYTES_MAX, RESERVED_KEY, splitNames } from "./common/names.js";
+import { RefusedError } from "./common/refused-error.js";
+import type { SubscriptionStatus } from "./common/types.js";
+import { Unproxied } from "./common/unproxied.js";
+import type { Connection } from "./connections/connection.js";
+import { KeySubscription } from "./subscriptions/key-subscription.js";
+import type { Reconciler } from "./subscriptions/reconciler.js";
 
 /** The events of `FriendsList.addListener`. */
 export interface FriendsEvents {

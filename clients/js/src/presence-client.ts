@@ -1,20 +1,22 @@
 import type { HubConnection } from "@microsoft/signalr";
-import { ClientIdentity } from "./client-identity.js";
-import { Connection, type HubEvents } from "./connection.js";
+import { Listeners } from "./common/listeners.js";
+import { Log } from "./common/log.js";
+import { describeUnknown } from "./common/options.js";
+import type {
+  AbortableTokenCallback, AnyMeta, ClientOptions, ConnectionStatus, CountsOptions, PageRange, TokenCallback,
+} from "./common/types.js";
+import { Unproxied } from "./common/unproxied.js";
+import { ClientIdentity } from "./connections/client-identity.js";
+import { Connection, type HubEvents } from "./connections/connection.js";
+import type { Session } from "./connections/session.js";
+import { buildHub, interceptWaits } from "./connections/signalr.js";
+import { TokenRenewal } from "./connections/token-renewal.js";
+import { Mover } from "./subscriptions/mover.js";
+import { Reconciler } from "./subscriptions/reconciler.js";
+import { RenewalWait } from "./subscriptions/renewal-wait.js";
+import { Topics } from "./subscriptions/topics.js";
+import { ViewRouter } from "./subscriptions/view-router.js";
 import { FriendsList } from "./friends-list.js";
-import { Listeners } from "./listeners.js";
-import { Log } from "./log.js";
-import { Mover } from "./mover.js";
-import { describeUnknown } from "./options.js";
-import { Reconciler } from "./reconciler.js";
-import { RenewalWait } from "./renewal-wait.js";
-import type { Session } from "./session.js";
-import { buildHub, interceptWaits } from "./signalr.js";
-import { TokenRenewal } from "./token-renewal.js";
-import { Topics } from "./topics.js";
-import type { AbortableTokenCallback, AnyMeta, ClientOptions, ConnectionStatus, CountsOptions, PageRange, TokenCallback } from "./types.js";
-import { Unproxied } from "./unproxied.js";
-import { ViewRouter } from "./view-router.js";
 import { CountsView, KeysView, PageView } from "./views.js";
 
 /** The events of `PresenceClient.addListener`. */

@@ -1,12 +1,14 @@
-import { Listeners } from "./listeners.js";
-import { logUnknown } from "./options.js";
+import { Listeners } from "./common/listeners.js";
+import { logUnknown } from "./common/options.js";
+import { RefusedError } from "./common/refused-error.js";
+import type {
+  AnyMeta, Entries, Entry, JoinCallback, LeaveCallback, MessageCallback, SubscriptionStatus, UpdateCallback,
+} from "./common/types.js";
+import { Unproxied } from "./common/unproxied.js";
+import type { Topic } from "./subscriptions/topic.js";
+import { type Feed, TopicRequest } from "./subscriptions/topic-request.js";
+import type { Change } from "./subscriptions/topic-state.js";
 import type { PresenceClient } from "./presence-client.js";
-import { RefusedError } from "./refused-error.js";
-import type { Topic } from "./topic.js";
-import { type Feed, TopicRequest } from "./topic-request.js";
-import type { Change } from "./topic-state.js";
-import type { AnyMeta, Entries, Entry, JoinCallback, LeaveCallback, MessageCallback, SubscriptionStatus, UpdateCallback } from "./types.js";
-import { Unproxied } from "./unproxied.js";
 
 /** The events of `Presence.addListener`. Except for `status`, each is described at its setter, such as `onJoin`. */
 export interface PresenceEvents<TMeta extends object = AnyMeta> {

@@ -5,30 +5,30 @@ import {
   createContext, createElement, useCallback, useContext, useEffect, useId, useInsertionEffect, useLayoutEffect, useMemo, useRef, useState,
   useSyncExternalStore,
 } from "react";
-import {
-  type CountsSnapshot, type GroupedPageSnapshot, type KeysSnapshot, reuseIfEqual, snapshotOfView, type ViewRequest,
-} from "./hook-views.js";
-import { watchIdle } from "./idle.js";
-import { MetaFilter } from "./meta-filter.js";
-import { logUnknown } from "./options.js";
-import { PresenceClient } from "./presence-client.js";
-import { PresenceStore } from "./presence-store.js";
-import type { RefusedError } from "./refused-error.js";
-import { statusAfter } from "./retry.js";
-import { checkRowHeight, FIRST_RANGE, layOut, type ListContent, type ListOptions, ScrollFollower } from "./scroll-follower.js";
-import { type HookRequest, LOADING, type Mode, type TopicSnapshot } from "./shared-topic.js";
-import { callTokenCallback } from "./token-source.js";
+import { logUnknown } from "./common/options.js";
+import type { RefusedError } from "./common/refused-error.js";
 import type {
   AbortableTokenCallback, AnyMeta, ClientOptions, ConnectionStatus, CountsOptions, MessageCallback, PageRange, SubscriptionStatus,
   TokenCallback, TopicMessage,
-} from "./types.js";
-import { TypingIndicator, type TypingPayload } from "./typing-indicator.js";
+} from "./common/types.js";
+import { callTokenCallback } from "./connections/token-source.js";
+import {
+  type CountsSnapshot, type GroupedPageSnapshot, type KeysSnapshot, reuseIfEqual, snapshotOfView, type ViewRequest,
+} from "./react/hook-views.js";
+import { watchIdle } from "./react/idle.js";
+import { MetaFilter } from "./react/meta-filter.js";
+import { PresenceStore } from "./react/presence-store.js";
+import { type HookRequest, LOADING, type Mode, type TopicSnapshot } from "./react/shared-topic.js";
+import { TypingIndicator, type TypingPayload } from "./react/typing-indicator.js";
+import { statusAfter } from "./subscriptions/retry.js";
+import { PresenceClient } from "./presence-client.js";
+import { checkRowHeight, FIRST_RANGE, layOut, type ListContent, type ListOptions, ScrollFollower } from "./scroll-follower.js";
 import { previewOf, requireArray } from "./views.js";
 
-export type { CountsSnapshot, GroupedPageSnapshot, KeysSnapshot, PageSnapshot, ViewSnapshot } from "./hook-views.js";
+export type { CountsSnapshot, GroupedPageSnapshot, KeysSnapshot, PageSnapshot, ViewSnapshot } from "./react/hook-views.js";
 export type { ListOptions, ListRow } from "./scroll-follower.js";
-export type { PresenceSnapshot, TopicSnapshot } from "./shared-topic.js";
-export type { PresenceUser } from "./types.js";
+export type { PresenceSnapshot, TopicSnapshot } from "./react/shared-topic.js";
+export type { PresenceUser } from "./common/types.js";
 
 // A render this soon after a presence event may be its result, through a parent component or an effect.
 const RENDER_ECHO_MS = 100;

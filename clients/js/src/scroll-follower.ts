@@ -1,4 +1,4 @@
-import type { AnyMeta, PageFilter, PageRange, PresenceUser, SubscriptionStatus } from "./types.js";
+import type { AnyMeta, PageFilter, PageRange, PresenceUser, SubscriptionStatus } from "./common/types.js";
 
 // The rows that are loaded on each side of the visible ones.
 const OVERSCAN_ROWS = 15;

@@ -1,8 +1,8 @@
-import { passive } from "./listeners.js";
+import { passive } from "./common/listeners.js";
+import type { AnyMeta, PageFilter } from "./common/types.js";
+import { Unproxied } from "./common/unproxied.js";
 import type { PresenceClient } from "./presence-client.js";
 import { checkRowHeight, FIRST_RANGE, layOut, type ListContent, type ListOptions, ScrollFollower } from "./scroll-follower.js";
-import type { AnyMeta, PageFilter } from "./types.js";
-import { Unproxied } from "./unproxied.js";
 import type { PageView } from "./views.js";
 
 export interface ScrollingListOptions<TMeta extends object = AnyMeta> extends ListOptions {

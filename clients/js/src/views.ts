@@ -1,16 +1,20 @@
-import { Listeners } from "./listeners.js";
-import type { Log } from "./log.js";
-import { isValidName, NAME_BYTES_MAX, type NameKind, RESERVED_KEY, splitNames } from "./names.js";
-import { describeUnknown, logUnknown } from "./options.js";
-import type { PresenceClient } from "./presence-client.js";
-import { RefusedError } from "./refused-error.js";
-import { statusAfter } from "./retry.js";
-import type { AnyMeta, CountsOptions, PageRange, PresenceUser, SubscriptionStatus, TopicSummary } from "./types.js";
-import { Unproxied } from "./unproxied.js";
-import { NO_GROUPS, type ViewContent, type ViewQuery } from "./view-content.js";
-import { ViewSubscription } from "./view-subscription.js";
+import { Listeners } from "./common/listeners.js";
+import type { Log } from "./common/log.js";
+import { isValidName, NAME_BYTES_MAX, type NameKind, RESERVED_KEY, splitNames } from "./common/names.js";
+import { describeUnknown, logUnknown } from "./common/options.js";
+import { RefusedError } from "./common/refused-error.js";
+import type { AnyMeta, CountsOptions, PageRange, PresenceUser, SubscriptionStatus, TopicSummary } from "./common/types.js";
+import { Unproxied } from "./common/unproxied.js";
+import type { Reconciler } from "./subscriptions/reconciler.js";
+import { statusAfter } from "./subscriptions/retry.js";
+import { NO_GROUPS, type ViewContent, type ViewQuery } from "./subscriptions/view-content.js";
+import type { ViewRouter } from "./subscriptions/view-router.js";
+import { ViewSubscription } from "./subscriptions/view-subscription.js";
 
 const TEXT_LENGTH_MAX = { search: 256, prefix: 256, group: 128, anchor: NAME_BYTES_MAX.key };
+
+/** What a view needs from its client. */
+type ViewOwner = { internalLog: Log; reconciler: Reconciler; viewRouter: ViewRouter };
 
 /** The events of `View.addListener`. */
 export interface ViewEvents {
@@ -41,7 +45,7 @@ export abstract class View extends Unproxied {
   #isClosed = false;
 
   /** @internal */
-  constructor(client: PresenceClient, subject: string) {
+  constructor(client: ViewOwner, subject: string) {
     super();
     this.log = client.internalLog;
     this.#subject = subject;
@@ -141,7 +145,7 @@ export class PageView<TMeta extends object = AnyMeta> extends View {
   readonly topic: string;
 
   /** @internal */
-  constructor(client: PresenceClient, topic: string, range: PageRange) {
+  constructor(client: ViewOwner, topic: string, range: PageRange) {
     super(client, `The page view of ${describe(topic)}`);
     this.topic = topic;
     this.setRange(range);
@@ -240,7 +244,7 @@ export class KeysView<TMeta extends object = AnyMeta> extends LookupView<Presenc
   readonly topic: string;
 
   /** @internal */
-  constructor(client: PresenceClient, topic: string, keys: readonly string[]) {
+  constructor(client: ViewOwner, topic: string, keys: readonly string[]) {
     super(client, `The keys view of ${describe(topic)}`);
     this.topic = topic;
     this.setKeys(keys);
@@ -267,7 +271,7 @@ export class CountsView<TMeta extends object = AnyMeta> extends LookupView<Topic
   readonly #options: Pick<ViewQuery, "preview">;
 
   /** @internal */
-  constructor(client: PresenceClient, topics: readonly string[], options: CountsOptions) {
+  constructor(client: ViewOwner, topics: readonly string[], options: CountsOptions) {
     const preview = previewOf(options);
     super(client, "The counts view");
     this.#options = preview > 0 ? { preview } : {};

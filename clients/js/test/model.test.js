@@ -20,7 +20,7 @@ Error.stackTraceLimit = 2;
 
 async function convergence(folder) {
   const load = file => import(pathToFileURL(join(folder, file)));
-  const library = { ...(await load("index.js")), ...(await load("presence-store.js")), ...(await load("hook-views.js")) };
+  const library = Object.assign({}, ...(await Promise.all(["index.js", "react/presence-store.js", "react/hook-views.js"].map(load))));
   const jitters = fc.noShrink(fc.array(fc.integer({ min: 1, max: 99 }), { minLength: 7, maxLength: 7 }));
 
   // Most tokens outlast the history, because a renewal or an expiry would repair a client that has diverged.
@@ -63,25 +63,25 @@ test("the client converges once the faults stop", async () => {
 const PLANTED_BUGS = [
   {
     name: "the token callback has no deadline",
-    file: "token-renewal.js",
+    file: "connections/token-renewal.js",
     replace: ["await source.fetch(phase)", "await callback()"],
     symptom: /the client is connected/,
   },
   {
     name: "an exception in the authorizer is not retried",
-    file: "error-policy.js",
+    file: "connections/error-policy.js",
     replace: ['["InternalError", "temporary"]', '["InternalError", "final"]'],
     symptom: /is failed/,
   },
   {
     name: "friends stay online after their subscription has ended",
-    file: "key-subscription.js",
+    file: "subscriptions/key-subscription.js",
     replace: ["this.#confirmed.keys = new Set();", ""],
     symptom: /no friend is wrongly online/,
   },
   {
     name: "a view keeps its users after the server has closed it",
-    file: "view-subscription.js",
+    file: "subscriptions/view-subscription.js",
     replace: ["part.content = undefined;", ""],
     symptom: /view shows/,
   },

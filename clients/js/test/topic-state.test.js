@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { Presence as PhoenixPresence } from "phoenix";
-import { TopicState } from "../dist/topic-state.js";
+import { TopicState } from "../dist/subscriptions/topic-state.js";
 
 const meta = (ref, previous) => ({ phx_ref: ref, ...(previous ? { phx_ref_prev: previous } : {}) });
 const entries = refsByKey => Object.fromEntries(Object.entries(refsByKey).map(([key, refs]) => [key, { metas: refs.map(ref => meta(ref)) }]));

@@ -1,8 +1,8 @@
 import type * as SignalR from "@microsoft/signalr";
-import { onDeadline } from "./deadline.js";
+import { onDeadline } from "../common/deadline.js";
+import type { AbortableTokenCallback } from "../common/types.js";
 import { isOpen } from "./session.js";
 import { callTokenCallback } from "./token-source.js";
-import type { AbortableTokenCallback } from "./types.js";
 
 const SOCKET_OPEN_TIMEOUT_MS = 15_000;
 const SOCKET_CONNECTING = 0;

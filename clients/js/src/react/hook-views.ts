@@ -1,9 +1,9 @@
-import { passive } from "./listeners.js";
-import type { PresenceClient } from "./presence-client.js";
-import type { RefusedError } from "./refused-error.js";
-import type { AnyMeta, PageRange, PresenceUser, SubscriptionStatus, TopicSummary } from "./types.js";
-import { NO_GROUPS } from "./view-content.js";
-import type { CountsView, KeysView, LookupView, PageView, View } from "./views.js";
+import { passive } from "../common/listeners.js";
+import type { RefusedError } from "../common/refused-error.js";
+import type { AnyMeta, PageRange, PresenceUser, SubscriptionStatus, TopicSummary } from "../common/types.js";
+import type { PresenceClient } from "../presence-client.js";
+import { NO_GROUPS } from "../subscriptions/view-content.js";
+import type { CountsView, KeysView, LookupView, PageView, View } from "../views.js";
 
 /** What the results of all view hooks have in common. */
 export interface ViewSnapshot {

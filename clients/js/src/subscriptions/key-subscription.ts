@@ -1,11 +1,11 @@
-import type { HubEvents } from "./connection.js";
-import { isAboutCredentials, policyOf } from "./error-policy.js";
-import { splitNames } from "./names.js";
+import { splitNames } from "../common/names.js";
+import { type Notice, RefusedError } from "../common/refused-error.js";
+import type { SubscriptionStatus } from "../common/types.js";
+import type { HubEvents } from "../connections/connection.js";
+import { isAboutCredentials, policyOf } from "../connections/error-policy.js";
+import type { Session } from "../connections/session.js";
 import type { Reconciler, Step, Subscription } from "./reconciler.js";
-import { type Notice, RefusedError } from "./refused-error.js";
 import { Retry, statusAfter } from "./retry.js";
-import type { Session } from "./session.js";
-import type { SubscriptionStatus } from "./types.js";
 
 export interface KeyObserver {
   changed(key: string, isOnline: boolean): void;

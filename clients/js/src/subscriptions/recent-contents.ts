@@ -1,4 +1,4 @@
-import type { TopicMessage } from "./types.js";
+import type { TopicMessage } from "../common/types.js";
 
 // Twice the time for which a node keeps messages for a silent peer.
 const REPEAT_WINDOW_MS = 10_000;

@@ -1,5 +1,3 @@
-import { byteLength } from "./session.js";
-
 /** The server's limits, which settings may lower. */
 export const NAME_BYTES_MAX = { key: 256, topic: 512 } as const;
 const PART_NAMES_MAX = 1000;
@@ -9,6 +7,8 @@ const PART_BYTES_MAX = 15_000;
 export const RESERVED_KEY = "__proto__";
 
 export type NameKind = keyof typeof NAME_BYTES_MAX;
+
+export const byteLength = (text: string): number => new TextEncoder().encode(text).length;
 
 // With the u flag, \p{Surrogate} matches only unpaired surrogates.
 export const isValidName = (kind: NameKind, name: unknown): boolean =>

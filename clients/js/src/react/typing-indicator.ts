@@ -1,4 +1,4 @@
-import { ConnectionLostError } from "./connection-lost-error.js";
+import { ConnectionLostError } from "../common/connection-lost-error.js";
 
 const REPEAT_AFTER_MS = 2000;
 

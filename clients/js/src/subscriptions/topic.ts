@@ -1,8 +1,8 @@
+import type { RefusedError } from "../common/refused-error.js";
+import { asError, type Session } from "../connections/session.js";
 import { ConfirmedTopic, type Membership, type ServerFeed } from "./confirmed-topic.js";
 import type { Reconciler, Step, Subscription } from "./reconciler.js";
-import type { RefusedError } from "./refused-error.js";
 import { Retry, statusAfter } from "./retry.js";
-import { asError, type Session } from "./session.js";
 import { TopicData } from "./topic-data.js";
 import type { TopicRequest } from "./topic-request.js";
 

@@ -1,10 +1,10 @@
-import { ConnectionLostError } from "./connection-lost-error.js";
+import { ConnectionLostError } from "../common/connection-lost-error.js";
+import { passive } from "../common/listeners.js";
+import { Log } from "../common/log.js";
+import { retryDelay } from "../connections/retry-delay.js";
+import type { PresenceClient } from "../presence-client.js";
 import { HookViews, type ViewRequest } from "./hook-views.js";
 import { LastSeenTimes } from "./last-seen-times.js";
-import { passive } from "./listeners.js";
-import { Log } from "./log.js";
-import type { PresenceClient } from "./presence-client.js";
-import { retryDelay } from "./retry-delay.js";
 import { type HookRequest, LOADING, type Mode, SharedTopic, type TopicSnapshot } from "./shared-topic.js";
 
 const PROBE_DELAY_MS = 10;

@@ -1,5 +1,5 @@
-import { onDeadline } from "./deadline.js";
-import type { AbortableTokenCallback } from "./types.js";
+import { onDeadline } from "../common/deadline.js";
+import type { AbortableTokenCallback } from "../common/types.js";
 
 const TIMEOUT_MS = 15_000;
 

@@ -1,7 +1,7 @@
-import { policyOf } from "./error-policy.js";
-import type { RefusedError } from "./refused-error.js";
-import { retryDelay } from "./retry-delay.js";
-import type { Session } from "./session.js";
+import type { RefusedError } from "../common/refused-error.js";
+import { policyOf } from "../connections/error-policy.js";
+import { retryDelay } from "../connections/retry-delay.js";
+import type { Session } from "../connections/session.js";
 
 // After this many new tokens, the client assumes that the user has no access.
 const TOKEN_REQUESTS_MAX = 4;

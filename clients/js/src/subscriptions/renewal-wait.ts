@@ -1,7 +1,7 @@
-import type { Connection } from "./connection.js";
-import { onDeadline } from "./deadline.js";
+import { onDeadline } from "../common/deadline.js";
+import type { Connection } from "../connections/connection.js";
+import type { TokenRenewal } from "../connections/token-renewal.js";
 import type { Reconciler } from "./reconciler.js";
-import type { TokenRenewal } from "./token-renewal.js";
 
 // Enough for the token callback and for one connection attempt.
 const WAIT_MAX_MS = 30_000;

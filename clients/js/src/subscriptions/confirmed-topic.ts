@@ -1,5 +1,5 @@
-import { RefusedError } from "./refused-error.js";
-import type { Session } from "./session.js";
+import { RefusedError } from "../common/refused-error.js";
+import type { Session } from "../connections/session.js";
 import type { Feed } from "./topic-request.js";
 
 /** This client's presence in a topic. */

@@ -1,12 +1,12 @@
 import type { HubConnection } from "@microsoft/signalr";
+import { RefusedError } from "../common/refused-error.js";
+import type { AbortableTokenCallback } from "../common/types.js";
 import type { Connection } from "./connection.js";
 import { policyOf } from "./error-policy.js";
-import { RefusedError } from "./refused-error.js";
 import { retryDelay } from "./retry-delay.js";
 import { asError, type Session } from "./session.js";
 import { setHttpToken } from "./signalr.js";
 import { callTokenCallback, TokenSource } from "./token-source.js";
-import type { AbortableTokenCallback } from "./types.js";
 
 const RENEW_AHEAD_MAX_MS = 60_000;
 const RENEW_INTERVAL_MIN_MS = 1000;

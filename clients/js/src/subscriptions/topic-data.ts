@@ -1,6 +1,6 @@
+import type { Diff, Entries } from "../common/types.js";
 import type { Feed, TopicRequest } from "./topic-request.js";
 import { type Change, TopicState } from "./topic-state.js";
-import type { Diff, Entries } from "./types.js";
 
 // Our hub sends the state first. If diffs overtake it anyway, the latest ones are kept, because the state may not include them.
 const PENDING_DIFFS_MAX = 1000;

@@ -1,4 +1,4 @@
-import type { RefusedError } from "./refused-error.js";
+import type { RefusedError } from "../common/refused-error.js";
 
 /**
  * What the client does about an error.

@@ -1,9 +1,9 @@
-import type { Log } from "./log.js";
-import type { PresenceClient } from "./presence-client.js";
-import type { RefusedError } from "./refused-error.js";
-import type { Topic } from "./topic.js";
-import { TopicRequest } from "./topic-request.js";
-import type { AnyMeta, PresenceUser, SubscriptionStatus, TopicMessage } from "./types.js";
+import type { Log } from "../common/log.js";
+import type { RefusedError } from "../common/refused-error.js";
+import type { AnyMeta, PresenceUser, SubscriptionStatus, TopicMessage } from "../common/types.js";
+import type { PresenceClient } from "../presence-client.js";
+import type { Topic } from "../subscriptions/topic.js";
+import { TopicRequest } from "../subscriptions/topic-request.js";
 
 /** The list of a topic. Immutable. */
 export interface PresenceSnapshot<TMeta extends object = AnyMeta> {

@@ -1,5 +1,5 @@
+import type { TopicMessage } from "../common/types.js";
 import { RecentContents } from "./recent-contents.js";
-import type { TopicMessage } from "./types.js";
 
 const HELD_MAX = 2000;
 

@@ -1,5 +1,5 @@
-import type { HubEvents } from "./connection.js";
-import { type Notice, RefusedError } from "./refused-error.js";
+import { type Notice, RefusedError } from "../common/refused-error.js";
+import type { HubEvents } from "../connections/connection.js";
 import type { ViewFrame } from "./view-content.js";
 
 export interface ViewHandler {

@@ -1,12 +1,12 @@
-import type { Connection, HubEvents } from "./connection.js";
+import { type Notice, RefusedError } from "../common/refused-error.js";
+import type { Diff, Entries, TopicMessage } from "../common/types.js";
+import { wellFormed } from "../common/well-formed.js";
+import type { Connection, HubEvents } from "../connections/connection.js";
+import type { Session } from "../connections/session.js";
 import { MessageInbox } from "./message-inbox.js";
 import type { Reconciler } from "./reconciler.js";
-import { type Notice, RefusedError } from "./refused-error.js";
-import type { Session } from "./session.js";
 import { Topic } from "./topic.js";
 import type { TopicRequest } from "./topic-request.js";
-import type { Diff, Entries, TopicMessage } from "./types.js";
-import { wellFormed } from "./well-formed.js";
 
 /** The topics of one client, to which it routes the server's events. */
 export class Topics {

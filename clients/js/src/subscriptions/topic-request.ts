@@ -1,7 +1,7 @@
-import { policyOf } from "./error-policy.js";
-import type { RefusedError } from "./refused-error.js";
+import type { RefusedError } from "../common/refused-error.js";
+import type { SubscriptionStatus, TopicMessage } from "../common/types.js";
+import { policyOf } from "../connections/error-policy.js";
 import type { Change } from "./topic-state.js";
-import type { SubscriptionStatus, TopicMessage } from "./types.js";
 
 /** What the server sends about the users of a topic. */
 export type Feed = "list" | "count";

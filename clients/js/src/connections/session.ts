@@ -1,7 +1,8 @@
 import type { HubConnection, HubConnectionState } from "@microsoft/signalr";
-import { ConnectionLostError } from "./connection-lost-error.js";
-import { RefusedError } from "./refused-error.js";
-import { wellFormedJson } from "./well-formed.js";
+import { ConnectionLostError } from "../common/connection-lost-error.js";
+import { byteLength } from "../common/names.js";
+import { RefusedError } from "../common/refused-error.js";
+import { wellFormedJson } from "../common/well-formed.js";
 
 // SignalR closes the connection if a message exceeds 32 KiB with its envelope, and a retry would close the next one too.
 const CALL_BYTES_MAX = 32_000;
@@ -11,8 +12,6 @@ const REPLY_TIMEOUT_MS = 35_000;
 
 // No hub has this method. SignalR rejects it as soon as none of the earlier calls is waiting for its turn.
 export const PROBE_METHOD = "presence.probe";
-
-export const byteLength = (text: string): number => new TextEncoder().encode(text).length;
 
 // SignalR rejects with strings too.
 export const asError = (error: unknown): Error => (error instanceof Error ? error : new Error(String(error)));

@@ -1,11 +1,11 @@
 import type { HubConnection } from "@microsoft/signalr";
-import type { Connection } from "./connection.js";
-import { onDeadline } from "./deadline.js";
-import type { Log } from "./log.js";
+import { onDeadline } from "../common/deadline.js";
+import type { Log } from "../common/log.js";
+import type { Connection } from "../connections/connection.js";
+import { retryDelay } from "../connections/retry-delay.js";
+import { asError, isOpen, Session } from "../connections/session.js";
+import type { TokenRenewal } from "../connections/token-renewal.js";
 import type { Reconciler } from "./reconciler.js";
-import { retryDelay } from "./retry-delay.js";
-import { asError, isOpen, Session } from "./session.js";
-import type { TokenRenewal } from "./token-renewal.js";
 import type { Topics } from "./topics.js";
 
 // A draining node closes the old connection 10 seconds after it has asked.

@@ -1,4 +1,4 @@
-import type { AnyMeta, Diff, Entries, Entry, ListedMeta } from "./types.js";
+import type { AnyMeta, Diff, Entries, Entry, ListedMeta } from "../common/types.js";
 
 /** A change to one key, with the arguments of its callback. */
 export type Change<TMeta extends object> =

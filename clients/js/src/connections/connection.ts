@@ -1,9 +1,9 @@
 import type { HubConnection } from "@microsoft/signalr";
+import { ConnectionLostError } from "../common/connection-lost-error.js";
+import { onDeadline } from "../common/deadline.js";
+import type { Log } from "../common/log.js";
+import { type Notice, RefusedError } from "../common/refused-error.js";
 import { type ClientIdentity, hasSignedUrl } from "./client-identity.js";
-import { ConnectionLostError } from "./connection-lost-error.js";
-import { onDeadline } from "./deadline.js";
-import type { Log } from "./log.js";
-import { type Notice, RefusedError } from "./refused-error.js";
 import { retryDelay } from "./retry-delay.js";
 import { asError, isOpen, PROBE_METHOD, Session } from "./session.js";
 import { hasPendingCalls } from "./signalr.js";

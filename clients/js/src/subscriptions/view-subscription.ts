@@ -1,7 +1,7 @@
+import { RefusedError } from "../common/refused-error.js";
+import type { Session } from "../connections/session.js";
 import type { Reconciler, Step, Subscription } from "./reconciler.js";
-import { RefusedError } from "./refused-error.js";
 import { Retry } from "./retry.js";
-import type { Session } from "./session.js";
 import { namesIn, ViewContent, type ViewFrame, type ViewQuery } from "./view-content.js";
 import type { ViewRouter } from "./view-router.js";
 

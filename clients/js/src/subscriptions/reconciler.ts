@@ -1,9 +1,9 @@
-import type { Connection } from "./connection.js";
-import { isAboutCredentials } from "./error-policy.js";
-import { RefusedError } from "./refused-error.js";
+import { RefusedError } from "../common/refused-error.js";
+import type { Connection } from "../connections/connection.js";
+import { isAboutCredentials } from "../connections/error-policy.js";
+import type { Session } from "../connections/session.js";
+import type { TokenRenewal } from "../connections/token-renewal.js";
 import type { Retry, RetryContext } from "./retry.js";
-import type { Session } from "./session.js";
-import type { TokenRenewal } from "./token-renewal.js";
 
 /** Hub calls that bring a subscription's confirmed state closer to its desired state. */
 export interface Step {

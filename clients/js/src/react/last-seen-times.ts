@@ -1,7 +1,7 @@
-import type { FriendsList } from "./friends-list.js";
-import type { Reconciler, Step, Subscription } from "./reconciler.js";
-import type { RefusedError } from "./refused-error.js";
-import { Retry } from "./retry.js";
+import type { RefusedError } from "../common/refused-error.js";
+import type { FriendsList } from "../friends-list.js";
+import type { Reconciler, Step, Subscription } from "../subscriptions/reconciler.js";
+import { Retry } from "../subscriptions/retry.js";
 
 /** Keeps the last-seen times of offline friends up to date, with one query for all the keys that lack one. */
 export class LastSeenTimes implements Subscription {

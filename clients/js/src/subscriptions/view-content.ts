@@ -1,5 +1,5 @@
+import type { Entries, Entry, PageRange, PresenceUser, TopicCount, TopicSummary } from "../common/types.js";
 import { byRef } from "./topic-state.js";
-import type { Entries, Entry, PageRange, PresenceUser, TopicCount, TopicSummary } from "./types.js";
 
 /** The second argument of `WatchPresenceView`. Its members decide the kind of view. */
 export interface ViewQuery extends Partial<PageRange> {
