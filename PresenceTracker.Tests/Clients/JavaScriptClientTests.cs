@@ -105,6 +105,11 @@ public sealed class JavaScriptClientTests
             "--legacy-peer-deps",
             $"git+file://{Repository.Root}"
         );
+        var package = Path.Combine(folder.FullName, "node_modules", "presence-tracker-client");
+        var exports = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(package, "package.json")))!["exports"]!.AsObject();
+        Assert.All(exports.SelectMany(entry => entry.Value!.AsObject()), target =>
+            Assert.True(File.Exists(Path.Combine(package, (string)target.Value!)), $"{target.Value} is installed.")
+        );
         await ConsoleProcess.ExecuteAsync(
             "node",
             folder.Write(
@@ -122,19 +127,19 @@ public sealed class JavaScriptClientTests
     public async Task The_committed_copy_in_wwwroot_matches_the_current_build()
     {
         await JavaScriptClient.BuiltAsync();
-        var served = Path.Combine(Repository.Root, "PresenceTracker.SignalR", "wwwroot");
+        using var fresh = new TestFolder();
+        await ConsoleProcess.ExecuteAsync("node", Path.Combine(JavaScriptClient.Folder, "bundle.js"), fresh.FullName);
 
-        Assert.Equal(ScriptsIn(JavaScriptClient.Folder, "dist"), ScriptsIn(served, "presence-tracker-client"));
-        Assert.Equal(
-            ScriptsIn(JavaScriptClient.Folder, "node_modules/@microsoft/signalr/dist/browser")["signalr.min.js"],
-            ScriptsIn(served, "")["signalr.min.js"]
-        );
+        foreach (var folder in (string[])["PresenceTracker.SignalR/wwwroot", "clients/js-types"])
+        {
+            Assert.Equal(ScriptsIn(Path.Combine(fresh.FullName, folder)), ScriptsIn(Path.Combine(Repository.Root, folder)));
+        }
 
-        static SortedDictionary<string, string> ScriptsIn(string parent, string folder) =>
+        static SortedDictionary<string, string> ScriptsIn(string folder) =>
             new(
                 Directory
-                    .EnumerateFiles(Path.Combine(parent, folder), "*.?s")
-                    .ToDictionary(file => Path.GetFileName(file), File.ReadAllText),
+                    .EnumerateFiles(folder, "*.?s", SearchOption.AllDirectories)
+                    .ToDictionary(file => Path.GetRelativePath(folder, file), File.ReadAllText),
                 StringComparer.Ordinal
             );
     }

@@ -1,5 +1,3750 @@
-export { withConnectTimeout } from "./connect-timeout.js";
-export { Presence } from "./presence.js";
-export { PresenceClient } from "./presence-client.js";
-export { RefusedError } from "./refused-error.js";
-export { ScrollingList } from "./scrolling-list.js";
+// src/common/connection-lost-error.ts
+var ConnectionLostError = class extends Error {
+  name = "ConnectionLostError";
+};
+
+// src/common/listeners.ts
+var passiveCallbacks = /* @__PURE__ */ new WeakSet();
+function passive(callback) {
+  passiveCallbacks.add(callback);
+  return callback;
+}
+var Listeners = class {
+  #owner;
+  #log;
+  #names;
+  #entries = /* @__PURE__ */ new Set();
+  #unsetters = /* @__PURE__ */ new Map();
+  /**
+   * @param owner The `this` of the callbacks.
+   * @param names The valid events. Omit it to allow any.
+   */
+  constructor(owner, log, names) {
+    this.#owner = owner;
+    this.#log = log;
+    this.#names = names;
+  }
+  get isEmpty() {
+    return this.#entries.size === 0;
+  }
+  /** Whether the application listens to any of these events. */
+  observes(...events) {
+    return [...this.#entries].some(({ event, callback }) => events.includes(event) && !passiveCallbacks.has(callback));
+  }
+  /** Returns a function that removes the callback. */
+  add(event, callback) {
+    if (this.#names && !this.#names.includes(event)) {
+      throw new TypeError(`Unknown event '${String(event)}'. Expected one of: ${this.#names.join(", ")}.`);
+    }
+    const entry = { event, callback };
+    this.#entries.add(entry);
+    return () => void this.#entries.delete(entry);
+  }
+  /** Replaces the callback of the previous `set`, and keeps those of `add`. */
+  set(event, callback) {
+    this.#unsetters.get(event)?.();
+    this.#unsetters.set(event, this.add(event, callback));
+  }
+  emit(event, ...args) {
+    for (const entry of [...this.#entries].filter((candidate) => candidate.event === event)) {
+      if (this.#entries.has(entry)) {
+        this.#log.guard(() => entry.callback.apply(this.#owner, args));
+      }
+    }
+  }
+};
+
+// src/common/log.ts
+var REMEMBERED_MAX = 1e3;
+var Log = class {
+  #logger;
+  #written = /* @__PURE__ */ new Set();
+  constructor(logger) {
+    const missing = logger && ["debug", "warn", "error"].find((level) => typeof logger[level] !== "function");
+    if (missing) {
+      throw new TypeError(`The logger has no ${missing} method. Expected an object with debug, warn and error, such as console.`);
+    }
+    this.#logger = logger;
+  }
+  debug(message) {
+    this.#write(() => this.#logger?.debug(`PresenceTracker: ${message}`));
+  }
+  error = (error) => this.#write(() => (this.#logger ?? console).error(error));
+  errorOnce(error) {
+    if (this.#isNew(error.message)) {
+      this.error(error);
+    }
+  }
+  /** Logs an error, if there is one. The first of each subject and code is a warning, unless the application receives it too. */
+  failure(subject, error, { isObserved }) {
+    if (!error) {
+      return;
+    }
+    const summary = `${subject} failed${error.code ? ` (${String(error.code)})` : ""}`;
+    const message = `${summary}: ${error.message.replace(/(access_token=)[^&\s'"]+/g, "$1...")}`;
+    if (!isObserved && this.#isNew(summary)) {
+      this.#write(() => (this.#logger ?? console).warn(`PresenceTracker: ${message}`));
+    } else {
+      this.debug(message);
+    }
+  }
+  /** Calls the application's code and logs its errors. SignalR would swallow them, and a rejected promise would end Node.js. */
+  guard(callback) {
+    try {
+      Promise.resolve(callback()).catch(this.error);
+    } catch (error) {
+      this.error(error);
+    }
+  }
+  #isNew(text) {
+    if (this.#written.size === REMEMBERED_MAX) {
+      this.#written.clear();
+    }
+    return this.#written.size < this.#written.add(text).size;
+  }
+  #write(write) {
+    try {
+      write();
+    } catch (error) {
+      console.error(error);
+    }
+  }
+};
+
+// src/common/refused-error.ts
+var HUB_EXCEPTION = /(\w*)HubException: (.*)$/s;
+var CODES_BY_TEXT = [
+  [/^banned /, "Banned"],
+  [/'key' is null: give one, or sign in/, "Unauthenticated"],
+  [/has not joined/, "NotJoined"],
+  [/ of this node stays down/, "Unavailable"],
+  [/\(option: /, "LimitExceeded"]
+];
+var RefusedError = class RefusedError extends Error {
+  name = "RefusedError";
+  /** The stable error code. It can be undefined if the server is older than 0.3, or your own hub method threw the error. */
+  code;
+  constructor(message, options) {
+    super(message, options);
+    this.code = options?.code;
+  }
+  /** Whether the error came from the server, which always names the method in quotes. @internal */
+  static isAnswer(error, method) {
+    return error instanceof Error && error.message.includes(`'${method}'`);
+  }
+  /** Whether a server of 0.1 reports that it is stopping or has lost a shard. Later servers close the connection instead. @internal */
+  static isOfNode(error) {
+    return error instanceof Error && !HUB_EXCEPTION.exec(error.message)?.[1] && /the presence tracker has stopped|it is down after repeated crashes/.test(error.message);
+  }
+  /** Whether the hub lacks the method that was called. SignalR sends no code for that. @internal */
+  static isMissingMethod(error) {
+    return error instanceof RefusedError && error.code === "InvalidRequest" && error.message.includes("Method does not exist");
+  }
+  /** The key that the message names. Takes the longest, because an ordinary word in the message can be a key too. @internal */
+  namedOf(keys) {
+    const named = [...keys].filter((key) => this.message.includes(key) && asWord(key).test(this.message));
+    return named.sort((one, other) => other.length - one.length)[0];
+  }
+  /** @internal */
+  static fromNotice({ code, reason }) {
+    return new RefusedError(reason, { code });
+  }
+  /** @internal */
+  static from(error) {
+    const text = error instanceof Error ? error.message : String(error);
+    const [, sent, message = text] = HUB_EXCEPTION.exec(text) ?? [];
+    const code = sent || (text.startsWith("Failed to invoke") ? "InvalidRequest" : sent === void 0 ? "InternalError" : CODES_BY_TEXT.find(([pattern]) => pattern.test(message))?.[1]);
+    return new RefusedError(message, { cause: error, code });
+  }
+};
+var asWord = (text) => new RegExp(`(^|[^\\p{L}\\p{M}\\p{N}_])${text.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")}(?![\\p{L}\\p{M}\\p{N}_])`, "u");
+
+// src/common/options.ts
+function describeUnknown(others, expected) {
+  const [name] = Object.keys(others);
+  return name === void 0 ? void 0 : `Unknown option ${JSON.stringify(name)}. Expected ${expected}.`;
+}
+function logUnknown(log, others, expected) {
+  const problem = describeUnknown(others, expected);
+  if (problem) {
+    log.errorOnce(new RefusedError(problem, { code: "InvalidRequest" }));
+  }
+}
+
+// src/connections/retry-delay.ts
+var FIRST_MAX_MS = 500;
+var MAX_MS = 1e4;
+var retryDelay = (attempt, random) => random * Math.min(MAX_MS, FIRST_MAX_MS * 2 ** attempt);
+
+// src/common/deadline.ts
+function onDeadline(milliseconds, signal, action) {
+  const cancel = () => {
+    clearTimeout(timer);
+    signal?.removeEventListener("abort", expire);
+  };
+  const expire = () => {
+    cancel();
+    action();
+  };
+  const timer = setTimeout(expire, milliseconds);
+  signal?.addEventListener("abort", expire);
+  return cancel;
+}
+
+// src/connections/token-source.ts
+var TIMEOUT_MS = 15e3;
+var callTokenCallback = async (callback, signal) => String(await (callback && Reflect.apply(callback, void 0, signal ? [signal] : [])) || "");
+var TokenSource = class {
+  #callback;
+  #waiting = /* @__PURE__ */ new Set();
+  #late;
+  // Incremented when the calls in progress become too old to serve other requests.
+  #generation = 0;
+  constructor(callback) {
+    this.#callback = callback;
+  }
+  /** The user or their permissions may have changed. */
+  discardLateTokens() {
+    this.#generation++;
+    this.#late = void 0;
+  }
+  /** @param ended Aborted when the token is no longer needed. */
+  fetch(ended) {
+    const late = this.#late;
+    this.#late = void 0;
+    if (late && Date.now() - late.arrivedAt < TIMEOUT_MS) {
+      return Promise.resolve(late.token);
+    }
+    return new Promise((resolve, reject) => {
+      const [call, generation] = [new AbortController(), this.#generation];
+      const finish = (settle) => {
+        cancel();
+        this.#waiting.delete(acceptLate);
+        settle();
+      };
+      const acceptLate = (token) => {
+        finish(() => resolve(token));
+        call.abort();
+      };
+      const cancel = onDeadline(TIMEOUT_MS, ended, () => {
+        const limit = ended.aborted ? "before the connection was closed" : `within ${TIMEOUT_MS / 1e3} seconds`;
+        finish(() => reject(new Error(`The token callback did not return ${limit}.`)));
+        call.abort();
+      });
+      const returned = (token) => {
+        if (!call.signal.aborted) {
+          this.discardLateTokens();
+          finish(() => resolve(token));
+        } else if (token && generation === this.#generation && !ended.aborted) {
+          this.#useLate(token);
+        }
+      };
+      this.#waiting.add(acceptLate);
+      callTokenCallback(this.#callback, call.signal).then(returned, (error) => finish(() => reject(error)));
+    });
+  }
+  #useLate(token) {
+    this.#generation++;
+    this.#late = this.#waiting.size === 0 ? { token, arrivedAt: Date.now() } : void 0;
+    this.#waiting.forEach((accept) => accept(token));
+  }
+};
+
+// src/connections/connect-timeout.ts
+var CONNECT_MAX_MS = 15e3;
+var isNode = () => globalThis.process?.release?.name === "node";
+var withConnectTimeout = (options = {}) => {
+  if (typeof document === "undefined" || isNode()) {
+    return options;
+  }
+  class LimitedWebSocket extends WebSocket {
+    constructor(...address) {
+      super(...address);
+      const timer = setTimeout(() => this.close(), CONNECT_MAX_MS);
+      for (const event of ["open", "close"]) {
+        this.addEventListener(event, () => clearTimeout(timer));
+      }
+    }
+  }
+  return Object.assign({ WebSocket: LimitedWebSocket, timeout: CONNECT_MAX_MS }, options);
+};
+
+// src/common/unproxied.ts
+var Unproxied = class {
+  /** @internal */
+  get [Symbol.toStringTag]() {
+    return this.constructor.name;
+  }
+};
+
+// src/connections/error-policy.ts
+var POLICIES = /* @__PURE__ */ new Map([
+  ["RateLimited", "temporary"],
+  ["SlowConsumer", "temporary"],
+  ["Overloaded", "temporary"],
+  ["Unavailable", "temporary"],
+  ["Timeout", "temporary"],
+  ["InternalError", "temporary"],
+  ["Banned", "denied"],
+  ["Disconnected", "denied"],
+  ["LimitExceeded", "denied"],
+  ["NotFound", "denied"],
+  ["NotJoined", "denied"],
+  ["Forbidden", "unauthorized"],
+  // An authorizer's rejection has no code before 0.3.
+  [void 0, "unauthorized"],
+  ["Unauthenticated", "unauthenticated"],
+  ["TokenExpired", "unauthenticated"],
+  ["InvalidRequest", "final"],
+  ["InvalidMeta", "final"],
+  ["InvalidPayload", "final"],
+  ["TooLarge", "final"],
+  ["ReservedName", "final"],
+  ["AlreadyJoined", "final"]
+]);
+var policyOf = (error) => POLICIES.get(error.code) ?? "denied";
+var isAboutCredentials = (error) => ["unauthorized", "unauthenticated"].includes(policyOf(error));
+
+// src/subscriptions/topic-request.ts
+var TopicRequest = class {
+  isPresent;
+  feed;
+  isDeclarative;
+  observer;
+  /** Undefined leaves the choice to other requests, and then to the server. */
+  key;
+  metaJson;
+  wantsMessages = false;
+  status = "pending";
+  error;
+  /** Whether the observer has received a list or a count. */
+  hasData = false;
+  /** Why the request was removed from its topic; undefined until then. */
+  closedBy;
+  /** Whether a call is in flight for this request. */
+  isSending = false;
+  #callers = [];
+  #sentMetaJson;
+  #accepted;
+  #delivery = "none";
+  constructor({ isPresent, feed, isDeclarative }, observer) {
+    this.isPresent = isPresent;
+    this.feed = feed;
+    this.isDeclarative = isDeclarative;
+    this.observer = observer;
+  }
+  get hasUnansweredCallers() {
+    return this.#callers.some((caller) => caller.ref === void 0);
+  }
+  get wasAccepted() {
+    return this.#accepted !== void 0;
+  }
+  get hasAnsweredCallers() {
+    return this.#callers.some((caller) => caller.ref !== void 0);
+  }
+  /** Resolves with the ref of the presence, when the server has accepted the request as it is now. */
+  whenAccepted() {
+    return new Promise((resolve, reject) => this.#callers.push({ resolve, reject }));
+  }
+  /** Marks the current meta and callers as those that the next reply applies to. */
+  beginCall() {
+    this.isSending = true;
+    this.#sentMetaJson = this.metaJson;
+    this.#callers.forEach((caller) => caller.isSent = true);
+  }
+  accept(ref) {
+    this.#accepted = { metaJson: this.#sentMetaJson };
+    this.#callers.filter((caller) => caller.isSent).forEach((caller) => caller.ref ??= ref);
+  }
+  acceptWithoutCall() {
+    this.#accepted = { metaJson: this.metaJson };
+    this.#callers.forEach((caller) => caller.ref ??= "");
+  }
+  /** @param error Why the call failed, if it did. */
+  endCall(error) {
+    this.isSending = false;
+    if (this.closedBy) {
+      this.resolveCallers();
+      this.#take(() => true).forEach((caller) => caller.reject(error ?? this.closedBy));
+    }
+  }
+  /**
+   * Passes a rejection to the callers of the call, if it is their concern. Returns false if it is not, and the call must be retried.
+   * A rejected first join closes the request, and a rejected meta gives way to the one that was accepted last.
+   */
+  tryReject(error, { isUpdate }) {
+    if (this.closedBy || this.isDeclarative) {
+      return this.closedBy !== void 0;
+    }
+    if (!this.#accepted) {
+      this.close(error);
+      this.setStatus("failed", error);
+      return true;
+    }
+    if (!isUpdate && policyOf(error) === "temporary") {
+      return false;
+    }
+    const rejected = this.#take((caller) => caller.isSent === true && caller.ref === void 0);
+    rejected.forEach((caller) => caller.reject(error));
+    if (!this.hasUnansweredCallers) {
+      this.metaJson = this.#accepted.metaJson;
+    }
+    return rejected.length > 0;
+  }
+  resolveCallers() {
+    this.#take((caller) => caller.ref !== void 0).forEach((caller) => caller.resolve(caller.ref));
+  }
+  /** Settles the callers, except those of a call in flight, which get its result. */
+  close(reason) {
+    this.closedBy = reason;
+    this.hasData = false;
+    this.resolveCallers();
+    this.#take((caller) => !(this.isSending && caller.isSent)).forEach((caller) => caller.reject(reason));
+  }
+  endByRemoval(error) {
+    this.close(error);
+    this.setStatus("failed", error);
+    this.observer.removed?.(error);
+  }
+  setStatus(status, error) {
+    if (status !== this.status || error !== this.error) {
+      this.status = status;
+      this.error = error;
+      this.observer.statusChanged();
+    }
+  }
+  deliver(message) {
+    this.#delivery = this.#delivery === "none" ? "flowing" : this.#delivery;
+    this.observer.message(message);
+  }
+  markGap() {
+    this.#delivery = "interrupted";
+  }
+  /** Reports a gap in the messages when they flow again, so that the application can fetch all that it has missed. */
+  trackDelivery({ isListening, isServed }) {
+    const before = this.#delivery;
+    if (!this.wantsMessages || this.closedBy) {
+      this.#delivery = "none";
+    } else if (!isListening && (before === "flowing" || this.error)) {
+      this.#delivery = "interrupted";
+    } else if (isListening && isServed) {
+      this.#delivery = "flowing";
+      if (before === "interrupted") {
+        this.observer.messagesMissed();
+      }
+    }
+  }
+  #take(matches) {
+    const taken = this.#callers.filter(matches);
+    this.#callers = this.#callers.filter((caller) => !matches(caller));
+    return taken;
+  }
+};
+
+// src/presence.ts
+var EVENTS = ["join", "leave", "update", "sync", "error", "messagesMissed", "status"];
+var Presence = class extends Unproxied {
+  topic;
+  #client;
+  #listeners;
+  #messageListeners;
+  #noEntries = /* @__PURE__ */ Object.create(null);
+  // The latest join or watch. It stays after it has ended, for its status.
+  #latest;
+  #left = Promise.resolve();
+  // Calls the callbacks for the first list, if that has been deferred.
+  #deferredReport;
+  constructor(client, topic) {
+    super();
+    this.#client = client;
+    this.#listeners = new Listeners(this, client.internalLog, EVENTS);
+    this.#messageListeners = new Listeners(this, client.internalLog);
+    this.topic = topic;
+  }
+  /** The presences in the topic, by key. Do not modify it. It is empty until the first state arrives, and after `leave`. */
+  get state() {
+    const open = this.#open;
+    return open?.request.hasData && open.request.feed === "list" ? open.topic.data.entries : this.#noEntries;
+  }
+  /** The number of keys in the topic. Also available with `countOnly`. */
+  get count() {
+    return this.#open?.request.hasData ? this.#open.topic.data.count : 0;
+  }
+  /** Whether the list and the messages are up to date. It is `ended` after `leave`, and after the client's `stop`. */
+  get status() {
+    return this.#latest?.request.status ?? "idle";
+  }
+  /** Why the status is `retrying` or `failed`. */
+  get error() {
+    return this.#latest?.request.error;
+  }
+  /** Adds a listener, and returns a function that removes it. An event can have any number of listeners. */
+  addListener(event, listener) {
+    return this.#listeners.add(event, listener);
+  }
+  /** Like `on`, but keeps the other listeners for this name. Returns a function that removes the listener. */
+  addMessageListener(name, listener) {
+    const remove = this.#messageListeners.add(name, listener);
+    this.#messageListenersChanged();
+    return () => {
+      remove();
+      this.#messageListenersChanged();
+    };
+  }
+  /** Sets the callback for a meta that joins. `current` is undefined if it is the first meta of its key. */
+  onJoin(callback) {
+    this.#listeners.set("join", callback);
+  }
+  /** Sets the callback for a meta that leaves. `current.metas` is empty if it was the last meta of its key. */
+  onLeave(callback) {
+    this.#listeners.set("leave", callback);
+  }
+  /** Sets the callback for a changed meta. An update calls neither `onJoin` nor `onLeave`. */
+  onUpdate(callback) {
+    this.#listeners.set("update", callback);
+  }
+  /** Sets the callback that runs after each state or diff from the server, even if nothing changed. */
+  onSync(callback) {
+    this.#listeners.set("sync", callback);
+  }
+  /**
+   * Sets the callback for when the server ends this subscription, or rejects the rejoin after a reconnect. The error has a `code`, such as
+   * `Banned`. `state` is not updated meanwhile. While `status` is `retrying`, the client keeps trying to rejoin, with backoff.
+   */
+  onError(callback) {
+    this.#listeners.set("error", callback);
+  }
+  /**
+   * Sets the callback for a gap in the topic's messages: the client read too slowly, or has just rejoined after a reconnect. Messages
+   * are arriving again when it is called, so you can fetch the missing ones from your own backend. Requires a callback set with `on`.
+   */
+  onMessagesMissed(callback) {
+    this.#listeners.set("messagesMissed", callback);
+  }
+  /**
+   * Sends a message to all subscribers of the topic, on every server. It is not queued while the client is disconnected; during a rejoin,
+   * it waits for the rejoin. Rejects with a `RefusedError` if the server rejects it. By default, you must join before you send.
+   * @param name The kind of message, such as `typing`.
+   */
+  send(name, payload) {
+    return this.#client.topics.send(this.topic, name, payload ?? null);
+  }
+  /** Sets the callback for messages with this name, including your own. Set the first one before `join`, so that none is missed. */
+  on(name, callback) {
+    this.#messageListeners.set(name, callback);
+    this.#messageListenersChanged();
+  }
+  list(by) {
+    return Object.entries(this.state).map(([key, entry]) => by ? by(key, entry) : entry);
+  }
+  /**
+   * Joins the topic. Waits for a connection if there is none, and then for the first list or count.
+   * @param key Omit it to use the id of the authenticated user.
+   * @param countOnly Receive only `count`, by default at most once per second, instead of the list. Prefer `track` with
+   * `client.watchCounts`. It requires permission to list the topic.
+   * @returns The ref of the presence. Rejects with a `RefusedError` if the server rejects the join.
+   */
+  async join(key, meta, { countOnly = false, ...others } = {}) {
+    logUnknown(this.#client.internalLog, others, "countOnly");
+    return this.#enter(countOnly ? "count" : "list", { key: key ?? void 0, metaJson: JSON.stringify(meta ?? {}) });
+  }
+  /** Like `join`, but receives neither the list nor the count, so `state` stays empty. Use a view to show some of the users. */
+  async track(key, meta) {
+    return this.#enter(void 0, { key: key ?? void 0, metaJson: JSON.stringify(meta ?? {}) });
+  }
+  /** Receives the topic's list without being listed, until you call `leave`. Otherwise the same as `join`. */
+  async watch({ countOnly = false, ...others } = {}) {
+    logUnknown(this.#client.internalLog, others, "countOnly");
+    await this.#enter(countOnly ? "count" : "list");
+  }
+  /**
+   * Replaces this client's meta with a value, or with the result of a function that receives the latest meta. If the client is
+   * disconnected, it rejoins with the new meta.
+   * @returns The ref of the presence. Rejects with a `RefusedError` if the server rejects the meta, and keeps the previous one.
+   */
+  async update(meta) {
+    const open = this.#open;
+    if (!open?.request.isPresent) {
+      const message = `The topic ${this.topic} was not joined. Call join() first.`;
+      throw this.error?.code === "Disconnected" ? new RefusedError(message, { code: "NotJoined", cause: this.error }) : new Error(message);
+    }
+    const { topic, request } = open;
+    request.metaJson = JSON.stringify((meta instanceof Function ? meta(JSON.parse(request.metaJson)) : meta) ?? {});
+    const accepted = request.whenAccepted();
+    topic.put(request);
+    return accepted;
+  }
+  /** Leaves immediately, and calls no more callbacks. If the client is disconnected, the presence ends after the leave grace. */
+  leave() {
+    if (this.#open) {
+      this.#left = this.#open.topic.remove(this.#open.request, new Error(`The topic ${this.topic} was left.`));
+    }
+    return this.#left;
+  }
+  get #open() {
+    return this.#latest?.request.closedBy ? void 0 : this.#latest;
+  }
+  /** @param member Omitted for a watch. */
+  #enter(feed, member) {
+    if (this.#open) {
+      throw new Error(`The topic ${this.topic} was joined before. Call update() or leave().`);
+    }
+    const topic = this.#client.topics.getOrAdd(this.topic);
+    if (member && topic.requests.some((other) => other.isPresent && !other.isDeclarative)) {
+      throw new Error(`This client has another Presence that has joined ${this.topic}. Leave it first.`);
+    }
+    const request = new TopicRequest(
+      { isPresent: member !== void 0, feed, isDeclarative: false },
+      {
+        synced: (changes) => this.#synced(request, changes),
+        statusChanged: () => this.#statusChanged(request),
+        message: ({ name, payload, sender }) => this.#inOrder(request, () => this.#messageListeners.emit(name, payload, sender)),
+        messagesMissed: () => this.#inOrder(request, () => this.#listeners.emit("messagesMissed", this.topic)),
+        interrupted: (error) => this.#inOrder(request, () => this.#listeners.emit("error", error)),
+        removed: (error) => this.#listeners.emit("error", error)
+      }
+    );
+    Object.assign(request, member, { wantsMessages: !this.#messageListeners.isEmpty });
+    this.#latest = { topic, request };
+    const accepted = request.whenAccepted();
+    this.#client.reconciler.run(() => {
+      topic.put(request);
+      request.observer.statusChanged();
+    });
+    return accepted;
+  }
+  #statusChanged({ status, error, wasAccepted, closedBy }) {
+    const isInterrupted = closedBy !== void 0 || !this.#latest?.topic.serves(this.#latest.request);
+    const isObserved = !wasAccepted || this.#listeners.observes("status") || isInterrupted && this.#listeners.observes("error");
+    this.#client.internalLog.failure(`The subscription to ${JSON.stringify(this.topic)}`, error, { isObserved });
+    this.#listeners.emit("status", status, error);
+  }
+  #messageListenersChanged() {
+    if (this.#open) {
+      this.#open.request.wantsMessages = !this.#messageListeners.isEmpty;
+      this.#client.reconciler.run();
+    }
+  }
+  #synced(request, changes) {
+    const report = () => {
+      changes.forEach((change) => this.#inOrder(request, () => this.#reportChange(change)));
+      this.#inOrder(request, () => this.#listeners.emit("sync"));
+    };
+    this.#flush();
+    if (request.hasAnsweredCallers) {
+      this.#deferredReport = report;
+      setTimeout(() => this.#flush());
+    } else {
+      report();
+    }
+  }
+  /** Emits an event after the deferred ones, unless a callback has left the topic by then. */
+  #inOrder(request, emit) {
+    this.#flush();
+    if (!request.closedBy) {
+      emit();
+    }
+  }
+  #flush() {
+    const report = this.#deferredReport;
+    this.#deferredReport = void 0;
+    report?.();
+  }
+  #reportChange(change) {
+    switch (change.kind) {
+      case "join":
+        return this.#listeners.emit("join", change.key, change.current, change.joined);
+      case "update":
+        return this.#listeners.emit("update", change.key, change.previous, change.meta);
+      case "leave":
+        return this.#listeners.emit("leave", change.key, change.current, change.left);
+    }
+  }
+};
+
+// src/connections/client-identity.ts
+var PARAMETER = "presence_client=";
+var lastAttempt = 0;
+var addedQueries = /* @__PURE__ */ new WeakMap();
+var ClientIdentity = class {
+  /** The client's place in the order of the user's logins, from `presence_login`. */
+  place;
+  #chosenId;
+  #id = "";
+  constructor(chosenId) {
+    if (chosenId !== void 0 && !(typeof chosenId === "string" && /^[\w-]{16,64}$/.test(chosenId))) {
+      throw new TypeError(`Invalid clientId '${chosenId}'. Expected 16 to 64 letters, digits, hyphens or underscores, such as a UUID.`);
+    }
+    this.#chosenId = chosenId;
+  }
+  beginLogin() {
+    this.#id = this.#chosenId ?? randomId();
+    this.place = void 0;
+  }
+  nextAttempt() {
+    return [this.#id, ++lastAttempt, this.place].filter(Boolean).join(".");
+  }
+  /** Adds the next attempt to the URL of a connection that is not open, unless it is signed or has the application's own ID. */
+  addTo(hub, { canMove }) {
+    this.removeFrom(hub);
+    if (canChangeUrl(hub) && !hasSignedUrl(hub) && !hub.baseUrl.includes(PARAMETER)) {
+      const query = `${hub.baseUrl.includes("?") ? "&" : "?"}${PARAMETER}${this.nextAttempt()}${canMove ? "&presence_move=true" : ""}`;
+      addedQueries.set(hub, query);
+      hub.baseUrl += query;
+    }
+  }
+  /** Restores the URL, so that the application cannot connect with an outdated attempt. */
+  removeFrom(hub) {
+    if (canChangeUrl(hub)) {
+      hub.baseUrl = hub.baseUrl.replace(addedQueries.get(hub) ?? "", "");
+    }
+  }
+};
+var hasSignedUrl = (hub) => /[?&][\w-]*(sig|signature|hmac)=/i.test(hub.baseUrl);
+var canChangeUrl = (hub) => Boolean(hub.baseUrl) && ["Disconnected", "Reconnecting"].includes(hub.state);
+function randomId() {
+  const bytes = globalThis.crypto?.getRandomValues(new Uint8Array(16)) ?? new Uint8Array(16).map(() => Math.random() * 256);
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
+}
+
+// src/common/names.ts
+var NAME_BYTES_MAX = { key: 256, topic: 512 };
+var PART_NAMES_MAX = 1e3;
+var PART_BYTES_MAX = 15e3;
+var RESERVED_KEY = "__proto__";
+var byteLength = (text) => new TextEncoder().encode(text).length;
+var isValidName = (kind, name) => typeof name === "string" && name !== "" && !/\p{Surrogate}/u.test(name) && byteLength(name) <= NAME_BYTES_MAX[kind];
+function splitNames(names, previous = [[]]) {
+  const unplaced = new Set(names);
+  const parts = previous.map((part) => part.filter((name) => unplaced.delete(name)));
+  const sizes = parts.map((part) => part.reduce((sum, name) => sum + sizeOf(name), 0));
+  let index = 0;
+  for (const name of unplaced) {
+    const size = sizeOf(name);
+    while (sizes[index] && (sizes[index] + size > PART_BYTES_MAX || parts[index].length === PART_NAMES_MAX)) {
+      index++;
+    }
+    (parts[index] ??= []).push(name);
+    sizes[index] = (sizes[index] ?? 0) + size;
+  }
+  return parts;
+}
+var sizeOf = (name) => byteLength(JSON.stringify([name]));
+
+// src/common/well-formed.ts
+var wellFormed = (text) => typeof text === "string" ? text.replace(/\p{Surrogate}/gu, "\uFFFD") : text;
+var wellFormedJson = (json) => json.replace(/\\(?:(ud[89a-f]..)|.)/g, (escape, half) => half ? "\uFFFD" : escape);
+
+// src/connections/session.ts
+var CALL_BYTES_MAX = 32e3;
+var REPLY_TIMEOUT_MS = 35e3;
+var PROBE_METHOD = "presence.probe";
+var asError = (error) => error instanceof Error ? error : new Error(String(error));
+var isOpen = (hub) => hub.state === "Connected";
+var Session = class {
+  startedAt = performance.now();
+  /** Aborted when the connection ends. */
+  ended;
+  /** Whether the hub has accepted `EnablePresenceNotices`. Servers before 0.3 and hubs that only offer some of our methods do not. */
+  isStandardHub = false;
+  hasAcceptedCall = false;
+  hub;
+  /** Called when the last pending call has its reply. */
+  onIdle = () => {
+  };
+  /** Called when the server has accepted a join. */
+  onJoined = () => {
+  };
+  #isShared;
+  #drop;
+  // The reject functions of the calls that have no reply yet, oldest first.
+  #pending = /* @__PURE__ */ new Set();
+  #replyTimer;
+  /**
+   * @param isShared Whether the application can use the connection for its own calls.
+   * @param drop Ends the connection because it has failed, or a newer login has replaced it.
+   */
+  constructor(hub, isShared, ended, drop) {
+    this.hub = hub;
+    this.#isShared = isShared;
+    this.ended = ended;
+    this.#drop = drop;
+    ended.addEventListener("abort", () => {
+      clearTimeout(this.#replyTimer);
+      queueMicrotask(() => this.#pending.forEach((reject) => reject(new Error("The connection has ended."))));
+    });
+  }
+  get isIdle() {
+    return this.#pending.size === 0;
+  }
+  /** Calls a hub method. Rejects with a `RefusedError`, or with a `ConnectionLostError` if the session has ended. */
+  async invoke(method, ...args) {
+    const originalJson = JSON.stringify(args);
+    const json = wellFormedJson(originalJson);
+    const bytes = byteLength(json);
+    if (bytes > CALL_BYTES_MAX) {
+      throw new RefusedError(`The call has ${bytes} bytes. Allowed: at most ${CALL_BYTES_MAX}.`, { code: "TooLarge" });
+    }
+    if (this.ended.aborted) {
+      throw new ConnectionLostError("The client is not connected.");
+    }
+    try {
+      const result = await this.#send(method, json === originalJson ? args : JSON.parse(json));
+      this.hasAcceptedCall = true;
+      return result;
+    } catch (error) {
+      if (!this.ended.aborted) {
+        const refusal = RefusedError.from(error);
+        if (isOpen(this.hub) && RefusedError.isAnswer(error, method) && !RefusedError.isOfNode(error) && refusal.code !== "Superseded") {
+          if (refusal.code === "Replaced") {
+            this.#drop(refusal);
+          }
+          throw refusal;
+        }
+        this.#drop(asError(error));
+      }
+      throw new ConnectionLostError("The connection was lost before the server responded.", { cause: error });
+    }
+  }
+  #send(method, args) {
+    return new Promise((resolve, reject) => {
+      if (this.#pending.add(reject).size === 1) {
+        this.#restartReplyTimer();
+      }
+      void this.hub.invoke(method, ...args).then(resolve, reject).then(() => {
+        const [oldest] = this.#pending;
+        this.#pending.delete(reject);
+        if (oldest === reject) {
+          this.#restartReplyTimer();
+        }
+        if (this.isIdle) {
+          this.onIdle();
+        }
+      });
+    });
+  }
+  /** Times only the oldest call, because others may wait for it. Its outcome is unknown after a timeout, so the session ends. */
+  #restartReplyTimer() {
+    clearTimeout(this.#replyTimer);
+    const [oldest] = this.#pending;
+    const afterHalf = (action) => {
+      if (oldest && this.#pending.has(oldest) && !this.ended.aborted) {
+        this.#replyTimer = setTimeout(action, REPLY_TIMEOUT_MS / 2);
+      }
+    };
+    const message = `The server did not respond to a call within ${REPLY_TIMEOUT_MS / 1e3} seconds.`;
+    const resume = () => afterHalf(() => this.#drop(new Error(message)));
+    afterHalf(this.#isShared ? () => void this.hub.invoke(PROBE_METHOD).then(resume, resume) : resume);
+  }
+};
+
+// src/connections/signalr.ts
+var SOCKET_OPEN_TIMEOUT_MS = 15e3;
+var SOCKET_CONNECTING = 0;
+async function buildHub(url, getToken) {
+  const { HubConnectionBuilder, HttpTransportType, LogLevel } = globalThis.signalR ?? await import("@microsoft/signalr").catch((cause) => {
+    throw new Error("Failed to load SignalR. Install @microsoft/signalr, or add a script tag for signalr.min.js.", { cause });
+  });
+  const options = { skipNegotiation: true, transport: HttpTransportType.WebSockets };
+  if (getToken) {
+    options.accessTokenFactory = (signal) => callTokenCallback(getToken, signal);
+  }
+  return new HubConnectionBuilder().withUrl(url, options).configureLogging(LogLevel.None).build();
+}
+function findOptions(hub) {
+  const fields = hub.connection ?? {};
+  return [fields, Object.keys(fields).find((field) => typeof fields[field]?.withCredentials === "boolean")];
+}
+function setHttpToken(hub, token) {
+  const [fields, name = ""] = findOptions(hub);
+  const callback = fields[name]?.accessTokenFactory;
+  for (const field of Object.values(fields)) {
+    if (callback && field?.getCookieString && Object.values(field).includes(callback)) {
+      Object.keys(field).filter((key) => typeof field[key] === "string").forEach((key) => field[key] = token);
+    }
+  }
+}
+var hasPendingCalls = (hub) => Object.values(hub).some((field) => field?.constructor === Object && Object.keys(field).some((id) => /^\d+$/.test(id)));
+var originalOptions = /* @__PURE__ */ new WeakMap();
+function interceptWaits(hub, wrapTokenCallback, getSignal) {
+  const [fields, name] = findOptions(hub);
+  if (name === void 0) {
+    return;
+  }
+  const original = originalOptions.get(hub) ?? fields[name];
+  originalOptions.set(hub, original);
+  const options = fields[name] = { ...original };
+  if (options.accessTokenFactory) {
+    options.accessTokenFactory = wrapTokenCallback(options.accessTokenFactory);
+  }
+  if (options.WebSocket) {
+    options.WebSocket = new Proxy(options.WebSocket, {
+      construct(Socket, args) {
+        const socket = new Socket(...args);
+        const cancel = onDeadline(SOCKET_OPEN_TIMEOUT_MS, getSignal(), () => socket.readyState === SOCKET_CONNECTING && socket.close());
+        void Promise.resolve().then(() => {
+          afterAttempt(socket, cancel);
+          if (!isOpen(hub)) {
+            ignoreMessagesBeforeHandshake(socket);
+          }
+        });
+        return socket;
+      }
+    });
+  }
+}
+function afterAttempt(socket, action) {
+  for (const name of ["onopen", "onclose"]) {
+    const handler = socket[name];
+    socket[name] = (event) => {
+      action();
+      handler?.(event);
+    };
+  }
+}
+function ignoreMessagesBeforeHandshake(socket) {
+  const { onmessage, send } = socket;
+  socket.onmessage = () => {
+  };
+  socket.send = (data) => {
+    Object.assign(socket, { onmessage, send }).send(data);
+  };
+}
+
+// src/connections/connection.ts
+var STABLE_AFTER_MS = 1e3;
+var REJECTION_MS_MAX = 15e3;
+var CHECK_TIMEOUT_MS = 4e3;
+var BUSY_CHECK_TIMEOUT_MS = 1e4;
+var STOP_TIMEOUT_MS = 2e3;
+var SLEEP_MIN_MS = 3e4;
+var PAGE_EVENTS = ["pagehide", "pageshow", "visibilitychange", "online"];
+var Connection = class {
+  /** Undefined while disconnected. */
+  session;
+  isStarted = false;
+  #observer;
+  #identity;
+  #log;
+  #askedToMove = /* @__PURE__ */ new WeakSet();
+  #hub;
+  // The open connection that has sent `presence_login`.
+  #loginHub;
+  // The second connection of a move: first the next one, and then the previous one.
+  #otherHub;
+  #buildHub;
+  #phase = new AbortController();
+  #stopping;
+  // Why the current connection is closing: the server's notice, a failure that this client detected, or a new token.
+  #closing = {};
+  // Explains failures after a sign-out until a connection lasts, because browsers hide the status of a rejected WebSocket.
+  #signedOut;
+  // Skips the delay before the next connection attempt, if there is one.
+  #endWait = () => {
+  };
+  #attempt = 0;
+  // A page in the back/forward cache must not reconnect, or a user who has left would be listed.
+  #isPageLeft = false;
+  // Uses Date.now(), because performance.now() pauses while most devices sleep.
+  #hiddenAt = Infinity;
+  constructor(identity, log, observer) {
+    this.#identity = identity;
+    this.#log = log;
+    this.#observer = observer;
+  }
+  /** Whether the client is connected to a node that is draining, and can open a second connection. */
+  get isAskedToMove() {
+    return this.session !== void 0 && this.#buildHub !== void 0 && this.#askedToMove.has(this.session.hub);
+  }
+  /** Aborted when the current session, or the current series of connection attempts, ends. */
+  get phase() {
+    return this.#phase.signal;
+  }
+  /** Sets the SignalR connection, or a function that builds it at the first attempt. */
+  use(hub) {
+    if (typeof hub === "function") {
+      this.#buildHub = hub;
+      return;
+    }
+    this.#hub = hub;
+    this.#handleEventsOf(hub);
+  }
+  /** Opens a second connection, and waits until its hub responds to calls. The current session is not affected. */
+  async openNext() {
+    const { phase } = this;
+    const hub = await this.#buildHub();
+    try {
+      if (!phase.aborted) {
+        this.#handleEventsOf(this.#otherHub = hub);
+        await this.#open(hub);
+      }
+      if (phase.aborted || !await this.#responds(hub, BUSY_CHECK_TIMEOUT_MS)) {
+        throw new Error("The new connection was closed, or did not respond.");
+      }
+      return hub;
+    } catch (error) {
+      this.closeOther();
+      throw error;
+    }
+  }
+  /** Starts a session on the result of `openNext`. The previous connection stays open until `closeOther` is called. */
+  switchTo(next) {
+    const previous = this.#hub;
+    [this.#hub, this.#otherHub] = [next, void 0];
+    const session = this.#beginSession(next);
+    this.#otherHub = previous;
+    return session;
+  }
+  /** Closes the connection of a move that is not the current one. */
+  closeOther() {
+    this.#otherHub?.stop().catch(() => {
+    });
+    this.#otherHub = void 0;
+  }
+  start() {
+    this.#identity.beginLogin();
+    this.isStarted = true;
+    this.#signedOut = void 0;
+    this.#isPageLeft = false;
+    PAGE_EVENTS.forEach((event) => globalThis.addEventListener?.(event, this.#pageChanged));
+    void this.#connect(this.phase);
+  }
+  stop() {
+    this.isStarted = false;
+    PAGE_EVENTS.forEach((event) => globalThis.removeEventListener?.(event, this.#pageChanged));
+    this.#stopping ??= new Promise((resolve, reject) => {
+      const cancel = onDeadline(STOP_TIMEOUT_MS, void 0, resolve);
+      void Promise.resolve(this.#hub?.stop()).then(resolve, reject).then(cancel);
+    }).finally(() => this.#stopping = void 0);
+    this.#endPhase();
+    return this.#stopping;
+  }
+  /** Skips the backoff or, if connected, checks that the server still responds. */
+  connectNow() {
+    this.#skipBackoff();
+    const { session } = this;
+    if (session) {
+      const timeout = hasPendingCalls(session.hub) ? BUSY_CHECK_TIMEOUT_MS : CHECK_TIMEOUT_MS;
+      void this.#responds(session.hub, timeout).then((isAlive) => isAlive || session.ended.aborted || this.drop());
+    }
+  }
+  /** Replaces the connection, so that the server authenticates the client again. */
+  reconnectForToken() {
+    this.#closing.isForToken = true;
+    this.drop();
+  }
+  /** Calls a hub method once. Rejects with a `ConnectionLostError` or a `RefusedError`. */
+  invoke(method, ...args) {
+    return this.session?.invoke(method, ...args) ?? Promise.reject(new ConnectionLostError("The client is not connected."));
+  }
+  /** Ends the session now. Unless it was replaced, the client reconnects when SignalR reports that the connection has closed. */
+  drop(cause) {
+    if (cause instanceof RefusedError && cause.code === "Replaced") {
+      this.#observer.replaced(cause);
+      return;
+    }
+    this.#endPhase();
+    if (this.#hub && isOpen(this.#hub)) {
+      Object.assign(this.#closing, { cause });
+      void this.#hub.stop();
+    }
+  }
+  #handleEventsOf(hub) {
+    const ifCurrent = (handler) => (...args) => void (hub === this.#hub && handler(...args));
+    const events = {
+      on: (name, handler) => hub.on(name, ifCurrent(handler)),
+      onPrevious: (name, handler) => hub.on(name, (...args) => void (hub === this.#otherHub && handler(...args)))
+    };
+    events.on("presence_closing", (notice) => {
+      if (notice.code === "Replaced" && this.isAskedToMove && this.#otherHub && isOpen(this.#otherHub)) {
+        return;
+      }
+      this.#closing = { notice, isForToken: notice.code === "TokenExpired" };
+      if (notice.code === "Replaced" && this.isStarted && !this.#stopping) {
+        this.drop(RefusedError.fromNotice(notice));
+      }
+    });
+    hub.on("presence_login", (place) => {
+      if (!this.#stopping) {
+        [this.#identity.place, this.#loginHub] = [place, hub];
+      }
+    });
+    hub.on("presence_move", () => {
+      this.#askedToMove.add(hub);
+      this.#observer.askedToMove();
+    });
+    hub.onreconnecting((error) => {
+      if (this.isStarted) {
+        this.#identity.addTo(hub, { canMove: false });
+      }
+      this.#lost(error, { isClosed: false });
+    });
+    hub.onreconnected(() => this.#connected(hub));
+    hub.onclose(ifCurrent((error) => {
+      this.#identity.removeFrom(hub);
+      this.#lost(error, { isClosed: true });
+    }));
+    this.#observer.hubCreated(hub, events);
+  }
+  #open(hub) {
+    this.#askedToMove.delete(hub);
+    this.#identity.addTo(hub, { canMove: this.#buildHub !== void 0 });
+    return hub.start();
+  }
+  #responds(hub, timeoutMs) {
+    return new Promise((resolve) => {
+      const cancel = onDeadline(timeoutMs, this.phase, () => resolve(false));
+      void hub.invoke(PROBE_METHOD).then(() => true, (error) => RefusedError.isAnswer(error, PROBE_METHOD)).then(resolve).then(cancel);
+    });
+  }
+  /** An arrow function, so that the same listener can be removed. */
+  #pageChanged = ({ type }) => {
+    if (type === "pagehide") {
+      this.#isPageLeft = true;
+      void this.#hub?.stop();
+    } else if (type === "pageshow") {
+      this.#isPageLeft = false;
+      this.#skipBackoff();
+    } else if (type === "visibilitychange" && document.visibilityState !== "visible") {
+      this.#hiddenAt = Date.now();
+    } else if (type === "online" || Date.now() - this.#hiddenAt > SLEEP_MIN_MS || !this.#mayRunApplicationCall) {
+      this.connectNow();
+    } else {
+      this.#skipBackoff();
+    }
+  };
+  #skipBackoff() {
+    this.#attempt = 0;
+    this.#endWait();
+  }
+  get #mayRunApplicationCall() {
+    return !this.#buildHub && this.session !== void 0 && hasPendingCalls(this.session.hub);
+  }
+  #connected(hub, { wasOpen = false } = {}) {
+    if (isOpen(hub)) {
+      if (wasOpen || hasSignedUrl(hub)) {
+        hub.invoke("IdentifyPresenceClient", this.#identity.nextAttempt()).catch(() => {
+        });
+      }
+      this.#beginSession(hub);
+    }
+  }
+  #beginSession(hub) {
+    this.#endPhase();
+    this.#closing = {};
+    const session = this.session = new Session(hub, this.#buildHub === void 0, this.phase, (cause) => this.drop(cause));
+    session.onJoined = () => this.#identity.place = hub === this.#loginHub ? this.#identity.place : void 0;
+    session.invoke("EnablePresenceNotices").then(() => session.isStandardHub = true, () => {
+    });
+    session.invoke("EnableConcurrentPresenceCalls").catch(() => {
+    });
+    this.#observer.sessionStarted(session);
+    return session;
+  }
+  /** @param isClosed Whether SignalR has stopped reconnecting by itself. */
+  #lost(reported, { isClosed }) {
+    const { notice, isForToken = false } = this.#closing;
+    const cause = reported ?? this.#closing.cause;
+    this.#closing = {};
+    this.#loginHub = void 0;
+    if (this.#stopping) {
+      return;
+    }
+    const phase = this.#endPhase();
+    if (!this.isStarted || phase.aborted) {
+      return;
+    }
+    if (notice) {
+      this.#signedOut = notice.code === "Unauthenticated" ? notice : void 0;
+    }
+    if (isClosed) {
+      void this.#connectLater(phase, isForToken && this.#attempt === 0 ? 0 : Math.random());
+    }
+    if (!this.#isPageLeft) {
+      const error = notice ? new RefusedError(cause?.message ?? notice.reason, { cause, code: notice.code }) : this.#explain(cause);
+      this.#observer.failed(error, isForToken);
+    }
+  }
+  #explain(cause) {
+    return this.#signedOut ? new RefusedError(this.#signedOut.reason, { cause, code: this.#signedOut.code }) : cause;
+  }
+  /** Returns the signal of the next phase, which is already aborted if a listener has stopped the client. */
+  #endPhase() {
+    const { session } = this;
+    this.session = void 0;
+    this.#phase.abort();
+    this.closeOther();
+    const { signal } = this.#phase = new AbortController();
+    if (session) {
+      const lasted = performance.now() - session.startedAt;
+      if (lasted > (session.hasAcceptedCall ? STABLE_AFTER_MS : REJECTION_MS_MAX)) {
+        this.#signedOut = void 0;
+      }
+      if (lasted > STABLE_AFTER_MS) {
+        this.#attempt = 0;
+      }
+      this.#observer.sessionEnded();
+    }
+    return signal;
+  }
+  /** @param jitter The fraction of the backoff to wait for. */
+  async #connectLater(phase, jitter) {
+    do {
+      await this.#wait(phase, jitter);
+    } while (this.#isPageLeft && !phase.aborted);
+    await void 0;
+    await this.#connect(phase);
+  }
+  async #connect(phase) {
+    try {
+      if (this.#stopping) {
+        await this.#stopping;
+      }
+      const hub = this.#hub ?? await this.#buildHub();
+      if (phase.aborted) {
+        return;
+      }
+      if (!this.#hub) {
+        this.use(hub);
+      }
+      const wasOpen = isOpen(hub);
+      await (wasOpen ? void 0 : this.#open(hub));
+      if (!phase.aborted) {
+        this.#connected(hub, { wasOpen });
+      }
+    } catch (error) {
+      if (!this.#hub) {
+        this.#log.errorOnce(asError(error));
+      }
+      if (!phase.aborted && !this.#isPageLeft) {
+        this.#observer.failed(this.#explain(asError(error)), false);
+      }
+      if (!phase.aborted) {
+        void this.#connectLater(phase, Math.random());
+      }
+    }
+  }
+  #wait(phase, jitter) {
+    return new Promise((resolve) => {
+      const end = () => {
+        clearTimeout(timer);
+        phase.removeEventListener("abort", end);
+        this.#endWait = () => {
+        };
+        resolve();
+      };
+      const timer = this.#isPageLeft ? void 0 : setTimeout(end, retryDelay(this.#attempt++, jitter));
+      phase.addEventListener("abort", end);
+      this.#endWait = end;
+    });
+  }
+};
+
+// src/connections/token-renewal.ts
+var RENEW_AHEAD_MAX_MS = 6e4;
+var RENEW_INTERVAL_MIN_MS = 1e3;
+var TIMER_MAX_MS = 2 ** 31 - 1;
+var REQUEST_PAUSE_MIN_MS = 2e3;
+var REQUEST_PAUSE_MAX_MS = 6e4;
+var REQUEST_PAUSE_GROWTH = 8;
+var TokenRenewal = class {
+  #connection;
+  #observer;
+  #passesSignal;
+  #source;
+  // The token that the server has; empty if there is none, and undefined if the application started the connection.
+  #current;
+  // The token of the latest connection attempt.
+  #attempted;
+  #isOutdated = false;
+  // A token for the next connection, because the open one could not accept it.
+  #prefetched;
+  // By performance.now(). Infinity if the token does not expire or the server cannot say; undefined until the server has responded.
+  #expiresAt;
+  #canRenew = true;
+  #failures = 0;
+  #timer;
+  // Renewals run one at a time, so that an older token cannot replace a newer one. Callers share the one that has not started yet.
+  #last = Promise.resolve();
+  #queued;
+  #renewingSession;
+  #requestedAt = -Infinity;
+  #requestPause = REQUEST_PAUSE_MIN_MS;
+  constructor(connection, passesSignal, observer) {
+    this.#passesSignal = passesSignal;
+    this.#connection = connection;
+    this.#observer = observer;
+  }
+  /** Whether the token of the latest connection attempt is older than one that was requested or accepted since. */
+  get isAttemptOutdated() {
+    return this.#isOutdated && this.#source !== void 0;
+  }
+  /** Whether the token of the open connection is being replaced, which may end that connection. */
+  get isRenewing() {
+    return this.#queued !== void 0 || this.#renewingSession?.ended.aborted === false;
+  }
+  /** Adopts the application's callback, and returns the one that SignalR calls to connect. */
+  wrap(hub, callback) {
+    const source = this.#source ??= new TokenSource((signal) => callTokenCallback(callback, this.#passesSignal ? signal : void 0));
+    return async () => {
+      const { session, phase } = this.#connection;
+      if (session?.hub === hub) {
+        return source.fetch(phase);
+      }
+      this.#isOutdated = false;
+      return this.#attempted = (session ? void 0 : this.#prefetched) ?? await source.fetch(phase);
+    };
+  }
+  sessionStarted(session) {
+    this.#current = this.#attempted;
+    this.discardPrefetched();
+    this.#canRenew = true;
+    this.#failures = 0;
+    this.#expiresAt = this.#source && this.#current !== "" ? void 0 : Infinity;
+    if (this.isAttemptOutdated) {
+      void this.#enqueue(session, "ifTokenChanged");
+    } else if (this.#expiresAt === void 0) {
+      void this.#attempt(session, () => this.#send(session, null)).catch(() => {
+      });
+    }
+  }
+  sessionEnded() {
+    clearTimeout(this.#timer);
+    if (this.#queued) {
+      this.discardPrefetched();
+    }
+    this.#queued = void 0;
+  }
+  discardPrefetched() {
+    this.#prefetched = void 0;
+  }
+  /** The user or their permissions may have changed, so tokens that were requested earlier must not be used. */
+  discardUnused() {
+    this.discardPrefetched();
+    this.#source?.discardLateTokens();
+  }
+  /**
+   * Renews now.
+   * @param includingCookie Whether to reconnect if the client has no token, because only a new connection can send a new cookie.
+   */
+  async renew({ includingCookie }) {
+    const { session } = this.#connection;
+    this.discardUnused();
+    this.#isOutdated = true;
+    if (!session) {
+      this.#connection.connectNow();
+    } else if (this.#source) {
+      await this.#enqueue(session, includingCookie && this.#current === "" ? "always" : "ifTokenChanged");
+    } else if (includingCookie) {
+      this.#connection.reconnectForToken();
+    }
+  }
+  /**
+   * Gets new credentials for a rejected subscription. Returns false if that cannot help, or was tried too recently.
+   * @param wasAllowed Whether an earlier connection had access, which suggests that this one was opened with expired credentials.
+   */
+  request(session, wasAllowed) {
+    const elapsed = performance.now() - this.#requestedAt;
+    if (elapsed < this.#requestPause || !(this.#source || wasAllowed)) {
+      return false;
+    }
+    this.#requestedAt = performance.now();
+    this.#requestPause = elapsed > 2 * REQUEST_PAUSE_MAX_MS ? REQUEST_PAUSE_MIN_MS : Math.min(REQUEST_PAUSE_GROWTH * this.#requestPause, REQUEST_PAUSE_MAX_MS);
+    if (this.#source) {
+      void this.#enqueue(session, wasAllowed ? "always" : "ifTokenChanged");
+    } else {
+      this.#connection.reconnectForToken();
+    }
+    return true;
+  }
+  #enqueue(session, reconnect) {
+    if (!this.#queued) {
+      const done = this.#last.then(async () => {
+        if (this.#queued === queued) {
+          this.#queued = void 0;
+          this.#renewingSession = session;
+          const replace = () => this.#replaceToken(session, queued.reconnect).finally(() => this.#renewingSession = void 0);
+          await this.#attempt(session, replace);
+        }
+      });
+      const queued = { reconnect, done };
+      this.#queued = queued;
+      this.#last = done.catch(() => {
+      });
+    } else if (this.#queued.reconnect === "never") {
+      this.#queued.reconnect = reconnect;
+    }
+    return this.#queued.done;
+  }
+  /** Reports a failure of the action, and schedules the next renewal. If the session ends, the next connection gets a new token anyway. */
+  async #attempt(session, action) {
+    clearTimeout(this.#timer);
+    const error = await action().then(() => void 0, asError);
+    if (!session.ended.aborted) {
+      this.#failures = error ? this.#failures + 1 : 0;
+      this.#schedule(session);
+      this.#observer.attempted(error);
+      if (error) {
+        throw error;
+      }
+    }
+  }
+  #schedule(session) {
+    clearTimeout(this.#timer);
+    const remaining = (this.#expiresAt ?? Infinity) - performance.now();
+    const untilRenewal = remaining < 0 ? RENEW_AHEAD_MAX_MS : remaining - Math.min(RENEW_AHEAD_MAX_MS, remaining * 2 / 3);
+    const delay = Math.min(untilRenewal, this.#failures > 0 ? retryDelay(this.#failures, Math.random()) : Infinity);
+    if (delay < Infinity && this.#prefetched === void 0) {
+      this.#timer = setTimeout(() => void this.#enqueue(session, "never"), Math.min(Math.max(delay, RENEW_INTERVAL_MIN_MS), TIMER_MAX_MS));
+    }
+  }
+  async #replaceToken(session, reconnect) {
+    const token = await this.#source.fetch(session.ended);
+    const isChanged = token !== this.#current;
+    const isAccepted = isChanged && token !== "" && this.#canRenew && await this.#send(session, token);
+    if (session.ended.aborted) {
+      return;
+    }
+    if (isAccepted) {
+      this.#current = token;
+      this.#isOutdated = true;
+      setHttpToken(session.hub, token);
+      this.discardPrefetched();
+      this.#observer.renewed();
+      return;
+    }
+    this.#prefetched = isChanged && token !== "" ? token : void 0;
+    if (reconnect === "always" || reconnect === "ifTokenChanged" && isChanged) {
+      this.#connection.reconnectForToken();
+    } else if (this.#expiresAt === void 0) {
+      await this.#send(session, null);
+    }
+  }
+  /**
+   * Returns false if this connection cannot renew its token.
+   * @param token Null only asks when the current token expires.
+   */
+  async #send(session, token) {
+    try {
+      const seconds = await session.invoke("RenewPresenceToken", token);
+      this.#expiresAt = performance.now() + (seconds ?? Infinity) * 1e3;
+      return true;
+    } catch (error) {
+      if (!(error instanceof RefusedError) || policyOf(error) !== "final") {
+        throw error;
+      }
+      this.#canRenew = false;
+      this.#expiresAt ??= Infinity;
+      return false;
+    }
+  }
+};
+
+// src/subscriptions/mover.ts
+var STAGE_TIMEOUT_MS = { pausing: 2e3, restoring: 6e3, flushing: 5e3 };
+var BACKOFF_STEPS_MAX = 2;
+var Mover = class {
+  #connection;
+  #reconciler;
+  #topics;
+  #tokens;
+  #log;
+  #isRunning = false;
+  #wake = () => {
+  };
+  constructor(connection, reconciler, topics, tokens, log) {
+    this.#connection = connection;
+    this.#reconciler = reconciler;
+    this.#topics = topics;
+    this.#tokens = tokens;
+    this.#log = log;
+    reconciler.afterRun.add(() => this.#wake());
+  }
+  async moveIfAsked() {
+    if (this.#isRunning) {
+      return;
+    }
+    this.#isRunning = true;
+    const connection = this.#connection;
+    for (let failures = 0; connection.isAskedToMove; failures = Math.min(failures + 1, BACKOFF_STEPS_MAX)) {
+      await this.#move(connection.session).catch((error) => this.#log.failure("The move", asError(error), { isObserved: true }));
+      if (connection.isAskedToMove) {
+        await new Promise((resolve) => onDeadline(retryDelay(failures, Math.random()), connection.phase, resolve));
+      }
+    }
+    this.#isRunning = false;
+  }
+  async #move(old) {
+    const next = await this.#connection.openNext();
+    const [reconciler, over] = [this.#reconciler, new AbortController()];
+    const previous = new Session(old.hub, false, over.signal, () => {
+    });
+    old.onIdle = previous.onIdle = () => this.#wake();
+    let isFlushed = false;
+    try {
+      reconciler.moveStage = "pausing";
+      const session = await this.#when(old, () => old.isIdle && reconciler.isIdle, (isIdle) => this.#switchTo(next, previous, isIdle));
+      await this.#when(session, () => reconciler.isRestored, () => reconciler.run(() => reconciler.moveStage = "flushing"));
+      const flush = previous.invoke("FlushPresenceMessages").then(() => true, () => false);
+      isFlushed = await this.#when(session, () => previous.isIdle, (isIdle) => isIdle && flush);
+      this.#log.debug("Moved to another node.");
+    } finally {
+      over.abort();
+      this.#connection.closeOther();
+      reconciler.run(() => {
+        reconciler.moveStage = reconciler.previousSession = void 0;
+        this.#topics.inbox.endOverlap({ isFlushed });
+      });
+    }
+  }
+  #switchTo(next, previous, isIdle) {
+    const obstacle = !isOpen(next) ? "The server closed the new connection." : !isIdle ? "A call on the old connection is still pending." : this.#tokens.isAttemptOutdated && "The token was renewed after the new connection had opened.";
+    if (obstacle) {
+      throw new Error(obstacle);
+    }
+    let session;
+    this.#reconciler.run(() => {
+      Object.assign(this.#reconciler, { moveStage: "restoring", previousSession: previous });
+      this.#topics.inbox.beginOverlap();
+      session = this.#connection.switchTo(next);
+    });
+    return session;
+  }
+  /** Calls `proceed` at a moment when the condition holds, or when the time is up. Rejects if the session ends first. */
+  async #when(session, condition, proceed) {
+    let isOver = session.ended.aborted;
+    const cancel = onDeadline(STAGE_TIMEOUT_MS[this.#reconciler.moveStage], session.ended, () => {
+      isOver = true;
+      this.#wake();
+    });
+    while (!isOver && !condition()) {
+      await new Promise((resolve) => this.#wake = resolve);
+    }
+    cancel();
+    if (session.ended.aborted) {
+      throw new Error("The connection was lost.");
+    }
+    return proceed(condition());
+  }
+};
+
+// src/subscriptions/reconciler.ts
+var Reconciler = class {
+  subscriptions = /* @__PURE__ */ new Set();
+  moveStage;
+  /** The old connection of a move, while restoring and flushing. */
+  previousSession;
+  afterRun = /* @__PURE__ */ new Set();
+  #connection;
+  #tokens;
+  #inFlight = /* @__PURE__ */ new Map();
+  #isRunning = false;
+  #mustRunAgain = false;
+  #isAnyKeptActive = false;
+  #areRemovalsScheduled = false;
+  #removalsAccepted = 0;
+  // An addition was rejected while a removal was waiting. The server may allow only so many topics, so the order is reversed for now.
+  #removesFirst = false;
+  constructor(connection, tokens) {
+    this.#connection = connection;
+    this.#tokens = tokens;
+  }
+  get session() {
+    return this.#connection.session;
+  }
+  /** Whether a subscription has an error that another token could resolve. */
+  get needsCredentials() {
+    return this.#retries.some(({ error }) => error && isAboutCredentials(error));
+  }
+  get isIdle() {
+    return this.#inFlight.size === 0;
+  }
+  get isRestoring() {
+    return this.moveStage === "restoring" && this.session !== void 0;
+  }
+  /** Whether the new connection of a move has all that it is going to get soon. */
+  get isRestored() {
+    return !this.#isAnyKeptActive && !this.#has("add");
+  }
+  /** Whether a subscription that was active, and is now waiting for the server, stays active. If so, the move waits for it. */
+  keepActive() {
+    this.#isAnyKeptActive ||= this.isRestoring;
+    return this.isRestoring;
+  }
+  isBusy(subscription) {
+    return this.#inFlight.has(subscription);
+  }
+  requestToken(wasAllowed) {
+    return this.session !== void 0 && this.#tokens.request(this.session, wasAllowed);
+  }
+  /** Applies a change, if any, and then starts the steps that are due. The application's callbacks may call this recursively. */
+  run(change) {
+    this.#mustRunAgain = true;
+    if (this.#isRunning) {
+      change?.();
+      return;
+    }
+    this.#isRunning = true;
+    try {
+      change?.();
+      while (this.#mustRunAgain) {
+        this.#mustRunAgain = this.#isAnyKeptActive = false;
+        this.subscriptions.forEach((subscription) => subscription.publish());
+        if (this.moveStage !== "pausing") {
+          this.#startDueSteps();
+        }
+      }
+    } finally {
+      this.#isRunning = false;
+      this.afterRun.forEach((listener) => listener());
+    }
+  }
+  sessionEnded() {
+    this.#inFlight.clear();
+    this.subscriptions.forEach((subscription) => subscription.reset());
+    this.retryAll();
+  }
+  retryAll() {
+    this.run(() => {
+      this.subscriptions.forEach((subscription) => subscription.accessMayHaveChanged?.());
+      this.#retries.forEach((retry) => retry.restart());
+    });
+  }
+  /** Starts the due steps of one kind, whatever else is pending. */
+  start(kind, mayStart = () => true) {
+    for (const subscription of this.subscriptions) {
+      const step = this.isBusy(subscription) ? void 0 : subscription.nextStep();
+      if (this.session && step?.kind === kind && mayStart(subscription)) {
+        void this.#execute(subscription, step, this.session);
+      }
+    }
+  }
+  get #retries() {
+    return [...this.subscriptions].flatMap((subscription) => subscription.retries);
+  }
+  /** Whether a step of this kind is in flight or due. */
+  #has(kind) {
+    return [...this.subscriptions].some((subscription) => (this.#inFlight.get(subscription) ?? subscription.nextStep())?.kind === kind);
+  }
+  #startDueSteps() {
+    const hasRemovals = this.#has("remove");
+    this.#removesFirst &&= hasRemovals;
+    this.start(this.#removesFirst ? "remove" : "add");
+    this.start("change");
+    if (hasRemovals && !this.#areRemovalsScheduled) {
+      this.#areRemovalsScheduled = true;
+      queueMicrotask(() => {
+        this.#areRemovalsScheduled = false;
+        const isAdding = this.#has("add");
+        this.start("remove", (subscription) => !isAdding || subscription.mustOutlastAdditions?.() === false);
+      });
+    }
+  }
+  async #execute(subscription, step, session) {
+    this.#inFlight.set(subscription, step);
+    const removalsBefore = this.#removalsAccepted;
+    let refusal;
+    try {
+      await step.run(session);
+    } catch (error) {
+      refusal = error instanceof RefusedError ? error : new RefusedError(String(error), { cause: error, code: "InvalidRequest" });
+    }
+    if (session.ended.aborted) {
+      return;
+    }
+    this.run(() => {
+      const mayLackRoom = refusal && step.kind === "add" && (this.#removalsAccepted !== removalsBefore || this.#has("remove"));
+      this.#removalsAccepted += Number(step.kind === "remove" && !refusal);
+      this.#inFlight.delete(subscription);
+      if (mayLackRoom) {
+        this.#removesFirst = true;
+      } else if (refusal) {
+        step.rejected(refusal);
+      }
+    });
+  }
+};
+
+// src/subscriptions/renewal-wait.ts
+var WAIT_MAX_MS = 3e4;
+var RenewalWait = class {
+  #connection;
+  #reconciler;
+  #tokens;
+  #waiting = /* @__PURE__ */ new Set();
+  #disconnects = 0;
+  constructor(connection, reconciler, tokens) {
+    this.#connection = connection;
+    this.#reconciler = reconciler;
+    this.#tokens = tokens;
+    reconciler.afterRun.add(() => this.check());
+  }
+  async renew() {
+    const { session } = this.#connection;
+    this.#disconnects = 0;
+    await this.#tokens.renew({ includingCookie: true });
+    this.#reconciler.retryAll();
+    if (!session || session.ended.aborted) {
+      await new Promise((resolve) => {
+        const finish = () => {
+          cancel();
+          this.#waiting.delete(finish);
+          resolve();
+        };
+        const cancel = onDeadline(WAIT_MAX_MS, void 0, finish);
+        this.#waiting.add(finish);
+        this.check();
+      });
+    }
+  }
+  disconnected() {
+    this.#disconnects++;
+    this.check();
+  }
+  check() {
+    if (this.#waiting.size > 0 && this.#isOver) {
+      this.#waiting.forEach((finish) => finish());
+    }
+  }
+  get #isOver() {
+    const { isStarted, session } = this.#connection;
+    return !isStarted || (session ? !this.#tokens.isRenewing && this.#reconciler.isRestored : this.#disconnects > 1);
+  }
+};
+
+// src/subscriptions/recent-contents.ts
+var REPEAT_WINDOW_MS = 1e4;
+var DELIVERED_MAX = 4e3;
+var RecentContents = class {
+  #delivered = [];
+  #copies = /* @__PURE__ */ new Map();
+  #expectedUntil = 0;
+  /** @param since The value of `performance.now()` when the new connection opened. */
+  expectRepeats(since) {
+    this.#copies = /* @__PURE__ */ new Map();
+    this.#expectedUntil = performance.now() + REPEAT_WINDOW_MS;
+    for (const { key } of this.#delivered.filter(({ at }) => at >= since - REPEAT_WINDOW_MS)) {
+      this.#copies.set(key, (this.#copies.get(key) ?? 0) + 1);
+    }
+  }
+  /** Returns false if an earlier connection may have delivered the message. Each earlier message rules out one at most. */
+  tryAdd(topic, { id, name, sender, payload }) {
+    const withoutId = 2 * hashOf(JSON.stringify([topic, name, sender, payload]));
+    const [withId, at] = [withoutId + 1, performance.now()];
+    if (at < this.#expectedUntil && (this.#takeCopy(withoutId) || id === void 0 && this.#takeCopy(withId))) {
+      return false;
+    }
+    if (this.#delivered.push({ key: id === void 0 ? withoutId : withId, at }) > DELIVERED_MAX) {
+      this.#delivered.shift();
+    }
+    return true;
+  }
+  #takeCopy(key) {
+    const copies = this.#copies.get(key);
+    if (copies) {
+      this.#copies.set(key, copies - 1);
+    }
+    return Boolean(copies);
+  }
+};
+function hashOf(text) {
+  let hash = 2166136261;
+  for (let index = 0; index < text.length; index++) {
+    hash = Math.imul(hash ^ text.charCodeAt(index), 16777619);
+  }
+  return hash;
+}
+
+// src/subscriptions/message-inbox.ts
+var HELD_MAX = 2e3;
+var RECENT_IDS_MAX = 2 * HELD_MAX;
+var MessageInbox = class {
+  #observer;
+  #contents = new RecentContents();
+  #recentIds = /* @__PURE__ */ new Set();
+  #olderIds = /* @__PURE__ */ new Set();
+  #overlap;
+  constructor(observer) {
+    this.#observer = observer;
+  }
+  beginConnection() {
+    if (!this.#overlap) {
+      this.#contents.expectRepeats(performance.now());
+    }
+  }
+  beginOverlap() {
+    this.#overlap = { held: [], gaps: /* @__PURE__ */ new Set(), since: performance.now() };
+  }
+  receive(topic, message) {
+    if (!this.#overlap) {
+      this.#deliverOnce(topic, message);
+    } else if (this.#overlap.held.push([topic, message]) === HELD_MAX) {
+      this.endOverlap({ isFlushed: false });
+    }
+  }
+  receiveFromPrevious(topic, message) {
+    if (this.#overlap) {
+      this.#deliverOnce(topic, message, this.#overlap.gaps);
+    }
+  }
+  previousHasGap(topic) {
+    this.#overlap?.gaps.add(topic);
+  }
+  /** @param isFlushed Whether the previous connection has delivered everything that was sent before the new one listened. */
+  endOverlap({ isFlushed }) {
+    if (this.#overlap) {
+      const { held, gaps, since } = this.#overlap;
+      this.#overlap = void 0;
+      this.#contents.expectRepeats(since);
+      held.forEach(([topic, message]) => this.#deliverOnce(topic, message, gaps));
+      (isFlushed ? [...gaps] : [void 0]).forEach((topic) => this.#observer.missed(topic));
+    }
+  }
+  /**
+   * A duplicate is also possible after an ordinary reconnect, if the message reaches the new node late.
+   * @param gaps Collects the gaps that are reported later.
+   */
+  #deliverOnce(topic, message, gaps) {
+    const { id } = message;
+    if (id !== void 0) {
+      if (this.#recentIds.has(id) || this.#olderIds.has(id)) {
+        return;
+      }
+      if (this.#recentIds.add(id).size === RECENT_IDS_MAX) {
+        [this.#olderIds, this.#recentIds] = [this.#recentIds, /* @__PURE__ */ new Set()];
+      }
+    }
+    if (this.#contents.tryAdd(topic, message)) {
+      this.#observer.deliver(topic, message);
+    } else if (gaps) {
+      gaps.add(topic);
+    } else {
+      this.#observer.missed(topic);
+    }
+  }
+};
+
+// src/subscriptions/confirmed-topic.ts
+var ConfirmedTopic = class {
+  feed;
+  membership;
+  isListening = false;
+  /** False once the hub has turned out not to offer `TrackPresence`, as before 0.4. */
+  canTrack = true;
+  /** The server may have less than this, so everything must be removed and added again. */
+  isUncertain = false;
+  /** The server has rejected an update after its reply, so it may have another meta than `membership`. */
+  isMetaUncertain = false;
+  #name;
+  constructor(name) {
+    this.#name = name;
+  }
+  /** Returns the ref of the presence. */
+  async join(session, membership, feed) {
+    if (feed === "none") {
+      return this.#track(session, membership, () => this.join(session, membership, this.feed === "count" ? "count" : "list"));
+    }
+    if (feed !== (this.feed ?? "list")) {
+      await this.watch(session, feed);
+    }
+    return this.#enter(session, membership, feed);
+  }
+  /** Changes what the server sends. A member stays listed, unless it goes from the count to the list on a hub without `TrackPresence`. */
+  async setFeed(session, feed) {
+    if (this.membership && feed !== "count" && this.feed !== "none") {
+      await this.#track(session, this.membership, async () => {
+      });
+    }
+    if (this.membership && feed === "list" && this.feed === "none") {
+      await this.#enter(session, this.membership, feed);
+    } else if (feed !== "none") {
+      await this.watch(session, feed);
+    }
+  }
+  /** Returns the ref of the presence. */
+  async update(session, metaJson) {
+    const wasUncertain = this.isMetaUncertain;
+    this.isMetaUncertain = false;
+    let ref;
+    try {
+      ref = await session.invoke("Update", this.#name, JSON.parse(metaJson));
+    } catch (error) {
+      this.isMetaUncertain ||= wasUncertain;
+      throw error;
+    }
+    this.membership &&= { ...this.membership, metaJson };
+    return ref;
+  }
+  /** Watching the list ends the connection's presence. Watching the count keeps it. */
+  async watch(session, feed) {
+    await session.invoke(feed === "list" ? "Watch" : "WatchCount", this.#name);
+    this.feed = feed;
+    this.membership = feed === "list" ? void 0 : this.membership;
+  }
+  async setListening(session, isListening) {
+    await session.invoke(isListening ? "ListenToTopic" : "UnlistenToTopic", this.#name);
+    this.isListening = isListening;
+  }
+  async leave(session) {
+    try {
+      await session.invoke("Leave", this.#name);
+      this.isListening = false;
+    } catch (error) {
+      if (!(error instanceof RefusedError && error.code === "NotJoined")) {
+        throw error;
+      }
+      this.isUncertain = true;
+    }
+    this.feed = this.membership = void 0;
+  }
+  async #enter(session, membership, feed) {
+    const method = feed === "none" ? "TrackPresence" : "Join";
+    const ref = await session.invoke(method, this.#name, membership.key, JSON.parse(membership.metaJson));
+    session.onJoined();
+    this.feed = feed;
+    this.membership = membership;
+    return ref;
+  }
+  /** @param fallback Runs if the hub does not offer `TrackPresence`. If it fails too, the request itself was invalid. */
+  async #track(session, membership, fallback) {
+    try {
+      return await this.#enter(session, membership, "none");
+    } catch (error) {
+      if (!(error instanceof RefusedError && error.code === "InvalidRequest")) {
+        throw error;
+      }
+    }
+    const result = await fallback();
+    this.canTrack = false;
+    return result;
+  }
+};
+
+// src/subscriptions/retry.ts
+var TOKEN_REQUESTS_MAX = 4;
+var Retry = class {
+  /** Stays set during later attempts, until one succeeds. */
+  error;
+  isDue = true;
+  #context;
+  #failures = 0;
+  #tokenRequests = 0;
+  #acceptedOn;
+  #timer;
+  constructor(context) {
+    this.#context = context;
+  }
+  /** The server accepted the call. */
+  accepted() {
+    this.clear();
+    this.#acceptedOn = this.#context.session;
+  }
+  /** The call is no longer needed. */
+  clear() {
+    this.restart();
+    this.error = void 0;
+    this.#tokenRequests = 0;
+  }
+  /** Allows the call now, because the request, the token or the connection has changed. */
+  restart() {
+    clearTimeout(this.#timer);
+    this.isDue = true;
+    this.#failures = 0;
+  }
+  /** The server rejected the call. */
+  rejected(error) {
+    const policy = policyOf(error);
+    clearTimeout(this.#timer);
+    this.error = error;
+    this.isDue = false;
+    if (policy !== "final") {
+      this.#timer = setTimeout(() => {
+        this.isDue = true;
+        this.#context.run();
+      }, retryDelay(this.#failures++, Math.random()));
+    }
+    const needsToken = policy === "unauthenticated" || policy === "unauthorized" && this.#tokenRequests < TOKEN_REQUESTS_MAX;
+    if (needsToken && this.#context.requestToken(this.#acceptedOn !== void 0 && this.#acceptedOn !== this.#context.session)) {
+      this.#tokenRequests++;
+    }
+  }
+  /** The server withdrew access while the token was valid, so only a missing or expired token is a reason to get another. */
+  revoked(error) {
+    this.#tokenRequests = Infinity;
+    this.rejected(error);
+  }
+};
+var statusAfter = (error) => policyOf(error) === "final" ? "failed" : "retrying";
+
+// src/subscriptions/topic-state.ts
+var TopicState = class {
+  /** Has no prototype, so that `__proto__` and `constructor` are ordinary keys. */
+  entries = withoutPrototype();
+  /** Replaces the entries with the state. Returns only the differences, as if they had arrived in a diff. */
+  replace(state) {
+    const joins = withoutPrototype();
+    const leaves = withoutPrototype();
+    for (const [key, current] of Object.entries(this.entries)) {
+      if (!Object.hasOwn(state, key)) {
+        leaves[key] = current;
+      }
+    }
+    for (const [key, entry] of Object.entries(state)) {
+      const current = this.entries[key];
+      if (current === void 0) {
+        joins[key] = entry;
+        continue;
+      }
+      const joined = except(entry.metas, refsOf(current));
+      if (joined.length > 0) {
+        joins[key] = { ...entry, metas: joined };
+      }
+      const left = except(current.metas, refsOf(entry));
+      if (left.length > 0) {
+        leaves[key] = { ...current, metas: left };
+      }
+    }
+    const changes = this.apply({ joins, leaves });
+    for (const [key, entry] of Object.entries(state)) {
+      this.entries[key] = { ...entry, metas: this.entries[key].metas };
+    }
+    return changes;
+  }
+  /** Missing `joins` or `leaves` count as empty. A join of known metas only refreshes the enriched fields, and is not a change. */
+  apply(diff) {
+    const joins = withoutPrototype(diff.joins);
+    const leaves = withoutPrototype(diff.leaves);
+    const changes = [];
+    for (const [key, joined] of Object.entries(joins)) {
+      const leaving = leaves[key];
+      const current = this.entries[key];
+      const updates = current && leaving ? updatesIn(current, joined, refsOf(leaving)) : [];
+      const before = except(current?.metas ?? [], refsOf(joined));
+      this.entries[key] = { ...joined, metas: [...before, ...joined.metas].sort(byRef) };
+      for (const { previous, meta } of updates) {
+        changes.push({ kind: "update", key, previous, meta });
+      }
+      const updated = new Map(updates.map(({ previous, meta }) => [previous.phx_ref, meta]));
+      const known = new Set([...current?.metas ?? [], ...updates.map(({ meta }) => meta)].map((meta) => meta.phx_ref));
+      const added = except(joined.metas, known);
+      if (added.length > 0) {
+        changes.push({
+          kind: "join",
+          key,
+          current: current && { ...current, metas: current.metas.map((meta) => updated.get(meta.phx_ref) ?? meta) },
+          joined: { ...joined, metas: added }
+        });
+      }
+      if (leaving) {
+        leaves[key] = { ...leaving, metas: except(leaving.metas, new Set(updated.keys())) };
+        this.#remove(key, new Set(updated.keys()));
+      }
+    }
+    for (const [key, left] of Object.entries(leaves)) {
+      if (left.metas.length > 0 && this.#remove(key, refsOf(left))) {
+        const current = this.entries[key];
+        changes.push({ kind: "leave", key, current, left });
+        if (current.metas.length === 0) {
+          delete this.entries[key];
+        }
+      }
+    }
+    return changes;
+  }
+  /** Returns whether the key was present. */
+  #remove(key, refs) {
+    const current = this.entries[key];
+    if (current === void 0) {
+      return false;
+    }
+    this.entries[key] = { ...current, metas: except(current.metas, refs) };
+    return true;
+  }
+};
+function updatesIn(current, joined, leaving) {
+  const here = new Map(current.metas.map((meta) => [meta.phx_ref, meta]));
+  return joined.metas.flatMap((meta) => {
+    const previous = meta.phx_ref_prev !== void 0 && leaving.has(meta.phx_ref_prev) ? here.get(meta.phx_ref_prev) : void 0;
+    return previous ? [{ previous, meta }] : [];
+  });
+}
+var byRef = (one, other) => one.phx_ref < other.phx_ref ? -1 : 1;
+var refsOf = (entry) => new Set(entry.metas.map((meta) => meta.phx_ref));
+var except = (metas, refs) => metas.filter((meta) => !refs.has(meta.phx_ref));
+var withoutPrototype = (entries) => Object.assign(/* @__PURE__ */ Object.create(null), entries);
+
+// src/subscriptions/topic-data.ts
+var PENDING_DIFFS_MAX = 1e3;
+var TopicData = class {
+  #getRequests;
+  #state = new TopicState();
+  // Undefined if the count follows from the list.
+  #count;
+  // What the server is keeping up to date.
+  #live;
+  #pendingDiffs = [];
+  constructor(getRequests) {
+    this.#getRequests = getRequests;
+  }
+  get entries() {
+    return this.#state.entries;
+  }
+  get count() {
+    return this.#count ?? Object.keys(this.entries).length;
+  }
+  isLiveFor({ feed }) {
+    return feed === void 0 || this.#live === "list" || this.#live === feed;
+  }
+  /** The server has stopped sending changes. */
+  suspend() {
+    this.#live = void 0;
+    this.#pendingDiffs = [];
+  }
+  /** Frees the list, unless a request is showing it. */
+  discardUnusedList() {
+    if (!this.#getRequests().some((request) => request.feed === "list")) {
+      this.#state = new TopicState();
+    }
+  }
+  /** Gives a request its first data, if there is any. To the request, every user has just joined. */
+  attach(request) {
+    if (request.feed && !request.hasData && !request.closedBy && this.isLiveFor(request)) {
+      request.hasData = true;
+      request.observer.synced(request.feed === "list" ? new TopicState().replace(this.entries) : []);
+    }
+  }
+  takeState(state) {
+    this.#live = "list";
+    this.#count = void 0;
+    this.#report([...this.#state.replace(state), ...this.#pendingDiffs.splice(0).flatMap((diff) => this.#state.apply(diff))]);
+  }
+  takeDiff(diff) {
+    if (this.#live === "list") {
+      this.#report(this.#state.apply(diff));
+    } else if (this.#pendingDiffs.push(diff) > PENDING_DIFFS_MAX) {
+      this.#pendingDiffs.shift();
+    }
+  }
+  takeCount(count) {
+    this.#live = "count";
+    this.#count = count;
+    this.#pendingDiffs = [];
+    this.discardUnusedList();
+    this.#report([]);
+  }
+  #report(changes) {
+    for (const request of this.#getRequests().filter((candidate) => candidate.hasData && this.isLiveFor(candidate))) {
+      request.observer.synced(request.feed === "list" ? changes : []);
+    }
+  }
+};
+
+// src/subscriptions/topic.ts
+var FIRST_DATA_TIMEOUT_MS = 5e3;
+var Topic = class Topic {
+  data = new TopicData(() => this.requests);
+  retries;
+  #name;
+  #reconciler;
+  #onUnused;
+  // Separate, so that a rejected join does not affect requests that only watch or listen.
+  #retry;
+  // The desired state, least recently changed first.
+  #requests = [];
+  #generation = 0;
+  #confirmed;
+  // The presence on the old connection of a move.
+  #previousMembership;
+  #isLeavingPrevious = false;
+  #leaveCallers = [];
+  #heldSends = [];
+  #firstDataTimer;
+  /** @param onUnused Called when neither the client nor the server has any state for the topic. */
+  constructor(name, reconciler, onUnused) {
+    this.#name = name;
+    this.#confirmed = new ConfirmedTopic(name);
+    this.#reconciler = reconciler;
+    this.#onUnused = onUnused;
+    const create = () => new Retry(reconciler);
+    this.#retry = { join: create(), watch: create(), listen: create(), leave: create() };
+    this.retries = Object.values(this.#retry);
+  }
+  get requests() {
+    return this.#requests.filter((request) => !request.closedBy);
+  }
+  /** Adds a request, or applies its new key or meta, which then take precedence over those of other requests. */
+  put(request) {
+    this.#reconciler.run(() => {
+      this.#requests = [...this.requests.filter((other) => other !== request), request];
+      this.#retryOf(request).restart();
+      this.#retry.leave.restart();
+    });
+  }
+  /** Resolves when the server no longer has anything that only this request needed. */
+  remove(request, reason) {
+    return new Promise(
+      (resolve, reject) => this.#reconciler.run(() => {
+        request.close(reason);
+        if (request.isPresent && this.#joiners.length === 0) {
+          this.#generation++;
+        }
+        this.#leaveCallers.push({ resolve, reject });
+        this.retries.forEach((retry) => retry.restart());
+        request.setStatus("ended", void 0);
+      })
+    );
+  }
+  /** Calls `send` once no join is pending, because by default only members may send, and no move, which could reorder messages. */
+  afterJoin(send) {
+    this.#heldSends.push(send);
+    this.#releaseSends();
+  }
+  /** Whether the server has accepted the request's join or watch on the current connection. */
+  serves(request) {
+    const { membership, isUncertain } = this.#confirmed;
+    return !isUncertain && this.#hasFeedFor(request) && (!request.isPresent || membership !== void 0 && !this.#hasObsoleteMembership);
+  }
+  /** The server has ended the whole subscription, or only its messages. */
+  takeEnded(error, { onlyMessages }) {
+    const confirmed = this.#confirmed;
+    const affected = this.requests.filter((request) => onlyMessages ? !request.feed && !request.isPresent : this.serves(request));
+    confirmed.isUncertain ||= this.#reconciler.isBusy(this);
+    confirmed.isListening = false;
+    if (!onlyMessages) {
+      confirmed.feed = confirmed.membership = void 0;
+      this.data.suspend();
+    }
+    this.#reconciler.run(() => {
+      if (error.code === "Disconnected" && !onlyMessages) {
+        this.#endByRemoval(error);
+      }
+      for (const retry of new Set(affected.filter((request) => !request.closedBy).map((request) => this.#retryOf(request)))) {
+        if (confirmed === this.#confirmed) {
+          retry.revoked(error);
+        }
+      }
+      this.#reportInterruption(affected, error);
+    });
+  }
+  /** The old connection of a move has lost its presence to a moderator. */
+  takeRemovedOfPrevious(error) {
+    if (this.#previousMembership) {
+      this.#reconciler.run(() => this.#endByRemoval(error));
+    }
+  }
+  /** The server has rejected an update after its reply. The meta is sent again, and that call gets the verdict. */
+  resendMeta() {
+    this.#reconciler.run(() => this.#confirmed.isMetaUncertain = true);
+  }
+  /** A user who switches rooms must never be in no room, or friends would see them go offline. */
+  mustOutlastAdditions() {
+    const keepsUserOnline = (other) => other instanceof Topic && other.#confirmed.membership?.key === this.#confirmed.membership?.key && !other.#mustLeave;
+    return this.#hasObsoleteMembership && ![...this.#reconciler.subscriptions].some(keepsUserOnline);
+  }
+  reset() {
+    this.#previousMembership = this.#confirmed.membership;
+    this.#confirmed = new ConfirmedTopic(this.#name);
+    this.data.suspend();
+  }
+  nextStep() {
+    const { feed, membership, isListening, isUncertain } = this.#confirmed;
+    const { join, watch, listen } = this.#retry;
+    if (isUncertain || this.#hasObsoleteMembership) {
+      return this.#removalStep();
+    }
+    if (this.#joiners.length > 0 && !membership && join.isDue) {
+      return this.#stepFor(this.#joiners, join, "add", (session) => this.#enter(session, this.#desiredMembership));
+    }
+    if ((membership || this.#watchers.length > 0) && feed !== this.#desiredFeed && watch.isDue) {
+      const unserved = this.requests.filter((request) => !this.serves(request) && this.#retryOf(request) === watch);
+      return this.#stepFor(unserved, watch, "add", (session) => this.#enter(session));
+    }
+    if (this.#wantsMessages && !isListening && listen.isDue) {
+      return { kind: "change", run: (session) => this.#confirmed.setListening(session, true), rejected: (error) => listen.rejected(error) };
+    }
+    if (membership && this.#needsUpdate && join.isDue) {
+      return this.#stepFor(this.#joiners, join, "change", (session) => this.#confirmed.update(session, this.#desiredMembership.metaJson));
+    }
+    return this.#hasSurplus ? this.#removalStep() : void 0;
+  }
+  publish() {
+    const confirmed = this.#confirmed;
+    const isIdle = !this.#reconciler.isBusy(this);
+    if (isIdle) {
+      confirmed.isUncertain &&= Boolean(confirmed.feed || confirmed.isListening);
+      this.#clearObsoleteErrors();
+      if (confirmed.feed === "none") {
+        this.data.suspend();
+        this.data.discardUnusedList();
+      }
+    }
+    this.#leavePreviousIfObsolete();
+    this.requests.forEach((request) => this.#publishTo(request));
+    this.#limitWaitForData();
+    this.#releaseSends();
+    if (!this.#reconciler.isBusy(this) && !this.#hasSurplus && !this.#isLeavingPrevious) {
+      this.#leaveCallers.splice(0).forEach((caller) => caller.resolve());
+      if (this.requests.length === 0 && this.#heldSends.length === 0) {
+        this.retries.forEach((retry) => retry.clear());
+        this.#onUnused();
+      }
+    }
+  }
+  get #joiners() {
+    return this.requests.filter((request) => request.isPresent);
+  }
+  get #watchers() {
+    return this.requests.filter((request) => !request.isPresent && request.feed);
+  }
+  /** The list also serves requests for the count. */
+  get #desiredFeed() {
+    const { canTrack, feed } = this.#confirmed;
+    const needed = ["list", "count"].find((candidate) => this.requests.some((request) => request.feed === candidate));
+    return needed ?? (canTrack ? "none" : feed ?? "list");
+  }
+  get #desiredMembership() {
+    const joiners = this.#joiners.reverse();
+    return {
+      generation: this.#generation,
+      key: joiners.find((request) => request.key !== void 0)?.key ?? null,
+      metaJson: joiners.find((request) => request.metaJson !== void 0)?.metaJson ?? "{}"
+    };
+  }
+  /** A request whose join was rejected must not listen either. */
+  get #wantsMessages() {
+    return this.requests.some((request) => request.wantsMessages && this.serves(request));
+  }
+  get #needsUpdate() {
+    const isCurrent = !this.#confirmed.isMetaUncertain && this.#confirmed.membership?.metaJson === this.#desiredMembership.metaJson;
+    return this.#joiners.some((request) => !isCurrent || request.hasUnansweredCallers);
+  }
+  get #hasObsoleteMembership() {
+    return this.#isObsolete(this.#confirmed.membership);
+  }
+  #isObsolete(membership) {
+    return membership !== void 0 && (this.#joiners.length === 0 || membership.generation !== this.#generation || !Object.is(membership.key, this.#desiredMembership.key));
+  }
+  get #mustLeave() {
+    const { feed, membership, isUncertain } = this.#confirmed;
+    return feed !== void 0 && (isUncertain || this.#hasObsoleteMembership || !membership && this.#watchers.length === 0);
+  }
+  /** Whether the server has something that no request needs. */
+  get #hasSurplus() {
+    return this.#mustLeave || this.#confirmed.isListening && !this.#wantsMessages;
+  }
+  #hasFeedFor({ feed }) {
+    return feed === void 0 || this.#confirmed.feed === "list" || this.#confirmed.feed === feed;
+  }
+  /** The retry state of the call that the request depends on. A member that only lacks its feed is treated like a watcher. */
+  #retryOf(request) {
+    const { membership } = this.#confirmed;
+    const lacksFeed = membership && !this.#hasObsoleteMembership && !this.#hasFeedFor(request);
+    return this.#retry[request.isPresent && !lacksFeed ? "join" : request.feed ? "watch" : "listen"];
+  }
+  /** A step whose outcome goes to the callers of the requests. */
+  #stepFor(requests, retry, kind, call) {
+    const confirmed = this.#confirmed;
+    const describeDesired = () => JSON.stringify([this.#desiredMembership, this.#desiredFeed]);
+    let sent;
+    return {
+      kind,
+      run: async (session) => {
+        let failure;
+        requests.forEach((request) => request.beginCall());
+        try {
+          sent = describeDesired();
+          const ref = await call(session);
+          requests.filter((request) => !request.isPresent || retry === this.#retry.join).forEach((request) => request.accept(ref ?? ""));
+          if (!confirmed.isUncertain) {
+            retry.accepted();
+          }
+        } catch (error) {
+          throw failure = asError(error);
+        } finally {
+          requests.forEach((request) => request.endCall(failure));
+        }
+      },
+      rejected: (error) => {
+        const isOutdated = sent !== describeDesired();
+        const unhandled = requests.filter((request) => !request.tryReject(error, { isUpdate: kind === "change" }));
+        if (isOutdated || unhandled.length < requests.length || confirmed !== this.#confirmed) {
+          return;
+        }
+        confirmed.isUncertain ||= kind === "change" && error.code === "NotJoined";
+        retry.rejected(error);
+        this.#reportInterruption(unhandled, error);
+      }
+    };
+  }
+  #removalStep() {
+    const step = {
+      kind: "remove",
+      run: (session) => this.#mustLeave ? this.#leave(session) : this.#confirmed.setListening(session, false),
+      rejected: (error) => {
+        this.#leaveCallers.splice(0).forEach((caller) => caller.reject(error));
+        this.#retry.leave.revoked(error);
+      }
+    };
+    return this.#retry.leave.isDue ? step : void 0;
+  }
+  /** Joins the topic or, without a membership, starts or changes its feed. */
+  async #enter(session, membership) {
+    const confirmed = this.#confirmed;
+    const feed = membership && !confirmed.feed && this.#joiners.every((request) => !request.feed) ? "none" : this.#desiredFeed;
+    if (!confirmed.feed && !confirmed.isListening && this.requests.some((request) => request.wantsMessages)) {
+      await confirmed.setListening(session, true).catch(() => {
+      });
+    }
+    const ref = await (membership ? confirmed.join(session, membership, feed) : confirmed.setFeed(session, feed));
+    this.#retry.listen.restart();
+    return ref;
+  }
+  async #leave(session) {
+    const confirmed = this.#confirmed;
+    const keepsList = !confirmed.isUncertain && this.#watchers.some((request) => request.feed === "list");
+    if (!(keepsList && await confirmed.watch(session, "list").then(() => true, () => false))) {
+      await confirmed.leave(session);
+      this.data.suspend();
+    }
+  }
+  /** An operator has removed the presence, and a rejoin would undo that. */
+  #endByRemoval(error) {
+    this.#generation++;
+    this.#joiners.forEach((request) => request.endByRemoval(error));
+  }
+  /** A presence that ends during a move may never reach the new connection, so the old one sends its last messages and leaves. */
+  #leavePreviousIfObsolete() {
+    const previous = this.#reconciler.previousSession;
+    if (previous && this.#isObsolete(this.#previousMembership)) {
+      this.#previousMembership = void 0;
+      this.#isLeavingPrevious = true;
+      this.#heldSends.splice(0).forEach((send) => send(previous));
+      this.requests.forEach((request) => request.markGap());
+      void previous.invoke("Leave", this.#name).catch(() => {
+      }).then(() => this.#reconciler.run(() => this.#isLeavingPrevious = false));
+    }
+  }
+  #clearObsoleteErrors() {
+    const { feed, membership, isListening, isUncertain } = this.#confirmed;
+    const isNeeded = {
+      join: this.#needsUpdate,
+      watch: (membership || this.#watchers.length > 0) && feed !== this.#desiredFeed,
+      listen: !isListening && this.requests.some((request) => request.wantsMessages),
+      leave: this.#hasSurplus
+    };
+    for (const call of ["join", "watch", "listen", "leave"]) {
+      if (!isNeeded[call] && !isUncertain) {
+        this.#retry[call].clear();
+      }
+    }
+  }
+  /** Publishes first, so that the status is up to date in the error callback. */
+  #reportInterruption(requests, error) {
+    this.publish();
+    requests.forEach((request) => request.closedBy ?? request.observer.interrupted?.(error));
+  }
+  #publishTo(request) {
+    if (this.serves(request) && !request.isPresent) {
+      request.acceptWithoutCall();
+    }
+    if (this.serves(request) || request.isSending || request.isDeclarative) {
+      this.data.attach(request);
+    }
+    if (request.closedBy) {
+      return;
+    }
+    const [isServed, isListening] = [this.serves(request), this.#confirmed.isListening];
+    const lacksMessages = request.wantsMessages && !isListening;
+    const hasData = this.data.isLiveFor(request);
+    const error = (request.isPresent || !isServed ? this.#retryOf(request).error : void 0) ?? (!isServed ? this.#retry.leave.error : lacksMessages ? this.#retry.listen.error : void 0);
+    if (error || isServed && !lacksMessages && (hasData || !this.#reconciler.session?.isStandardHub)) {
+      request.resolveCallers();
+    }
+    const isActive = isServed && hasData && !lacksMessages || request.status === "active" && this.#reconciler.keepActive();
+    request.setStatus(error ? statusAfter(error) : isActive ? "active" : "pending", error);
+    if (!this.#reconciler.isRestoring) {
+      request.trackDelivery({ isListening, isServed });
+    }
+  }
+  #limitWaitForData() {
+    if (this.requests.some((request) => request.hasAnsweredCallers)) {
+      this.#firstDataTimer ??= setTimeout(() => {
+        this.#firstDataTimer = void 0;
+        this.requests.forEach((request) => request.resolveCallers());
+      }, FIRST_DATA_TIMEOUT_MS);
+    } else {
+      clearTimeout(this.#firstDataTimer);
+      this.#firstDataTimer = void 0;
+    }
+  }
+  #releaseSends() {
+    const willListen = !this.#confirmed.isListening && this.#retry.listen.isDue;
+    const isEntering = (request) => this.serves(request) ? request.wantsMessages && willListen : this.#retryOf(request).isDue;
+    const { session, moveStage } = this.#reconciler;
+    if (!session || !moveStage && (!this.#retry.leave.isDue || !this.requests.some(isEntering))) {
+      this.#heldSends.splice(0).forEach((send) => send());
+    }
+  }
+};
+
+// src/subscriptions/topics.ts
+var Topics = class {
+  inbox = new MessageInbox({
+    deliver: (name, message) => this.#forListeners(name, (request) => request.deliver(message)),
+    missed: (name) => this.#reconciler.run(() => (name ? [name] : this.#names).forEach((each) => this.#forListeners(each, (request) => request.markGap())))
+  });
+  #connection;
+  #reconciler;
+  #byName = /* @__PURE__ */ new Map();
+  constructor(connection, reconciler) {
+    this.#connection = connection;
+    this.#reconciler = reconciler;
+  }
+  get #names() {
+    return [...this.#byName.keys()];
+  }
+  /** The topic is discarded again unless the caller adds a request to it. */
+  getOrAdd(requested) {
+    const name = wellFormed(requested);
+    const topic = this.#byName.get(name) ?? new Topic(name, this.#reconciler, () => this.#reconciler.subscriptions.delete(topic) && this.#byName.delete(name));
+    this.#byName.set(name, topic);
+    this.#reconciler.subscriptions.add(topic);
+    return topic;
+  }
+  send(topicName, name, payload) {
+    const send = (session) => (session ?? this.#connection).invoke("SendToTopic", topicName, name, payload);
+    const topic = this.#reconciler.moveStage ? this.getOrAdd(topicName) : this.#byName.get(wellFormed(topicName));
+    return topic ? new Promise((resolve) => topic.afterJoin((session) => resolve(send(session)))) : send();
+  }
+  /** Ends every `Presence`. The requests of mounted components stay, and resume if the client is started again. */
+  stop(reason) {
+    const all = [...this.#byName.values()].flatMap((topic) => topic.requests.map((request) => ({ topic, request })));
+    for (const { topic, request } of all) {
+      if (!request.isDeclarative && !request.closedBy) {
+        void topic.remove(request, reason);
+      }
+    }
+  }
+  handleEventsOf(hub) {
+    const on = (event, handle) => hub.on(event, (name, payload) => {
+      const topic = this.#byName.get(name);
+      if (topic && this.#connection.session) {
+        handle(topic, payload);
+      }
+    });
+    on("presence_state", (topic, state) => this.#reconciler.run(() => topic.data.takeState(state)));
+    on("presence_count", (topic, { keys }) => this.#reconciler.run(() => topic.data.takeCount(keys)));
+    on("presence_diff", (topic, diff) => topic.data.takeDiff(diff));
+    on("presence_update_rejected", (topic) => topic.resendMeta());
+    on(
+      "presence_ended",
+      (topic, notice) => topic.takeEnded(RefusedError.fromNotice(notice), { onlyMessages: notice.subscription === "messages" })
+    );
+    on("presence_removed", (topic, notice) => topic.takeEnded(RefusedError.fromNotice(notice), { onlyMessages: false }));
+    hub.on("presence_message", (name, message) => this.#connection.session && this.inbox.receive(name, message));
+    hub.on("presence_missed", (name) => this.#forListeners(name, (request) => request.observer.messagesMissed()));
+    hub.onPrevious("presence_message", (name, message) => this.inbox.receiveFromPrevious(name, message));
+    hub.onPrevious("presence_missed", (name) => this.inbox.previousHasGap(name));
+    hub.onPrevious("presence_ended", (name) => name !== null && this.inbox.previousHasGap(name));
+    hub.onPrevious("presence_removed", (name, notice) => {
+      this.inbox.previousHasGap(name);
+      this.#byName.get(name)?.takeRemovedOfPrevious(RefusedError.fromNotice(notice));
+    });
+  }
+  #forListeners(name, action) {
+    this.#byName.get(name)?.requests.forEach((request) => request.wantsMessages && !request.closedBy && action(request));
+  }
+};
+
+// src/subscriptions/view-router.ts
+var ViewRouter = class {
+  #handlers = /* @__PURE__ */ new Map();
+  #nextId = 0;
+  /** Returns the id. Its prefix sets it apart from the ids of views that the application opens on the same connection. */
+  add(handler) {
+    const id = `~${this.#nextId++}`;
+    this.#handlers.set(id, handler);
+    return id;
+  }
+  remove(id) {
+    this.#handlers.delete(id);
+  }
+  handleEventsOf(hub) {
+    hub.on("presence_view", (id, frame) => this.#handlers.get(id)?.received(frame));
+    hub.on("presence_view_closed", (id, notice) => this.#handlers.get(id)?.closed(RefusedError.fromNotice(notice)));
+  }
+};
+
+// src/subscriptions/key-subscription.ts
+var Confirmed = class {
+  keys = /* @__PURE__ */ new Set();
+  /** The version of the desired keys that the server has accepted; undefined if no list was sent. */
+  version;
+  hasState = false;
+  /** The keys that the server does not let this client watch, least recently tried first. */
+  rejected = /* @__PURE__ */ new Map();
+  /** Whether the hub lacks `WatchPresenceKeys`, or rejects it because the application overrides `SubscribeKeys`. */
+  isLegacy = false;
+};
+var KeySubscription = class {
+  online = /* @__PURE__ */ new Set();
+  retries;
+  status = "idle";
+  error;
+  /** Called when the server has sent the state of all keys. */
+  onState = () => {
+  };
+  #reconciler;
+  #observer;
+  #retry;
+  #keys = /* @__PURE__ */ new Set();
+  // Versions are compared instead of keys, because a key that was removed and added again needs a new state.
+  #version = 0;
+  #activeVersion;
+  #confirmed = new Confirmed();
+  constructor(reconciler, observer) {
+    this.#reconciler = reconciler;
+    this.#observer = observer;
+    this.#retry = new Retry(reconciler);
+    this.retries = [this.#retry];
+    reconciler.subscriptions.add(this);
+  }
+  get hasState() {
+    return this.#confirmed.hasState;
+  }
+  /** Whether the server is reporting this key's changes. */
+  serves(key) {
+    return this.#confirmed.keys.has(key) && !this.#confirmed.rejected.has(key);
+  }
+  setKeys(keys) {
+    if (keys.size !== this.#keys.size || [...keys].some((key) => !this.#keys.has(key))) {
+      this.#keys = keys;
+      this.#version++;
+      this.online.forEach((key) => keys.has(key) || this.online.delete(key));
+      this.#reconciler.run(() => keys.size > 0 ? this.#retry.restart() : this.#retry.clear());
+    }
+  }
+  handleEventsOf(hub) {
+    const on = (event, handle) => hub.on(event, (payload) => this.#reconciler.session && this.#reconciler.run(() => handle(payload)));
+    on("keys_state", (online) => {
+      const state = new Set(online);
+      this.#confirmed.hasState = true;
+      this.onState();
+      this.#apply(online, [...this.online].filter((key) => !state.has(key)));
+    });
+    on("keys_diff", ({ online, offline }) => this.#apply(online, offline));
+    on("presence_keys_rejected", (notices) => {
+      this.#confirmed.rejected = new Map(Object.entries(notices).map(([key, notice]) => [key, RefusedError.fromNotice(notice)]));
+      if (!this.#reconciler.isBusy(this)) {
+        this.#handleRejectedKeys();
+      }
+    });
+    hub.on("presence_ended", (topic, notice) => {
+      if (topic === null && this.#reconciler.session) {
+        this.#reconciler.run(() => this.#ended(RefusedError.fromNotice(notice)));
+      }
+    });
+  }
+  reset() {
+    this.#confirmed = new Confirmed();
+  }
+  nextStep() {
+    if (!this.#retry.isDue || this.#isCurrent && !this.#retry.error) {
+      return void 0;
+    }
+    const version = this.#version;
+    return {
+      kind: "change",
+      run: (session) => this.#send(session),
+      rejected: (error) => {
+        if (version === this.#version) {
+          this.#retry.rejected(error);
+        }
+        this.#clearUnserved();
+        this.#report(error);
+      }
+    };
+  }
+  publish() {
+    const { error } = this.#retry;
+    const isActive = this.#isCurrent && this.#confirmed.hasState || this.#activeVersion === this.#version && this.#reconciler.keepActive();
+    this.#activeVersion = isActive && !error ? this.#version : void 0;
+    const status = error ? statusAfter(error) : this.#keys.size === 0 ? "idle" : isActive ? "active" : "pending";
+    if (status !== this.status || error !== this.error) {
+      this.status = status;
+      this.error = error;
+      this.#observer.statusChanged();
+    }
+  }
+  get #isCurrent() {
+    const { version } = this.#confirmed;
+    return version === void 0 ? this.#keys.size === 0 : version === this.#version;
+  }
+  async #send(session) {
+    const [confirmed, keys, version] = [this.#confirmed, this.#keys, this.#version];
+    if (!confirmed.isLegacy) {
+      await this.#sendInParts(session, confirmed, keys);
+    }
+    if (confirmed.isLegacy) {
+      await this.#sendWhole(session, confirmed, keys);
+    }
+    Object.assign(confirmed, { keys, version });
+    if (!session.ended.aborted) {
+      this.#handleRejectedKeys();
+    }
+  }
+  async #sendInParts(session, confirmed, keys) {
+    const rejectedBefore = confirmed.rejected;
+    let offset = 0;
+    try {
+      for (const part of splitNames(keys)) {
+        await session.invoke("WatchPresenceKeys", part, offset, keys.size);
+        offset += part.length;
+      }
+    } catch (error) {
+      if (!(error instanceof RefusedError && error.code === "InvalidRequest")) {
+        throw error;
+      }
+      confirmed.isLegacy = true;
+    }
+    if (confirmed.rejected === rejectedBefore) {
+      confirmed.rejected = /* @__PURE__ */ new Map();
+    }
+  }
+  /** `SubscribeKeys` rejects the whole list for one key, and only its message can say which. This omits such keys one by one. */
+  async #sendWhole(session, { rejected }, desired) {
+    rejected.forEach((_, key) => desired.has(key) || rejected.delete(key));
+    const [retried] = rejected.keys();
+    const keys = new Set([...desired].filter((key) => key === retried || !rejected.has(key)));
+    for (; ; ) {
+      try {
+        await session.invoke("SubscribeKeys", [...keys]);
+        keys.forEach((key) => rejected.delete(key));
+        return;
+      } catch (error) {
+        const canName = error instanceof RefusedError && (isAboutCredentials(error) || error.code === "ReservedName");
+        const named = canName ? error.namedOf(keys) : void 0;
+        if (!canName || named === void 0) {
+          throw error;
+        }
+        keys.delete(named);
+        rejected.delete(named);
+        rejected.set(named, error);
+        if (keys.size === 0) {
+          throw error;
+        }
+        this.#observer.failed(error);
+      }
+    }
+  }
+  /** Sends the list again after a backoff while any key is rejected, because the authorizer may allow it later. */
+  #handleRejectedKeys() {
+    const { keys, rejected, isLegacy } = this.#confirmed;
+    const errors = [...rejected.values()];
+    const error = errors.find((candidate) => policyOf(candidate) !== "final") ?? errors[0];
+    if (!error) {
+      this.#retry.accepted();
+      return;
+    }
+    if (!this.#isCurrent) {
+      return;
+    }
+    if (rejected.size < keys.size) {
+      this.#retry.revoked(error);
+    } else {
+      this.#retry.rejected(error);
+    }
+    if (!isLegacy) {
+      this.publish();
+      new Map(errors.map((each) => [each.message, each])).forEach((distinct) => this.#observer.failed(distinct));
+    }
+  }
+  #ended(error) {
+    this.#version++;
+    this.#confirmed.keys = /* @__PURE__ */ new Set();
+    this.#retry.revoked(error);
+    if (policyOf(error) === "final") {
+      this.#clearUnserved();
+    }
+    this.#report(error);
+  }
+  /** Keys that the server is not watching go offline, or they would appear online for ever. */
+  #clearUnserved() {
+    this.#apply([], [...this.online].filter((key) => !this.serves(key)));
+  }
+  #report(error) {
+    this.publish();
+    this.#observer.failed(error);
+  }
+  #apply(online, offline) {
+    const cameOnline = online.filter((key) => this.#keys.has(key) && !this.online.has(key));
+    const wentOffline = offline.filter((key) => this.online.delete(key));
+    cameOnline.forEach((key) => this.online.add(key));
+    cameOnline.forEach((key) => this.#observer.changed(key, true));
+    wentOffline.forEach((key) => this.#observer.changed(key, false));
+  }
+};
+
+// src/friends-list.ts
+var FriendsList = class extends Unproxied {
+  /** @internal */
+  subscription;
+  #connection;
+  #log;
+  #listeners;
+  #addedKeys = /* @__PURE__ */ new Set();
+  // Kept apart, so that the application and its React hooks cannot remove each other's keys.
+  #hookKeys = [];
+  /** @internal */
+  constructor(connection, reconciler, log) {
+    super();
+    this.#log = log;
+    this.#listeners = new Listeners(this, log, ["change", "error", "status"]);
+    this.#connection = connection;
+    this.subscription = new KeySubscription(reconciler, {
+      changed: (key, isOnline) => this.#listeners.emit("change", key, isOnline),
+      failed: (error) => this.#report(error, "status"),
+      statusChanged: () => this.#listeners.emit("status", this.status, this.error)
+    });
+  }
+  /** The keys that are online. It keeps its last value while the client is disconnected. */
+  get online() {
+    return this.subscription.online;
+  }
+  /** Whether the server is reporting on every key. It is `idle` while the list is empty. */
+  get status() {
+    return this.subscription.status;
+  }
+  /** Why the status is `retrying` or `failed`. */
+  get error() {
+    return this.subscription.error;
+  }
+  /** Adds a listener, and returns a function that removes it. An event can have any number of listeners. */
+  addListener(event, listener) {
+    return this.#listeners.add(event, listener);
+  }
+  /** Sets the callback for a key that comes online or goes offline. `online` is already up to date when it runs. */
+  onChange(callback) {
+    this.#listeners.set("change", callback);
+  }
+  /**
+   * Sets the callback for when the server rejects keys or the whole list, or ends its subscription. The affected keys appear offline, and
+   * the client retries with backoff.
+   */
+  onError(callback) {
+    this.#listeners.set("error", callback);
+  }
+  /** Adds keys and returns immediately; `onChange` reports those that are online. An invalid key is skipped and reported to `onError`. */
+  add(...keys) {
+    this.#validKeys(keys).forEach((key) => this.#addedKeys.add(key));
+    this.#keysChanged();
+  }
+  /** Removes keys from the list and from `online`, without calling `onChange`. */
+  remove(...keys) {
+    keys.forEach((key) => this.#addedKeys.delete(key));
+    this.#keysChanged();
+  }
+  /**
+   * Returns when each key was last in any topic, by this computer's clock: now if it is online, undefined if the server does not know. The
+   * keys do not have to be on the list. Rejects with a `RefusedError`, or with a `ConnectionLostError` if the client is disconnected.
+   */
+  async lastSeen(...keys) {
+    const times = /* @__PURE__ */ new Map();
+    for (const part of splitNames(keys)) {
+      const seconds = await this.#connection.invoke("SecondsSinceSeen", part);
+      const now = Date.now();
+      Object.entries(seconds).forEach(([key, ago]) => times.set(key, ago === null ? void 0 : new Date(now - ago * 1e3)));
+    }
+    return times;
+  }
+  /** @internal */
+  setHookKeys(keys) {
+    this.#hookKeys = this.#validKeys(keys);
+    this.#keysChanged();
+  }
+  /** @param others The other events that report this error. */
+  #report(error, ...others) {
+    this.#log.failure("The friends list", error, { isObserved: this.#listeners.observes("error", ...others) });
+    this.#listeners.emit("error", error);
+  }
+  #keysChanged() {
+    this.subscription.setKeys(/* @__PURE__ */ new Set([...this.#addedKeys, ...this.#hookKeys]));
+  }
+  /** The server would reject the whole list for one invalid key, without naming it. */
+  #validKeys(keys) {
+    return keys.filter((key) => {
+      if (isValidName("key", key) && key !== RESERVED_KEY) {
+        return true;
+      }
+      const expectation = `Expected a well-formed string of 1 to ${NAME_BYTES_MAX.key} bytes other than ${RESERVED_KEY}.`;
+      const reason = `Invalid key "${String(key)}" (${typeof key}). ${expectation}`;
+      queueMicrotask(() => this.#report(new RefusedError(reason, { code: "InvalidRequest" })));
+      return false;
+    });
+  }
+};
+
+// src/subscriptions/view-content.ts
+var NO_GROUPS = /* @__PURE__ */ new Map();
+var namesIn = (query) => query?.keys ?? query?.topics ?? [];
+var ViewContent = class {
+  query;
+  names;
+  /** Users by key, or counts by topic. */
+  items = /* @__PURE__ */ new Map();
+  order = [];
+  total = 0;
+  hasMore = false;
+  offset;
+  groups = NO_GROUPS;
+  constructor(query) {
+    this.query = query;
+    this.offset = query.offset ?? 0;
+    this.names = new Set(namesIn(query));
+  }
+  apply({ set, remove, order, total, hasMore, offset, groups }) {
+    remove?.forEach((name) => this.items.delete(name));
+    for (const [name, item] of Object.entries(set ?? {})) {
+      this.items.set(name, this.query.topics ? toSummary(item) : toUser(name, item));
+    }
+    this.order = order ?? this.order;
+    this.total = total ?? this.total;
+    this.hasMore = hasMore ?? this.hasMore;
+    this.offset = offset ?? this.offset;
+    this.groups = groups ? new Map(Object.entries(groups)) : this.groups;
+  }
+};
+var toUser = (key, entry) => ({ ...entry, key, metas: [...entry.metas].sort(byRef) });
+function toSummary({ users, ...count }) {
+  const ordered = [];
+  for (const [key, { phx_index: index, ...entry }] of Object.entries(users ?? {})) {
+    ordered[index] = toUser(key, entry);
+  }
+  return users ? { ...count, users: ordered } : count;
+}
+
+// src/subscriptions/view-subscription.ts
+var QUERY_INTERVAL_MS = 100;
+var FIRST_FRAME_TIMEOUT_MS = 3e4;
+var ViewSubscription = class {
+  retries;
+  /** Whether the content is that of the desired queries, and is up to date or being restored by a move. */
+  isActive = false;
+  #reconciler;
+  #router;
+  #observer;
+  #watchRetry;
+  #unwatchRetry;
+  #parts = [];
+  #idsToUnwatch = /* @__PURE__ */ new Set();
+  #intervalTimer;
+  constructor(reconciler, router, observer) {
+    this.#reconciler = reconciler;
+    this.#router = router;
+    this.#observer = observer;
+    this.#watchRetry = new Retry(reconciler);
+    this.#unwatchRetry = new Retry(reconciler);
+    this.retries = [this.#watchRetry, this.#unwatchRetry];
+  }
+  get error() {
+    return this.#watchRetry.error;
+  }
+  get hasQuery() {
+    return this.#parts.some((part) => part.desired);
+  }
+  get hasContent() {
+    return this.#parts.some((part) => part.content);
+  }
+  get #isCurrent() {
+    return this.#parts.every(({ desired, server, content }) => isSame(desired, server?.accepted) && !server?.awaited && isSame(desired, content?.query));
+  }
+  contentOf(partIndex) {
+    return this.#parts[partIndex]?.content;
+  }
+  /** @param queries The query of each part. A part without one is closed. */
+  setQueries(queries) {
+    this.#reconciler.run(() => {
+      this.#reconciler.subscriptions.add(this);
+      this.isActive = false;
+      this.#watchRetry.restart();
+      for (let index = 0; index < Math.max(queries.length, this.#parts.length); index++) {
+        const part = this.#parts[index] ??= { desired: void 0 };
+        part.desired = queries[index];
+        if (!part.desired) {
+          this.#abandonServerView(part);
+          this.#clearContent(part);
+        }
+      }
+    });
+  }
+  reset() {
+    this.#parts.forEach((part) => this.#abandonServerView(part));
+    this.#idsToUnwatch.clear();
+    this.#unwatchRetry.clear();
+    clearTimeout(this.#intervalTimer);
+    this.#intervalTimer = void 0;
+  }
+  nextStep() {
+    const [id] = this.#idsToUnwatch;
+    if (id !== void 0 && this.#unwatchRetry.isDue) {
+      return { kind: "remove", run: (session) => this.#unwatch(session, id), rejected: (error) => this.#unwatchRetry.revoked(error) };
+    }
+    const [part] = this.#outdatedParts.sort((one, other) => growthOf(one) - growthOf(other));
+    if (!part?.desired || part.server?.awaited || !this.#watchRetry.isDue || this.#intervalTimer !== void 0) {
+      return void 0;
+    }
+    const query = part.desired;
+    return {
+      kind: part.server?.accepted ? "change" : "add",
+      run: (session) => this.#watch(session, part, query),
+      rejected: (error) => {
+        if (isSame(query, part.desired)) {
+          this.#parts.filter((each) => !each.server?.accepted).forEach((each) => this.#clearContent(each));
+          this.#watchRetry.rejected(error);
+        }
+      }
+    };
+  }
+  publish() {
+    if (this.#outdatedParts.length === 0) {
+      this.#watchRetry.clear();
+    }
+    if (!this.hasQuery && this.#idsToUnwatch.size === 0 && !this.#reconciler.isBusy(this)) {
+      this.reset();
+      this.#reconciler.subscriptions.delete(this);
+    }
+    this.isActive = this.#isCurrent || this.isActive && !this.error && this.#reconciler.keepActive();
+    this.#observer.statusMayHaveChanged();
+  }
+  get #outdatedParts() {
+    return this.#parts.filter((part) => !isSame(part.desired, part.server?.accepted));
+  }
+  async #watch(session, part, query) {
+    const server = part.server ??= {
+      id: this.#router.add({ received: (frame) => this.#receive(part, server, frame), closed: (error) => this.#fail(part, error) })
+    };
+    server.awaited = query;
+    this.#intervalTimer = setTimeout(() => this.#reconciler.run(() => this.#intervalTimer = void 0), QUERY_INTERVAL_MS);
+    try {
+      await session.invoke("WatchPresenceView", server.id, query);
+    } catch (error) {
+      server.awaited = void 0;
+      throw RefusedError.isMissingMethod(error) ? viewsUnsupported(error) : error;
+    }
+    if (server === part.server) {
+      server.accepted = query;
+      this.#watchRetry.accepted();
+      if (server.awaited) {
+        server.firstFrameTimer = setTimeout(() => this.#fail(part, firstFrameTimeout()), FIRST_FRAME_TIMEOUT_MS);
+      }
+    }
+  }
+  async #unwatch(session, id) {
+    await session.invoke("UnwatchPresenceView", id).catch((error) => {
+      if (!RefusedError.isMissingMethod(error)) {
+        throw error;
+      }
+    });
+    this.#idsToUnwatch.delete(id);
+    this.#unwatchRetry.clear();
+  }
+  #receive(part, server, frame) {
+    const query = server.awaited ?? part.content?.query;
+    if (frame.reset && query) {
+      part.content = new ViewContent(query);
+      server.awaited = void 0;
+      clearTimeout(server.firstFrameTimer);
+    }
+    part.content?.apply(frame);
+    this.#observer.contentChanged();
+    if (frame.reset) {
+      this.#reconciler.run();
+    }
+  }
+  /** Starts over with a new id after a backoff. The old id is unwatched, because a call in flight may have reopened it. */
+  #fail(part, error) {
+    this.#reconciler.run(() => {
+      this.#abandonServerView(part);
+      this.#clearContent(part);
+      this.#watchRetry.revoked(error);
+    });
+  }
+  #abandonServerView(part) {
+    if (part.server) {
+      clearTimeout(part.server.firstFrameTimer);
+      this.#router.remove(part.server.id);
+      this.#idsToUnwatch.add(part.server.id);
+      part.server = void 0;
+    }
+  }
+  #clearContent(part) {
+    if (part.content) {
+      part.content = void 0;
+      this.#observer.contentChanged();
+    }
+  }
+};
+var jsonCache = /* @__PURE__ */ new WeakMap();
+var jsonOf = (query) => jsonCache.get(query) ?? jsonCache.set(query, JSON.stringify(query)).get(query);
+var isSame = (one, other) => (one && jsonOf(one)) === (other && jsonOf(other));
+var growthOf = (part) => namesIn(part.desired).length - namesIn(part.server?.accepted).length;
+var viewsUnsupported = (cause) => new RefusedError("The hub has no WatchPresenceView method. Views need PresenceTracker 0.4 or later.", { cause, code: "InvalidRequest" });
+var firstFrameTimeout = () => new RefusedError(`The server did not send the view within ${FIRST_FRAME_TIMEOUT_MS / 1e3} seconds.`, { code: "Timeout" });
+
+// src/views.ts
+var TEXT_LENGTH_MAX = { search: 256, prefix: 256, group: 128, anchor: NAME_BYTES_MAX.key };
+var View = class extends Unproxied {
+  /** @internal */
+  log;
+  /** @internal */
+  subscription;
+  /** Why the application's last query was not sent, in whole or in part. @internal */
+  inputError;
+  #listeners;
+  #subject;
+  #reported = {};
+  #inputJson;
+  #result;
+  #hasUnreportedChange = false;
+  #isReportScheduled = false;
+  #isClosed = false;
+  /** @internal */
+  constructor(client, subject) {
+    super();
+    this.log = client.internalLog;
+    this.#subject = subject;
+    this.#listeners = new Listeners(this, client.internalLog, ["change", "status"]);
+    this.subscription = new ViewSubscription(client.reconciler, client.viewRouter, {
+      contentChanged: () => this.contentChanged(),
+      statusMayHaveChanged: () => this.#scheduleReport()
+    });
+  }
+  /** It is `pending` until the result of the latest query has arrived, and `idle` while the view has no keys or topics. */
+  get status() {
+    const { error, subscription } = this;
+    if (error) {
+      return statusAfter(error);
+    }
+    return this.#isClosed ? "ended" : !subscription.hasQuery ? "idle" : subscription.isActive ? "active" : "pending";
+  }
+  /** Why the status is `retrying` or `failed`. After a rejected query, the previous one stays in effect. */
+  get error() {
+    return this.#isClosed ? void 0 : this.inputError ?? this.subscription.error;
+  }
+  /** True until the first result or error arrives. */
+  get isLoading() {
+    return this.status === "pending" && !this.subscription.hasContent;
+  }
+  /** Adds a listener, and returns a function that removes it. An event can have any number of listeners. */
+  addListener(event, listener) {
+    return this.#listeners.add(event, listener);
+  }
+  /** Sets the callback for the first result and for each change. Changes that arrive together cause one call. */
+  onChange(callback) {
+    this.#listeners.set("change", callback);
+  }
+  /** Ends the subscription and empties the view, without calling `onChange`. A closed view cannot be reused. */
+  close() {
+    this.#isClosed = true;
+    this.subscription.setQueries([]);
+  }
+  /** Records the argument of a setter, and returns whether it differs from the previous one. @internal */
+  recordInput(input) {
+    if (this.#isClosed) {
+      throw new Error("The view is closed. Open a new one.");
+    }
+    const previous = this.#inputJson;
+    this.#inputJson = JSON.stringify(input);
+    this.#scheduleReport();
+    return this.#inputJson !== previous;
+  }
+  /** Returns the same object until the content changes. @internal */
+  cachedResult(build) {
+    return this.#result ??= build();
+  }
+  /** @internal */
+  contentChanged() {
+    this.#result = void 0;
+    this.#hasUnreportedChange = true;
+    this.#scheduleReport();
+  }
+  /** Uses a microtask, so that listeners that are added right after the view is opened miss nothing. */
+  #scheduleReport() {
+    if (!this.#isReportScheduled) {
+      this.#isReportScheduled = true;
+      queueMicrotask(() => this.#report());
+    }
+  }
+  #report() {
+    const hasChanged = this.#hasUnreportedChange;
+    this.#isReportScheduled = this.#hasUnreportedChange = false;
+    if (hasChanged && !this.#isClosed) {
+      this.#listeners.emit("change");
+    }
+    const { status, error } = this;
+    if (status !== this.#reported.status || error !== this.#reported.error) {
+      this.#reported = { status, error };
+      this.log.failure(this.#subject, error, { isObserved: this.#listeners.observes("status") });
+      this.#listeners.emit("status", status, error);
+    }
+  }
+};
+var PageView = class extends View {
+  topic;
+  /** @internal */
+  constructor(client, topic, range) {
+    super(client, `The page view of ${describe(topic)}`);
+    this.topic = topic;
+    this.setRange(range);
+  }
+  /** The users from `offset` on. Immutable: a change creates a new array. */
+  get users() {
+    const content = this.subscription.contentOf(0);
+    return this.cachedResult(() => content?.order.flatMap((key) => content.items.get(key) ?? []) ?? []);
+  }
+  /** The position of `users[0]` among the matches. After `setRange`, it changes when the new users arrive. */
+  get offset() {
+    return this.subscription.contentOf(0)?.offset ?? 0;
+  }
+  /** The number of users who match; at most 100 for a `search`. By default, it is updated at most once per second. */
+  get total() {
+    return this.subscription.contentOf(0)?.total ?? 0;
+  }
+  /** Whether a `search` has reached a limit, so that further users can match. */
+  get hasMore() {
+    return this.subscription.contentOf(0)?.hasMore ?? false;
+  }
+  /** The number of matches in each group. Empty unless the server has the `GroupBy` option. Immutable. */
+  get groups() {
+    return this.subscription.contentOf(0)?.groups ?? NO_GROUPS;
+  }
+  /**
+   * Replaces the whole query, including its search and group. You can call it for every scroll event or keystroke: only the latest query is
+   * sent, at most ten times per second. An unknown option is skipped, and logged as an error.
+   */
+  setRange({ offset = 0, limit, search, prefix, group, anchor, anchorRow, ...others }) {
+    const used = Object.entries({ search, prefix, group, anchor, anchorRow }).filter(([, value]) => (value ?? "") !== "");
+    const query = { topic: this.topic, offset, limit, ...Object.fromEntries(used) };
+    logUnknown(this.log, others, "offset, limit, search, prefix, group, anchor or anchorRow");
+    if (!this.recordInput(query)) {
+      return;
+    }
+    this.inputError = checkPage(query);
+    if (!this.inputError) {
+      this.subscription.setQueries([query]);
+    }
+  }
+};
+var LookupView = class extends View {
+  #names = [];
+  #parts;
+  #partIndexByName = /* @__PURE__ */ new Map();
+  /** Whether the server has sent a result that covers the name. @internal */
+  hasLoaded(name) {
+    return this.#contentFor(name)?.names.has(name) ?? false;
+  }
+  /** Returns the items of these names, in their order. @internal */
+  select(names = this.#names) {
+    const pairs = names.map((name) => [name, this.#contentFor(name)?.items.get(name)]);
+    return new Map(pairs.filter(([, item]) => item !== void 0));
+  }
+  /** Skips invalid names, because the server would reject the whole query for one. @internal */
+  setNames(kind, names, toQuery) {
+    requireArray(`${kind}s`, names);
+    if (!this.recordInput(names)) {
+      return;
+    }
+    const invalidAt = names.findIndex((name) => !isValidName(kind, name));
+    const expectation = `Expected a well-formed string of 1 to ${NAME_BYTES_MAX[kind]} bytes.`;
+    this.inputError = invalidAt < 0 ? void 0 : invalidInput(`Invalid ${kind} ${describe(names[invalidAt])}. ${expectation}`);
+    this.#names = names.filter((name) => isValidName(kind, name));
+    this.#parts = splitNames(this.#names, this.#parts);
+    this.#partIndexByName = new Map(this.#parts.flatMap((part, index) => part.map((name) => [name, index])));
+    if (this.subscription.hasContent) {
+      this.contentChanged();
+    }
+    this.subscription.setQueries(this.#parts.map((part) => part.length > 0 ? toQuery(part) : void 0));
+  }
+  #contentFor(name) {
+    return this.subscription.contentOf(this.#partIndexByName.get(name) ?? -1);
+  }
+};
+var KeysView = class extends LookupView {
+  topic;
+  /** @internal */
+  constructor(client, topic, keys) {
+    super(client, `The keys view of ${describe(topic)}`);
+    this.topic = topic;
+    this.setKeys(keys);
+  }
+  /** The users who are in the topic, in the order of your keys. Immutable: a change creates a new map. */
+  get users() {
+    return this.cachedResult(() => this.select());
+  }
+  /** Replaces the keys. An invalid key is skipped, and reported in `error`. */
+  setKeys(keys) {
+    this.setNames("key", keys, (part) => ({ topic: this.topic, keys: part.filter((key) => key !== RESERVED_KEY) }));
+  }
+  /** The reserved key is never sent, and is always offline. @internal */
+  hasLoaded(key) {
+    return key === RESERVED_KEY ? this.subscription.hasContent : super.hasLoaded(key);
+  }
+};
+var CountsView = class extends LookupView {
+  #options;
+  /** @internal */
+  constructor(client, topics, options) {
+    const preview = previewOf(options);
+    super(client, "The counts view");
+    this.#options = preview > 0 ? { preview } : {};
+    this.setTopics(topics);
+  }
+  /** The counts, in the order of your topics. Topics that the user may not list are absent. Immutable: a change creates a new map. */
+  get counts() {
+    return this.cachedResult(() => this.select());
+  }
+  /** Replaces the topics. An invalid topic is skipped, and reported in `error`. */
+  setTopics(topics) {
+    this.setNames("topic", topics, (part) => ({ topics: part, ...this.#options }));
+  }
+};
+function requireArray(parameter, value) {
+  if (!Array.isArray(value)) {
+    throw new TypeError(`Invalid ${parameter} ${describe(value)}. Expected an array of strings.`);
+  }
+}
+function previewOf(options) {
+  if (typeof options !== "object") {
+    throw new TypeError(`Invalid options ${describe(options)}. Expected an object, such as { preview: 3 }.`);
+  }
+  const { preview = 0, ...others } = options;
+  const problem = describeUnknown(others, "preview") ?? (Number.isInteger(preview) && preview >= 0 ? void 0 : `Invalid preview ${describe(preview)}. Expected an integer from 1 to 10.`);
+  if (problem) {
+    throw new TypeError(problem);
+  }
+  return preview;
+}
+function checkPage(query) {
+  const { offset, limit, anchorRow } = query;
+  if (!Number.isInteger(offset) || !Number.isInteger(limit)) {
+    return invalidInput(`Invalid range (offset ${describe(offset)}, limit ${describe(limit)}). Expected integers.`);
+  }
+  if (!Number.isInteger(anchorRow ?? 0)) {
+    return invalidInput(`Invalid anchorRow ${describe(anchorRow)}. Expected an integer.`);
+  }
+  const tooLong = ["search", "prefix", "group", "anchor"].find((name) => (query[name]?.length ?? 0) > TEXT_LENGTH_MAX[name]);
+  return tooLong && new RefusedError(`The ${tooLong} is longer than ${TEXT_LENGTH_MAX[tooLong]} characters.`, { code: "LimitExceeded" });
+}
+var describe = (value) => typeof value === "string" ? JSON.stringify(value) : String(value);
+var invalidInput = (message) => new RefusedError(message, { code: "InvalidRequest" });
+
+// src/presence-client.ts
+var PresenceClient = class PresenceClient extends Unproxied {
+  #listeners;
+  #connection;
+  #tokens;
+  #renewalWait;
+  #log;
+  #mover;
+  #hasConnected = false;
+  #status = "stopped";
+  #error;
+  /** Not named `log`, which a subclass may use. @internal */
+  internalLog;
+  /** @internal */
+  reconciler;
+  /** @internal */
+  topics;
+  /** @internal */
+  viewRouter = new ViewRouter();
+  /** Tracks which of a list of keys are online, in any topic. */
+  friends;
+  constructor(target, second, third) {
+    super();
+    if (!target) {
+      throw new TypeError(`Invalid hub '${target}'. Expected a URL such as /hubs/presence, or a SignalR HubConnection.`);
+    }
+    const isUrl = typeof target === "string" || target instanceof URL;
+    const [getToken, options] = !isUrl && typeof second === "object" ? [void 0, second] : [second, third];
+    if (getToken !== void 0 && (!isUrl || typeof getToken !== "function")) {
+      throw new TypeError(
+        isUrl ? `Invalid getToken (${typeof getToken}). Expected a function that returns the token.` : "getToken cannot be combined with a HubConnection. Set the connection's accessTokenFactory instead."
+      );
+    }
+    const { logger, clientId, passTokenSignal = false, ...others } = options ?? {};
+    const unknown = describeUnknown(others, "logger, clientId or passTokenSignal");
+    if (unknown) {
+      throw new TypeError(unknown);
+    }
+    this.#log = this.internalLog = new Log(logger);
+    this.#listeners = new Listeners(this, this.#log, ["connected", "disconnected", "status"]);
+    this.#connection = new Connection(new ClientIdentity(clientId), this.#log, {
+      hubCreated: (hub, events) => this.#hubCreated(hub, events),
+      askedToMove: () => void this.#mover.moveIfAsked(),
+      sessionStarted: (session) => this.#sessionStarted(session),
+      sessionEnded: () => this.#sessionEnded(),
+      replaced: (error) => this.#replaced(error),
+      failed: (error, isForToken) => this.#failed(error, isForToken)
+    });
+    this.#tokens = new TokenRenewal(this.#connection, passTokenSignal, {
+      renewed: () => this.reconciler.retryAll(),
+      attempted: (error) => {
+        this.#log.failure("The token renewal", error, { isObserved: this.#listeners.observes("status") });
+        this.#publish(error);
+        this.#renewalWait.check();
+      }
+    });
+    this.reconciler = new Reconciler(this.#connection, this.#tokens);
+    this.#renewalWait = new RenewalWait(this.#connection, this.reconciler, this.#tokens);
+    this.topics = new Topics(this.#connection, this.reconciler);
+    this.friends = new FriendsList(this.#connection, this.reconciler, this.#log);
+    this.#mover = new Mover(this.#connection, this.reconciler, this.topics, this.#tokens, this.#log);
+    this.#connection.use(isUrl ? () => buildHub(String(target), getToken) : target);
+  }
+  /**
+   * Creates a client and starts it. You can join topics immediately. It uses WebSockets, and needs no sticky sessions.
+   * @param url The URL of the hub, such as `https://example.com/hubs/presence`. In a browser, it can be relative.
+   * @param getToken Returns a user token or API key. It is called for each connection, and before the token expires.
+   */
+  static connect(url, getToken, options) {
+    const client = new PresenceClient(url, getToken, options);
+    client.start();
+    return client;
+  }
+  get status() {
+    return this.#status;
+  }
+  /** Why the client is not connected or, while it is, why the last token renewal failed. */
+  get error() {
+    return this.#error;
+  }
+  /** Adds a listener, and returns a function that removes it. An event can have any number of listeners. */
+  addListener(event, listener) {
+    return this.#listeners.add(event, listener);
+  }
+  /** Sets the callback for each successful connection. Topics are still being rejoined when it is called. */
+  onConnected(callback) {
+    this.#listeners.set("connected", callback);
+  }
+  /**
+   * Sets the callback for a lost connection and for each failed connection attempt. It is not called for `stop`. If the server closed the
+   * connection for a reason such as an expired token or a ban, the error is a `RefusedError` with a `code`.
+   */
+  onDisconnected(callback) {
+    this.#listeners.set("disconnected", callback);
+  }
+  /** Watches chosen users of a topic, such as friends, with their metas. Returns immediately; the view's status reports errors. */
+  watchKeys(topic, keys) {
+    return new KeysView(this, topic, keys);
+  }
+  /** Watches a range of a topic's users, in the server's order. Returns immediately; the view's status reports errors. */
+  watchPage(topic, range) {
+    return new PageView(this, topic, range);
+  }
+  /** Watches the sizes of several topics. Returns immediately; the view's status reports errors. */
+  watchCounts(topics, options = {}) {
+    return new CountsView(this, topics, options);
+  }
+  /** Starts connecting, and retries with backoff until it succeeds or you call `stop`. Failures are reported to `onDisconnected`. */
+  start() {
+    if (this.#connection.isStarted) {
+      throw new Error("The client was started before. Call stop() first.");
+    }
+    this.#hasConnected = false;
+    this.#connection.start();
+    this.#publish(void 0);
+  }
+  /**
+   * Closes the connection and ends every `Presence`; `start` does not rejoin them. Presences stay listed until the leave grace ends; call
+   * `leave` first to remove one immediately.
+   */
+  stop() {
+    return this.#stop(void 0);
+  }
+  /**
+   * Reconnects immediately and resets the backoff. If the client is connected, checks that the server still responds. The client calls this
+   * itself when the browser comes back online, or the page becomes visible.
+   */
+  connectNow() {
+    this.#connection.connectNow();
+  }
+  /**
+   * Gets a new token now, for example because the user's permissions have changed, and retries rejected subscriptions. Rejects if the
+   * token callback fails, or the server rejects the token on the open connection.
+   *
+   * If that connection cannot accept a token, the client reconnects, and the promise resolves when the topics have been rejoined. It also
+   * resolves if the client stops, or if reconnecting fails or takes more than 30 seconds. `status` and `error` report that.
+   */
+  renewToken() {
+    return this.#renewalWait.renew();
+  }
+  /** Calls the token callback, and uses its token if that is a new one. The status reports a failure. @internal */
+  checkForNewToken() {
+    this.#tokens.renew({ includingCookie: false }).catch(() => {
+    });
+  }
+  #stop(error) {
+    return new Promise(
+      (resolve) => this.reconciler.run(() => {
+        this.reconciler.start("remove");
+        this.#tokens.discardUnused();
+        resolve(this.#connection.stop());
+        this.topics.stop(error ?? new Error("The client was stopped."));
+        this.#publish(error);
+      })
+    );
+  }
+  #replaced(error) {
+    this.#stop(error).catch(this.#log.error);
+    this.#log.failure("The connection", error, { isObserved: this.#listeners.observes("status", "disconnected") });
+    this.#listeners.emit("disconnected", error);
+  }
+  #hubCreated(hub, events) {
+    interceptWaits(hub, (callback) => this.#tokens.wrap(hub, callback), () => this.#connection.phase);
+    this.topics.handleEventsOf(events);
+    this.viewRouter.handleEventsOf(events);
+    this.friends.subscription.handleEventsOf(events);
+  }
+  #sessionStarted(session) {
+    this.#hasConnected = true;
+    this.#tokens.sessionStarted(session);
+    this.topics.inbox.beginConnection();
+    this.reconciler.run();
+    this.#publish(void 0);
+    if (!session.ended.aborted && !this.reconciler.isRestoring) {
+      this.#log.debug("Connected.");
+      void this.#mover.moveIfAsked();
+      this.#listeners.emit("connected");
+    }
+  }
+  #sessionEnded() {
+    this.#tokens.sessionEnded();
+    this.reconciler.sessionEnded();
+  }
+  #failed(error, isForToken) {
+    if (!isForToken) {
+      this.#tokens.discardPrefetched();
+    }
+    this.#log.failure("The connection", error, { isObserved: isForToken || this.#listeners.observes("status", "disconnected") });
+    this.#publish(error);
+    this.#renewalWait.disconnected();
+    this.#listeners.emit("disconnected", error);
+  }
+  #publish(error) {
+    const { isStarted, session } = this.#connection;
+    const status = session ? "connected" : !isStarted ? "stopped" : this.#hasConnected ? "reconnecting" : "connecting";
+    if (status !== this.#status || error !== this.#error) {
+      this.#status = status;
+      this.#error = error;
+      this.#listeners.emit("status", status, error);
+    }
+  }
+};
+
+// src/scroll-follower.ts
+var OVERSCAN_ROWS = 15;
+var PAGE_LIMIT_MAX = 500;
+var FIRST_RANGE = { offset: 0, limit: 2 * OVERSCAN_ROWS };
+function layOut({ users, offset, total, status }, requested, rowHeight) {
+  const loaded = users.map((_, row) => offset + row);
+  const awaited = Array.from({ length: status === "active" ? 0 : requested.limit }, (_, row) => (requested.offset ?? 0) + row);
+  const rows = [.../* @__PURE__ */ new Set([...loaded, ...awaited.filter((index) => index < total)])].sort((one, other) => one - other).map((index) => {
+    const user = users[index - offset];
+    return { id: user ? `user ${user.key}` : `row ${index}`, index, top: index * rowHeight, user };
+  });
+  return { rows, height: Math.max(total, users.length && offset + users.length) * rowHeight };
+}
+function checkRowHeight(rowHeight) {
+  if (!Number.isFinite(rowHeight) || rowHeight <= 0) {
+    throw new RangeError(`Invalid rowHeight '${rowHeight}' (${typeof rowHeight}). Expected a positive number of pixels.`);
+  }
+}
+var ScrollFollower = class {
+  #element;
+  #rowHeight;
+  #onRange;
+  #listening;
+  #resizeObserver;
+  #drawn = { users: [], offset: 0 };
+  // A hidden element measures zero and cannot scroll, so these keep its place until it is shown again.
+  #scrollTop = 0;
+  #height = 0;
+  #wasHidden = false;
+  #isReloading = false;
+  #requestId;
+  #focused = null;
+  constructor(element, rowHeight, onRange) {
+    this.#element = element;
+    this.#rowHeight = rowHeight;
+    this.#onRange = onRange;
+    element.style.overflowAnchor = "none";
+    if (!element.hasAttribute("tabindex")) {
+      element.tabIndex = 0;
+    }
+  }
+  isFor(element, rowHeight) {
+    return element === this.#element && rowHeight === this.#rowHeight;
+  }
+  /** Follows the element until `stop`. After that, it can be started again, and returns to the same rows. */
+  start() {
+    const element = this.#element;
+    this.#listening = new AbortController();
+    const options = { signal: this.#listening.signal };
+    element.addEventListener("scroll", () => this.#requestRange(), options);
+    element.addEventListener("focusin", (event) => this.#focused = event.target, options);
+    element.addEventListener("focusout", () => queueMicrotask(() => this.#keepFocus()), options);
+    this.#resizeObserver = typeof ResizeObserver === "undefined" ? void 0 : new ResizeObserver(() => this.#requestRange());
+    this.#resizeObserver?.observe(element);
+  }
+  /** Call it when a page is in the DOM, before the browser paints. */
+  drawn({ users, offset }, isLoading = false) {
+    this.#isReloading = isLoading && this.#scrollTop > 0;
+    if (this.#isReloading) {
+      this.#wasHidden = true;
+      return;
+    }
+    const { scrollTop, scrollHeight, clientHeight } = this.#element;
+    const before = this.#wasHidden || this.#scrollTop > scrollHeight - clientHeight ? this.#scrollTop : scrollTop;
+    const shift = before > 0 ? this.#shiftOfVisibleRows(Math.floor(before / this.#rowHeight), { users, offset }) : 0;
+    if (shift !== 0) {
+      this.#scrollTo(before + shift * this.#rowHeight);
+    }
+    this.#drawn = { users, offset };
+    this.#keepFocus();
+    this.#requestRange();
+  }
+  /** Returns to the top, for another topic or filter. */
+  restart() {
+    this.#isReloading = false;
+    this.#scrollTo(0);
+    this.#requestId = void 0;
+    this.#requestRange();
+  }
+  stop() {
+    this.#wasHidden = true;
+    this.#listening?.abort();
+    this.#resizeObserver?.disconnect();
+  }
+  get #visibleRows() {
+    return Math.ceil(this.#height / this.#rowHeight) + 1;
+  }
+  #scrollTo(top) {
+    this.#scrollTop = Math.max(0, top);
+    if (this.#element.scrollTop !== top) {
+      this.#element.scrollTo({ top, behavior: "instant" });
+    }
+  }
+  #measure() {
+    const height = this.#element.clientHeight;
+    const isHidden = this.#isReloading || height === 0 && this.#height > 0;
+    if (!isHidden) {
+      if (this.#wasHidden) {
+        this.#scrollTo(this.#scrollTop);
+      }
+      this.#scrollTop = Math.max(0, this.#element.scrollTop);
+      this.#height = height;
+    }
+    this.#wasHidden = isHidden;
+  }
+  /** Uses the median, so that the list does not follow one user who was renamed. */
+  #shiftOfVisibleRows(topRow, next) {
+    const positions = new Map(next.users.map(({ key }, row) => [key, next.offset + row]));
+    const shifts = this.#drawn.users.flatMap(({ key }, row) => {
+      const [before, after] = [this.#drawn.offset + row, positions.get(key)];
+      return after !== void 0 && before >= topRow && before < topRow + this.#visibleRows ? after - before : [];
+    });
+    return shifts.sort((one, other) => one - other)[Math.floor(shifts.length / 2)] ?? 0;
+  }
+  #requestRange() {
+    this.#measure();
+    const topRow = Math.floor(this.#scrollTop / this.#rowHeight);
+    const anchorRow = Math.min(topRow, OVERSCAN_ROWS);
+    const anchor = this.#scrollTop > 0 ? this.#drawn.users[topRow - this.#drawn.offset]?.key : void 0;
+    const limit = Math.min(this.#visibleRows + 2 * OVERSCAN_ROWS, PAGE_LIMIT_MAX);
+    const requestId = JSON.stringify([anchor ?? topRow, anchorRow, limit]);
+    if (requestId !== this.#requestId) {
+      this.#requestId = requestId;
+      this.#onRange({ offset: topRow - anchorRow, limit, ...anchor !== void 0 && { anchor, anchorRow } });
+    }
+  }
+  /** Moves the focus from a removed row to the list, so that the keyboard keeps scrolling it. */
+  #keepFocus() {
+    const page = this.#element.ownerDocument;
+    if (this.#focused?.isConnected === false && page.activeElement === page.body) {
+      this.#element.focus({ preventScroll: true });
+    }
+    this.#focused = this.#element.contains(page.activeElement) ? page.activeElement : null;
+  }
+};
+
+// src/scrolling-list.ts
+var ScrollingList = class extends Unproxied {
+  /** The underlying view, for its `total`, `groups`, `status` and `error`. The list sets its range. */
+  page;
+  #follower;
+  #filter;
+  constructor(client, topic, { element, rowHeight, render, ...filter }) {
+    super();
+    checkRowHeight(rowHeight);
+    let range = FIRST_RANGE;
+    const draw = () => {
+      if (this.page.status !== "ended") {
+        render(layOut(this.page, range, rowHeight));
+        this.#follower.drawn(this.page);
+      }
+    };
+    this.#filter = filter;
+    this.#follower = new ScrollFollower(element, rowHeight, (next) => {
+      range = next;
+      this.page.setRange({ ...this.#filter, ...range });
+      queueMicrotask(draw);
+    });
+    this.#follower.start();
+    this.page = client.watchPage(topic, { ...filter, ...range });
+    this.page.addListener("change", draw);
+    this.page.addListener("status", passive(draw));
+  }
+  /** Replaces the search, the prefix and the group, and scrolls to the top. */
+  setFilter(filter) {
+    this.#filter = filter;
+    this.#follower.restart();
+  }
+  /** Closes the view, and stops rendering. */
+  close() {
+    this.#follower.stop();
+    this.page.close();
+  }
+};
+export {
+  ConnectionLostError,
+  CountsView,
+  FIRST_RANGE,
+  KeysView,
+  Listeners,
+  Log,
+  LookupView,
+  NO_GROUPS,
+  PageView,
+  Presence,
+  PresenceClient,
+  RefusedError,
+  Retry,
+  ScrollFollower,
+  ScrollingList,
+  TokenSource,
+  TopicRequest,
+  View,
+  ViewContent,
+  callTokenCallback,
+  checkRowHeight,
+  describeUnknown,
+  layOut,
+  logUnknown,
+  namesIn,
+  passive,
+  previewOf,
+  requireArray,
+  retryDelay,
+  statusAfter,
+  withConnectTimeout
+};

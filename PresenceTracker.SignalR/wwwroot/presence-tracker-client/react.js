@@ -1,269 +1,808 @@
 "use client";
-import { createContext, createElement, useCallback, useContext, useEffect, useId, useInsertionEffect, useLayoutEffect, useMemo, useRef, useState, useSyncExternalStore, } from "react";
-import { reuseIfEqual, snapshotOfView, } from "./hook-views.js";
-import { watchIdle } from "./idle.js";
-import { MetaFilter } from "./meta-filter.js";
-import { logUnknown } from "./options.js";
-import { PresenceClient } from "./presence-client.js";
-import { PresenceStore } from "./presence-store.js";
-import { statusAfter } from "./retry.js";
-import { checkRowHeight, FIRST_RANGE, layOut, ScrollFollower } from "./scroll-follower.js";
-import { LOADING } from "./shared-topic.js";
-import { callTokenCallback } from "./token-source.js";
-import { TypingIndicator } from "./typing-indicator.js";
-import { previewOf, requireArray } from "./views.js";
-// A render this soon after a presence event may be its result, through a parent component or an effect.
-const RENDER_ECHO_MS = 100;
-// React 18 warns about a layout effect on the server.
-const useBeforePaint = typeof document === "undefined" ? useEffect : useLayoutEffect;
-const StoreContext = createContext(undefined);
-/** Provides one connection to all the hooks below it. It starts the client when it mounts, and stops it when it unmounts. */
-export function PresenceProvider(props) {
-    const { url, getToken, createClient, children } = props;
-    if (!url === !createClient) {
-        throw new TypeError("PresenceProvider needs either the url prop or the createClient prop, but not both.");
+
+// src/react.ts
+import {
+  createContext,
+  createElement,
+  useCallback,
+  useContext,
+  useEffect,
+  useId,
+  useInsertionEffect,
+  useLayoutEffect,
+  useMemo,
+  useRef,
+  useState,
+  useSyncExternalStore
+} from "react";
+import { logUnknown } from "./index.js";
+import { callTokenCallback } from "./index.js";
+
+// src/react/hook-views.ts
+import { passive } from "./index.js";
+import { NO_GROUPS } from "./index.js";
+var HookViews = class {
+  #views = /* @__PURE__ */ new Map();
+  #notify;
+  constructor(notify) {
+    this.#notify = passive(notify);
+  }
+  viewFor(request) {
+    return this.#views.get(groupOf(request));
+  }
+  /** Opens, changes and closes views, so that they serve exactly these requests. */
+  apply(client, requests) {
+    const groups = /* @__PURE__ */ new Map();
+    for (const request of requests) {
+      const group = groups.get(groupOf(request)) ?? { request, names: [] };
+      groups.set(groupOf(request), group);
+      if (request.kind !== "page") {
+        request.names.forEach((name) => group.names.push(name));
+      }
     }
-    if (createClient && props.options) {
-        throw new TypeError("The options prop cannot be combined with createClient. Pass the options to your PresenceClient instead.");
+    for (const [id, view] of this.#views) {
+      if (!groups.has(id)) {
+        this.#views.delete(id);
+        view.close();
+      }
     }
-    const latest = useLatest(props);
-    const store = useMemo(() => new PresenceStore(() => createClientFor(url, latest)), [url, latest]);
-    useEffect(() => store.open(), [store]);
-    useEffect(() => store.tokenCallbackChanged(), [store, getToken]);
-    return createElement(StoreContext.Provider, { value: store }, children);
-}
-/**
- * Joins a topic while the component is mounted, and returns its users. Components that use the same topic share one presence, which has
- * the `key` and the `meta` that were set last. On the server and during hydration, the result is empty and `isLoading` is true.
- */
-export function usePresence(topic, { key, meta, watchOnly = false, countOnly = false, ...others } = {}) {
-    const store = useStore("usePresence");
-    useUnknownOptions(store, others, "key, meta, watchOnly or countOnly");
-    const mode = `${watchOnly ? "watch" : "join"}${countOnly ? "Count" : ""}`;
-    const snapshot = useSnapshot(store, topic, mode);
-    useRequest(store, { topic, mode, key, metaJson: meta === undefined || watchOnly ? undefined : JSON.stringify(meta) }, snapshot);
-    return snapshot;
-}
-/** Joins a topic like `usePresence`, but receives neither its list nor its count. */
-export function useTrackPresence(topic, { key, meta, ...others } = {}) {
-    const store = useStore("useTrackPresence");
-    useUnknownOptions(store, others, "key or meta");
-    const snapshot = useSnapshot(store, topic, "track");
-    useRequest(store, { topic, mode: "track", key, metaJson: meta === undefined ? undefined : JSON.stringify(meta) }, snapshot);
-    const { status, error } = snapshot;
-    return useMemo(() => ({ status, error }), [status, error]);
-}
-/**
- * Returns a range of a topic's users in the server's order, without joining it. The range can change with every scroll event. The previous
- * users and their `offset` stay until the new ones arrive, unless the topic has changed.
- */
-export function usePresencePage(topic, range) {
-    const hookId = useId();
-    const { offset, limit, search, prefix, group, anchor, anchorRow } = range;
-    const request = useMemo(() => ({ kind: "page", topic, range, hookId }), [topic, offset, limit, search, prefix, group, anchor, anchorRow, Object.keys(range).join(), hookId]);
-    return useView("usePresencePage", request);
-}
-/**
- * Returns the rows of a virtual list of a topic's users, without joining it. It loads the rows near the scroll position, and keeps the
- * reader's place when users join or leave. Another topic or filter scrolls to the top.
- */
-export function usePresenceList(topic, { rowHeight, ...filter }) {
-    checkRowHeight(rowHeight);
-    const [element, scrollRef] = useState(null);
-    const [range, setRange] = useState(FIRST_RANGE);
-    const follower = useRef(undefined);
-    const page = usePresencePage(topic, { ...filter, ...range });
-    const query = JSON.stringify([topic, filter.search, filter.prefix, filter.group]);
-    const shownQuery = useRef(query);
-    // When Activity or Suspense hides the list and shows it again, React resets the ref and reruns these effects. The place must survive.
-    useBeforePaint(() => {
-        if (element) {
-            follower.current = follower.current?.isFor(element, rowHeight) ? follower.current : new ScrollFollower(element, rowHeight, setRange);
-            follower.current.start();
-        }
-        return () => follower.current?.stop();
-    }, [element, rowHeight]);
-    useBeforePaint(() => {
-        if (query !== shownQuery.current) {
-            shownQuery.current = query;
-            follower.current?.restart();
-        }
-    }, [query]);
-    useBeforePaint(() => (element ? follower.current?.drawn(page, page.isLoading) : undefined), [page, element, rowHeight]);
-    return useMemo(() => ({ ...page, ...layOut(page, range, rowHeight), scrollRef }), [page, range, rowHeight]);
-}
-/** Returns chosen users of a topic with their metas, without joining it. The array does not need to be memoized. */
-export function usePresenceKeys(topic, keys) {
-    const names = useStableArray("keys", keys);
-    return useView("usePresenceKeys", useMemo(() => ({ kind: "keys", topic, names }), [topic, names]));
-}
-/** Returns the sizes of several topics, without joining them. The array does not need to be memoized. */
-export function usePresenceCounts(topics, options = {}) {
-    const preview = previewOf(options);
-    const names = useStableArray("topics", topics);
-    return useView("usePresenceCounts", useMemo(() => ({ kind: "counts", names, preview }), [names, preview]));
-}
-/** Returns the number of users in a topic, without joining it or receiving its list. Prefer `usePresenceCounts`. */
-export function usePresenceCount(topic) {
-    const store = useStore("usePresenceCount");
-    useEffect(() => store.addTopic({ topic, mode: "watchCount" }), [store, topic]);
-    return useSnapshot(store, topic, "watchCount");
-}
-/**
- * Calls `onMessage` for each message with this name in the topic, including your own, while the component is mounted. It does not join the
- * topic. The callbacks do not need to be memoized.
- */
-export function useMessages(topic, name, onMessage, { onMissed, ...others } = {}) {
-    const store = useStore("useMessages");
-    useUnknownOptions(store, others, "onMissed");
-    const latest = useLatest({ topic, name, onMessage, onMissed });
-    useEffect(() => {
-        // The callbacks of a new topic must not receive the last messages of the previous one.
-        const current = () => (latest.current.topic === topic ? latest.current : undefined);
-        const deliver = (message) => message.name === current()?.name && latest.current.onMessage(message.payload, message.sender);
-        return store.addTopic({ topic, mode: "listen", onMessage: deliver, onMissed: () => current()?.onMissed?.() });
-    }, [store, topic, latest]);
-    const { status, error } = useSnapshot(store, topic, "listen");
-    return useMemo(() => ({ status, error }), [status, error]);
-}
-/**
- * Returns a function that sends a message with this name to the topic. By default, a component must have joined the topic. The function
- * rejects if the server rejects the message, or the client is disconnected.
- */
-export function useSend(topic, name) {
-    const store = useStore("useSend");
-    return useCallback(payload => store.send(topic, name, payload), [store, topic, name]);
-}
-/** Returns who is typing in a topic, using messages named `typing`. By default, a component must have joined the topic to send them. */
-export function useTyping(topic) {
-    const store = useStore("useTyping");
-    const indicator = useMemo(() => new TypingIndicator(payload => store.send(topic, "typing", payload), error => store.log.error(error)), [store, topic]);
-    const { notifyTyping, stopTyping } = indicator;
-    const state = useMessages(topic, "typing", indicator.receive);
-    const typingKeys = useSyncExternalStore(indicator.subscribe, indicator.getKeys, indicator.getKeys);
-    return useMemo(() => ({ ...state, typingKeys, notifyTyping, stopTyping }), [state, typingKeys, notifyTyping, stopTyping]);
-}
-/**
- * Returns whether this browser tab has had no pointer or keyboard input for a while. It needs no provider.
- * @param timeoutMs A positive number of milliseconds, or the hook throws a `RangeError`. Default: five minutes.
- */
-export function useIdle(timeoutMs = 300_000) {
-    if (typeof timeoutMs !== "number" || !(timeoutMs > 0)) {
-        throw new RangeError(`Invalid timeoutMs '${timeoutMs}' (${typeof timeoutMs}). Expected a positive number of milliseconds.`);
+    for (const [id, { request, names }] of groups) {
+      if (request.kind === "page") {
+        this.#getOrOpen(id, () => client.watchPage(request.topic, request.range)).setRange(request.range);
+      } else if (request.kind === "keys") {
+        this.#getOrOpen(id, () => client.watchKeys(request.topic, names)).setKeys(names);
+      } else {
+        this.#getOrOpen(id, () => client.watchCounts(names, { preview: request.preview })).setTopics(names);
+      }
     }
-    const [isIdle, setIdle] = useState(false);
-    useEffect(() => watchIdle(timeoutMs, setIdle), [timeoutMs]);
-    return isIdle;
+  }
+  closeAll() {
+    this.#views.forEach((view) => view.close());
+    this.#views.clear();
+  }
+  #getOrOpen(id, open) {
+    if (!this.#views.has(id)) {
+      const view = open();
+      view.addListener("change", this.#notify);
+      view.addListener("status", this.#notify);
+      this.#views.set(id, view);
+    }
+    return this.#views.get(id);
+  }
+};
+var groupOf = (request) => request.kind === "page" ? `page ${request.hookId} ${request.topic}` : request.kind === "keys" ? `keys ${request.topic}` : `counts ${request.preview}`;
+var LOADING_PAGE = {
+  users: [],
+  offset: 0,
+  total: 0,
+  hasMore: false,
+  groups: NO_GROUPS,
+  isLoading: true,
+  status: "pending",
+  error: void 0
+};
+function snapshotOfView(request, view) {
+  if (request.kind === "page") {
+    const { users, offset, total, hasMore = false, groups, isLoading, status, error } = view ?? LOADING_PAGE;
+    return { users, offset, total, hasMore, groups, isLoading, status, error };
+  }
+  const state = stateOfNames(request.names, view);
+  return request.kind === "keys" ? { ...state, users: view?.select(request.names) ?? /* @__PURE__ */ new Map() } : { ...state, counts: view?.select(request.names) ?? /* @__PURE__ */ new Map() };
 }
-export function useOnline(keyOrKeys) {
-    const store = useStore("useOnline");
-    const keys = typeof keyOrKeys === "string" ? [keyOrKeys] : keyOrKeys;
-    // Compared as JSON, so that a new array does not subscribe again, and other components' keys do not cause a render.
-    const keysJson = JSON.stringify(keys);
-    useEffect(() => store.addKeys(JSON.parse(keysJson)), [store, keysJson]);
-    const onlineJson = useSyncExternalStore(store.subscribe, () => JSON.stringify(keys.filter(key => store.isOnline(key))), () => "[]");
-    const online = useMemo(() => new Set(JSON.parse(onlineJson)), [onlineJson]);
-    return typeof keyOrKeys === "string" ? online.has(keyOrKeys) : online;
+function reuseIfEqual(previous, next) {
+  const fields = Object.keys(next);
+  return fields.every((field) => previous[field] === next[field] || areEqualMaps(previous[field], next[field])) ? previous : next;
 }
-/** Returns when a key was last in any topic. It is undefined while the key is online, and if the time is unknown or has not arrived. */
-export function useLastSeen(key) {
-    const store = useStore("useLastSeen");
-    useEffect(() => store.addKeys([key], { withLastSeen: true }), [store, key]);
-    return useSelector(store, () => store.lastSeen?.get(key), undefined);
+var areEqualMaps = (one, other) => one instanceof Map && other instanceof Map && one.size === other.size && [...one].every(([name, item]) => other.get(name) === item);
+function stateOfNames(names, view) {
+  if (names.length === 0) {
+    return { isLoading: false, status: "idle", error: void 0 };
+  }
+  const loaded = names.filter((name) => view?.hasLoaded(name)).length;
+  return view && (view.error || loaded === names.length) ? { isLoading: false, status: view.status, error: view.error } : { isLoading: loaded === 0, status: "pending", error: void 0 };
 }
-/** Returns the status of the friends list that `useOnline` and `useLastSeen` share. */
-export function useFriendsStatus() {
-    const store = useStore("useFriendsStatus");
-    const error = useSelector(store, () => store.client?.friends.error ?? store.lastSeen?.error, undefined);
-    const status = useSelector(store, () => store.client?.friends.status, "pending");
-    return useMemo(() => ({ status: error ? statusAfter(error) : status, error }), [status, error]);
+
+// src/react/idle.ts
+var INPUT_EVENTS = ["pointermove", "pointerdown", "keydown", "input", "wheel"];
+var TIMER_DELAY_MAX_MS = 2 ** 31 - 1;
+function watchIdle(timeoutMs, report) {
+  if (typeof addEventListener !== "function") {
+    return () => {
+    };
+  }
+  let lastInputAt = Date.now();
+  let timer;
+  const check = () => {
+    const remainingMs = lastInputAt + timeoutMs - Date.now();
+    timer = remainingMs > 0 ? setTimeout(check, Math.min(remainingMs, TIMER_DELAY_MAX_MS)) : void 0;
+    report(timer === void 0);
+  };
+  const onInput = () => {
+    lastInputAt = Date.now();
+    timer ??= setTimeout(check);
+  };
+  const listening = new AbortController();
+  INPUT_EVENTS.forEach((event) => addEventListener(event, onInput, { capture: true, passive: true, signal: listening.signal }));
+  addEventListener("focus", onInput, { signal: listening.signal });
+  check();
+  return () => {
+    listening.abort();
+    clearTimeout(timer);
+  };
 }
-/** Returns the `status` and `error` of the client. The status is `connecting` on the server and during hydration. */
-export function useConnectionStatus() {
-    const store = useStore("useConnectionStatus");
-    const error = useSelector(store, () => store.client?.error, undefined);
-    const status = useSelector(store, () => store.client?.status, "connecting");
-    return useMemo(() => ({ status, error }), [status, error]);
+
+// src/react/meta-filter.ts
+var CLOCK_STEP_MS = 2;
+var MetaFilter = class {
+  #publishedJson;
+  #previous;
+  // The fields that changed in the previous probe.
+  #unstableFields;
+  decide(render) {
+    const previous = this.#previous;
+    this.#previous = render;
+    if (!previous) {
+      return this.#publish(render);
+    }
+    if (render.metaJson === this.#publishedJson) {
+      return "skip";
+    }
+    if (render.cause === "application") {
+      return this.#publish(render);
+    }
+    if (render.cause === "presence" || render.time - previous.time < CLOCK_STEP_MS) {
+      this.#unstableFields = void 0;
+      return "probe";
+    }
+    const unstable = changedFields(parse(previous.metaJson), parse(render.metaJson));
+    if (changedFields(parse(this.#publishedJson), parse(render.metaJson)).some((field) => !unstable.includes(field))) {
+      return this.#publish(render);
+    }
+    const isConfirmed = this.#unstableFields === unstable.join();
+    this.#unstableFields = unstable.join();
+    return isConfirmed ? "skip" : "probe";
+  }
+  #publish({ metaJson }) {
+    this.#publishedJson = metaJson;
+    this.#unstableFields = void 0;
+    return "publish";
+  }
+};
+var parse = (json) => json === void 0 ? void 0 : JSON.parse(json);
+var isObject = (value) => typeof value === "object" && value !== null;
+function changedFields(one, other, path = "") {
+  if (isObject(one) && isObject(other) && Array.isArray(one) === Array.isArray(other)) {
+    return Object.keys({ ...one, ...other }).flatMap((name) => changedFields(one[name], other[name], `${path}/${name}`));
+  }
+  return one === other ? [] : [path];
 }
-/** Returns the provider's client. It is undefined on the server, and until the provider has mounted. */
-export function usePresenceClient() {
-    const store = useStore("usePresenceClient");
-    return useSelector(store, () => store.client, undefined);
+
+// src/react/presence-store.ts
+import { ConnectionLostError } from "./index.js";
+import { passive as passive2 } from "./index.js";
+import { Log } from "./index.js";
+import { retryDelay } from "./index.js";
+
+// src/react/last-seen-times.ts
+import { Retry } from "./index.js";
+var LastSeenTimes = class {
+  retries;
+  error;
+  #friends;
+  #reconciler;
+  #notify;
+  #retry;
+  // An entry is replaced when its time becomes outdated, so a reply that was in flight then has no effect.
+  #entries = /* @__PURE__ */ new Map();
+  constructor(friends, reconciler, notify) {
+    this.#friends = friends;
+    this.#reconciler = reconciler;
+    this.#notify = notify;
+    this.#retry = new Retry(reconciler);
+    this.retries = [this.#retry];
+    friends.addListener("change", (key) => this.#entries.has(key) && this.#entries.set(key, {}));
+    friends.subscription.onState = () => this.reset();
+    reconciler.subscriptions.add(this);
+  }
+  get(key) {
+    return this.#entries.get(key)?.time;
+  }
+  /** @param keys Keys that are also on the friends list. */
+  setKeys(keys) {
+    if (keys.some((key) => !this.#entries.has(key))) {
+      this.#retry.restart();
+    }
+    this.#entries = new Map(keys.map((key) => [key, this.#entries.get(key) ?? {}]));
+  }
+  reset() {
+    this.#entries.forEach(({ time }, key) => this.#entries.set(key, { time }));
+  }
+  /** Servers before 0.5 send no event when they hide or reveal an offline key. */
+  accessMayHaveChanged() {
+    this.reset();
+  }
+  nextStep() {
+    const keys = this.#missingKeys;
+    const run = async () => {
+      const entries = new Map(this.#entries);
+      const times = await this.#friends.lastSeen(...keys);
+      keys.forEach((key) => Object.assign(entries.get(key), { time: times.get(key), isConfirmed: true }));
+      this.#notify();
+    };
+    const isDue = keys.length > 0 && this.#retry.isDue && this.#friends.subscription.hasState;
+    return isDue ? { kind: "change", run, rejected: (error) => this.#retry.revoked(error) } : void 0;
+  }
+  publish() {
+    if (this.#missingKeys.length === 0) {
+      this.#retry.clear();
+    }
+    const hasRejections = this.#reconciler.session && !this.#reconciler.isRestoring && this.#friends.error;
+    const denied = hasRejections ? [...this.#entries.keys()].filter((key) => this.get(key) && !this.#friends.subscription.serves(key)) : [];
+    denied.forEach((key) => this.#entries.set(key, {}));
+    if (denied.length > 0 || this.error !== this.#retry.error) {
+      this.error = this.#retry.error;
+      this.#notify();
+    }
+  }
+  /** Omits keys that the server does not let this client watch, because one of them would fail the whole query. */
+  get #missingKeys() {
+    const { online, subscription } = this.#friends;
+    return [...this.#entries.keys()].filter((key) => !this.#entries.get(key).isConfirmed && !online.has(key) && subscription.serves(key));
+  }
+};
+
+// src/react/shared-topic.ts
+import { TopicRequest } from "./index.js";
+var MODES = {
+  join: { isPresent: true, feed: "list" },
+  joinCount: { isPresent: true, feed: "count" },
+  track: { isPresent: true, feed: void 0 },
+  watch: { isPresent: false, feed: "list" },
+  watchCount: { isPresent: false, feed: "count" },
+  listen: { isPresent: false, feed: void 0 }
+};
+var LOADING = { users: [], count: 0, isLoading: true, error: void 0, status: "pending" };
+var SharedTopic = class {
+  snapshot = LOADING;
+  #topic;
+  #log;
+  #request;
+  #notify;
+  #hooks = [];
+  #users = LOADING.users;
+  #isDenied = false;
+  constructor({ topics, internalLog: log }, { topic: name, mode }, notify) {
+    const topic = this.#topic = topics.getOrAdd(name);
+    this.#log = log;
+    this.#notify = notify;
+    this.#request = new TopicRequest(
+      { ...MODES[mode], isDeclarative: true },
+      {
+        synced: () => this.#synced(),
+        statusChanged: () => {
+          log.failure(`The subscription to ${JSON.stringify(name)}`, this.#request.error, { isObserved: false });
+          this.#isDenied = this.#request.error !== void 0 && !topic.serves(this.#request);
+          this.#publish();
+        },
+        message: (message) => this.#hooks.forEach((hook) => log.guard(() => hook.onMessage?.(message))),
+        messagesMissed: () => this.#hooks.forEach((hook) => log.guard(() => hook.onMissed?.()))
+      }
+    );
+    this.#request.wantsMessages = mode === "listen";
+  }
+  /** @param hooks Newest first. The newest key and the newest meta win. */
+  apply(hooks) {
+    const key = hooks.find((hook) => hook.key !== void 0)?.key;
+    const metaJson = hooks.find((hook) => hook.metaJson !== void 0)?.metaJson;
+    const isChanged = this.#hooks.length === 0 || key !== this.#request.key || metaJson !== this.#request.metaJson;
+    this.#hooks = hooks;
+    if (isChanged && !this.#request.closedBy) {
+      this.#topic.put(Object.assign(this.#request, { key, metaJson }));
+    }
+  }
+  leave() {
+    if (!this.#request.closedBy) {
+      this.#topic.remove(this.#request, new Error("The component was unmounted.")).catch(this.#log.error);
+    }
+  }
+  #synced() {
+    if (this.#request.feed === "list") {
+      const { entries } = this.#topic.data;
+      this.#users = Object.keys(entries).sort().map((key) => ({ ...entries[key], key }));
+    }
+    this.#publish();
+  }
+  #publish() {
+    const { status, error, hasData } = this.#request;
+    const { users, count } = hasData && !this.#isDenied ? { users: this.#users, count: this.#topic.data.count } : LOADING;
+    const next = { users, count, isLoading: !hasData && !error, error, status };
+    if (Object.keys(next).some((field) => next[field] !== this.snapshot[field])) {
+      this.snapshot = next;
+      this.#notify();
+    }
+  }
+};
+
+// src/react/presence-store.ts
+var PROBE_DELAY_MS = 10;
+var idOf = (topic, mode) => `${mode} ${topic}`;
+var COUNTERPARTS = {
+  join: "watch",
+  watch: "join",
+  joinCount: "watchCount",
+  watchCount: "joinCount",
+  listen: "listen",
+  track: "track"
+};
+var PresenceStore = class {
+  /** Undefined until the provider has mounted. */
+  client;
+  lastSeen;
+  views = new HookViews(() => this.#notify());
+  /** When the components were last notified of a change, by performance.now(). */
+  notifiedAt = -Infinity;
+  /** Counts the renders that `requestProbe` has caused. */
+  probes = 0;
+  /** The log of the latest client. */
+  log = new Log();
+  #createClient;
+  #listeners = /* @__PURE__ */ new Set();
+  // What the components need, oldest first.
+  #providers = /* @__PURE__ */ new Set();
+  #topicRequests = /* @__PURE__ */ new Set();
+  #viewRequests = /* @__PURE__ */ new Set();
+  #keyRequests = /* @__PURE__ */ new Set();
+  #topics = /* @__PURE__ */ new Map();
+  #hookKeysJson = "[]";
+  #isScheduled = false;
+  #isNotifying = false;
+  #isProbeScheduled = false;
+  #tokenTimer;
+  #tokenAttempts = 0;
+  constructor(createClient) {
+    this.#createClient = createClient;
+  }
+  subscribe = (listener) => {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  };
+  /** Keeps the client running until the returned function is called. */
+  open() {
+    return this.#add(this.#providers, {});
+  }
+  /** Joins, watches or listens to the topic until the returned function is called. */
+  addTopic(request) {
+    return this.#add(this.#topicRequests, request);
+  }
+  /** Keeps the request in a view until the returned function is called. */
+  addView(request) {
+    return this.#add(this.#viewRequests, request);
+  }
+  /** Follows the keys until the returned function is called. */
+  addKeys(keys, { withLastSeen = false } = {}) {
+    return this.#add(this.#keyRequests, { keys, withLastSeen });
+  }
+  snapshotOf(topic, mode) {
+    const counterpart = this.#topics.get(idOf(topic, COUNTERPARTS[mode]))?.snapshot;
+    return this.#topics.get(idOf(topic, mode))?.snapshot ?? (counterpart && !counterpart.error ? counterpart : LOADING);
+  }
+  isOnline(key) {
+    return this.client?.friends.online.has(key) ?? false;
+  }
+  async send(topic, name, payload) {
+    await void 0;
+    if (!this.client) {
+      throw new ConnectionLostError("The client is not connected.");
+    }
+    await this.client.topics.send(topic, name, payload ?? null);
+  }
+  /** Renders every `usePresence` again shortly, because a meta can come from a parent component. See `MetaFilter`. */
+  requestProbe() {
+    if (!this.#isProbeScheduled) {
+      this.#isProbeScheduled = true;
+      setTimeout(() => {
+        this.#isProbeScheduled = false;
+        this.probes++;
+        this.#notify();
+      }, PROBE_DELAY_MS);
+    }
+  }
+  /** Tries the new callback if a subscription lacks access. Uses a backoff, because an inline callback changes in every render. */
+  tokenCallbackChanged() {
+    if (!this.client?.reconciler.needsCredentials) {
+      this.#tokenAttempts = 0;
+      return;
+    }
+    this.#tokenTimer ??= setTimeout(() => {
+      this.#tokenTimer = void 0;
+      this.client?.checkForNewToken();
+    }, retryDelay(this.#tokenAttempts++, Math.random()));
+  }
+  #add(requests, request) {
+    requests.add(request);
+    this.#schedule();
+    return () => {
+      requests.delete(request);
+      this.#schedule();
+    };
+  }
+  #schedule() {
+    if (!this.#isScheduled) {
+      this.#isScheduled = true;
+      queueMicrotask(() => {
+        this.#isScheduled = false;
+        this.#apply();
+      });
+    }
+  }
+  #apply() {
+    if (this.#providers.size === 0) {
+      this.#stop();
+      return;
+    }
+    const client = this.client ??= this.#start();
+    client.reconciler.run(() => {
+      this.#applyTopics(client);
+      this.#applyKeys(client);
+      this.views.apply(client, this.#viewRequests);
+    });
+  }
+  #start() {
+    const client = this.#createClient();
+    this.log = client.internalLog;
+    this.lastSeen = new LastSeenTimes(client.friends, client.reconciler, this.#notify);
+    client.addListener("status", passive2(this.#notify));
+    client.friends.addListener("change", this.#notify);
+    client.friends.addListener("status", passive2(this.#notify));
+    if (client.status === "stopped") {
+      client.start();
+    }
+    this.#notify();
+    return client;
+  }
+  #stop() {
+    this.client?.stop().catch(this.log.error);
+    this.client?.friends.setHookKeys([]);
+    this.lastSeen?.setKeys([]);
+    this.#topics.forEach((shared) => shared.leave());
+    this.#topics.clear();
+    this.views.closeAll();
+    this.#hookKeysJson = "[]";
+    clearTimeout(this.#tokenTimer);
+    this.client = this.lastSeen = this.#tokenTimer = void 0;
+  }
+  #applyTopics(client) {
+    const groups = /* @__PURE__ */ new Map();
+    for (const request of this.#topicRequests) {
+      const id = idOf(request.topic, request.mode);
+      groups.set(id, [request, ...groups.get(id) ?? []]);
+      if (!this.#topics.has(id)) {
+        this.#topics.set(id, new SharedTopic(client, request, this.#notify));
+      }
+    }
+    groups.forEach((hooks, id) => this.#topics.get(id).apply(hooks));
+    for (const [id, shared] of this.#topics) {
+      if (!groups.has(id)) {
+        this.#topics.delete(id);
+        shared.leave();
+      }
+    }
+  }
+  #applyKeys(client) {
+    const requests = [...this.#keyRequests];
+    const json = JSON.stringify(requests);
+    if (json !== this.#hookKeysJson) {
+      this.#hookKeysJson = json;
+      client.friends.setHookKeys(requests.flatMap((request) => request.keys));
+      this.lastSeen?.setKeys(requests.flatMap((request) => request.withLastSeen ? request.keys : []));
+    }
+  }
+  /** Notifies once for all the changes of an event. Otherwise a state with n friends would evaluate n hooks n times. */
+  #notify = () => {
+    if (!this.#isNotifying) {
+      this.#isNotifying = true;
+      queueMicrotask(() => {
+        this.#isNotifying = false;
+        this.notifiedAt = performance.now();
+        this.#listeners.forEach((listener) => listener());
+      });
+    }
+  };
+};
+
+// src/react/typing-indicator.ts
+import { ConnectionLostError as ConnectionLostError2 } from "./index.js";
+var REPEAT_AFTER_MS = 2e3;
+var EXPIRE_AFTER_MS = 5e3;
+var TypingIndicator = class {
+  #logError;
+  #sendMessage;
+  #expiryTimers = /* @__PURE__ */ new Map();
+  #keys = [];
+  #listener;
+  #sentAt = -Infinity;
+  constructor(sendMessage, logError) {
+    this.#logError = logError;
+    this.#sendMessage = sendMessage;
+  }
+  getKeys = () => this.#keys;
+  /** Sets the only listener. The returned function removes it, and cancels the timers. */
+  subscribe = (listener) => {
+    this.#listener = listener;
+    return () => {
+      this.#listener = void 0;
+      this.#keys.forEach((key) => this.#setTyping(key, false));
+    };
+  };
+  receive = (payload, sender) => {
+    if (sender !== null) {
+      this.#setTyping(sender, payload?.isTyping !== false);
+    }
+  };
+  notifyTyping = () => {
+    if (performance.now() - this.#sentAt >= REPEAT_AFTER_MS) {
+      this.#sentAt = performance.now();
+      this.#send({ isTyping: true });
+    }
+  };
+  stopTyping = () => {
+    if (performance.now() - this.#sentAt < EXPIRE_AFTER_MS) {
+      this.#sentAt = -Infinity;
+      this.#send({ isTyping: false });
+    }
+  };
+  /** The connection's status already reports a lost connection. */
+  #send(payload) {
+    this.#sendMessage(payload).catch((error) => error instanceof ConnectionLostError2 || this.#logError(error));
+  }
+  #setTyping(key, isTyping) {
+    clearTimeout(this.#expiryTimers.get(key));
+    const wasTyping = this.#expiryTimers.delete(key);
+    if (isTyping) {
+      this.#expiryTimers.set(key, setTimeout(() => this.#setTyping(key, false), EXPIRE_AFTER_MS));
+    }
+    if (isTyping !== wasTyping) {
+      this.#keys = [...this.#expiryTimers.keys()].sort();
+      this.#listener?.();
+    }
+  }
+};
+
+// src/react.ts
+import { statusAfter } from "./index.js";
+import { PresenceClient } from "./index.js";
+import { checkRowHeight, FIRST_RANGE, layOut, ScrollFollower } from "./index.js";
+import { previewOf, requireArray } from "./index.js";
+var RENDER_ECHO_MS = 100;
+var useBeforePaint = typeof document === "undefined" ? useEffect : useLayoutEffect;
+var StoreContext = createContext(void 0);
+function PresenceProvider(props) {
+  const { url, getToken, createClient, children } = props;
+  if (!url === !createClient) {
+    throw new TypeError("PresenceProvider needs either the url prop or the createClient prop, but not both.");
+  }
+  if (createClient && props.options) {
+    throw new TypeError("The options prop cannot be combined with createClient. Pass the options to your PresenceClient instead.");
+  }
+  const latest = useLatest(props);
+  const store = useMemo(() => new PresenceStore(() => createClientFor(url, latest)), [url, latest]);
+  useEffect(() => store.open(), [store]);
+  useEffect(() => store.tokenCallbackChanged(), [store, getToken]);
+  return createElement(StoreContext.Provider, { value: store }, children);
+}
+function usePresence(topic, { key, meta, watchOnly = false, countOnly = false, ...others } = {}) {
+  const store = useStore("usePresence");
+  useUnknownOptions(store, others, "key, meta, watchOnly or countOnly");
+  const mode = `${watchOnly ? "watch" : "join"}${countOnly ? "Count" : ""}`;
+  const snapshot = useSnapshot(store, topic, mode);
+  useRequest(store, { topic, mode, key, metaJson: meta === void 0 || watchOnly ? void 0 : JSON.stringify(meta) }, snapshot);
+  return snapshot;
+}
+function useTrackPresence(topic, { key, meta, ...others } = {}) {
+  const store = useStore("useTrackPresence");
+  useUnknownOptions(store, others, "key or meta");
+  const snapshot = useSnapshot(store, topic, "track");
+  useRequest(store, { topic, mode: "track", key, metaJson: meta === void 0 ? void 0 : JSON.stringify(meta) }, snapshot);
+  const { status, error } = snapshot;
+  return useMemo(() => ({ status, error }), [status, error]);
+}
+function usePresencePage(topic, range) {
+  const hookId = useId();
+  const { offset, limit, search, prefix, group, anchor, anchorRow } = range;
+  const request = useMemo(
+    () => ({ kind: "page", topic, range, hookId }),
+    [topic, offset, limit, search, prefix, group, anchor, anchorRow, Object.keys(range).join(), hookId]
+  );
+  return useView("usePresencePage", request);
+}
+function usePresenceList(topic, { rowHeight, ...filter }) {
+  checkRowHeight(rowHeight);
+  const [element, scrollRef] = useState(null);
+  const [range, setRange] = useState(FIRST_RANGE);
+  const follower = useRef(void 0);
+  const page = usePresencePage(topic, { ...filter, ...range });
+  const query = JSON.stringify([topic, filter.search, filter.prefix, filter.group]);
+  const shownQuery = useRef(query);
+  useBeforePaint(() => {
+    if (element) {
+      follower.current = follower.current?.isFor(element, rowHeight) ? follower.current : new ScrollFollower(element, rowHeight, setRange);
+      follower.current.start();
+    }
+    return () => follower.current?.stop();
+  }, [element, rowHeight]);
+  useBeforePaint(() => {
+    if (query !== shownQuery.current) {
+      shownQuery.current = query;
+      follower.current?.restart();
+    }
+  }, [query]);
+  useBeforePaint(() => element ? follower.current?.drawn(page, page.isLoading) : void 0, [page, element, rowHeight]);
+  return useMemo(() => ({ ...page, ...layOut(page, range, rowHeight), scrollRef }), [page, range, rowHeight]);
+}
+function usePresenceKeys(topic, keys) {
+  const names = useStableArray("keys", keys);
+  return useView("usePresenceKeys", useMemo(() => ({ kind: "keys", topic, names }), [topic, names]));
+}
+function usePresenceCounts(topics, options = {}) {
+  const preview = previewOf(options);
+  const names = useStableArray("topics", topics);
+  return useView("usePresenceCounts", useMemo(() => ({ kind: "counts", names, preview }), [names, preview]));
+}
+function usePresenceCount(topic) {
+  const store = useStore("usePresenceCount");
+  useEffect(() => store.addTopic({ topic, mode: "watchCount" }), [store, topic]);
+  return useSnapshot(store, topic, "watchCount");
+}
+function useMessages(topic, name, onMessage, { onMissed, ...others } = {}) {
+  const store = useStore("useMessages");
+  useUnknownOptions(store, others, "onMissed");
+  const latest = useLatest({ topic, name, onMessage, onMissed });
+  useEffect(() => {
+    const current = () => latest.current.topic === topic ? latest.current : void 0;
+    const deliver = (message) => message.name === current()?.name && latest.current.onMessage(message.payload, message.sender);
+    return store.addTopic({ topic, mode: "listen", onMessage: deliver, onMissed: () => current()?.onMissed?.() });
+  }, [store, topic, latest]);
+  const { status, error } = useSnapshot(store, topic, "listen");
+  return useMemo(() => ({ status, error }), [status, error]);
+}
+function useSend(topic, name) {
+  const store = useStore("useSend");
+  return useCallback((payload) => store.send(topic, name, payload), [store, topic, name]);
+}
+function useTyping(topic) {
+  const store = useStore("useTyping");
+  const indicator = useMemo(
+    () => new TypingIndicator((payload) => store.send(topic, "typing", payload), (error) => store.log.error(error)),
+    [store, topic]
+  );
+  const { notifyTyping, stopTyping } = indicator;
+  const state = useMessages(topic, "typing", indicator.receive);
+  const typingKeys = useSyncExternalStore(indicator.subscribe, indicator.getKeys, indicator.getKeys);
+  return useMemo(() => ({ ...state, typingKeys, notifyTyping, stopTyping }), [state, typingKeys, notifyTyping, stopTyping]);
+}
+function useIdle(timeoutMs = 3e5) {
+  if (typeof timeoutMs !== "number" || !(timeoutMs > 0)) {
+    throw new RangeError(`Invalid timeoutMs '${timeoutMs}' (${typeof timeoutMs}). Expected a positive number of milliseconds.`);
+  }
+  const [isIdle, setIdle] = useState(false);
+  useEffect(() => watchIdle(timeoutMs, setIdle), [timeoutMs]);
+  return isIdle;
+}
+function useOnline(keyOrKeys) {
+  const store = useStore("useOnline");
+  const keys = typeof keyOrKeys === "string" ? [keyOrKeys] : keyOrKeys;
+  const keysJson = JSON.stringify(keys);
+  useEffect(() => store.addKeys(JSON.parse(keysJson)), [store, keysJson]);
+  const onlineJson = useSyncExternalStore(store.subscribe, () => JSON.stringify(keys.filter((key) => store.isOnline(key))), () => "[]");
+  const online = useMemo(() => new Set(JSON.parse(onlineJson)), [onlineJson]);
+  return typeof keyOrKeys === "string" ? online.has(keyOrKeys) : online;
+}
+function useLastSeen(key) {
+  const store = useStore("useLastSeen");
+  useEffect(() => store.addKeys([key], { withLastSeen: true }), [store, key]);
+  return useSelector(store, () => store.lastSeen?.get(key), void 0);
+}
+function useFriendsStatus() {
+  const store = useStore("useFriendsStatus");
+  const error = useSelector(store, () => store.client?.friends.error ?? store.lastSeen?.error, void 0);
+  const status = useSelector(store, () => store.client?.friends.status, "pending");
+  return useMemo(() => ({ status: error ? statusAfter(error) : status, error }), [status, error]);
+}
+function useConnectionStatus() {
+  const store = useStore("useConnectionStatus");
+  const error = useSelector(store, () => store.client?.error, void 0);
+  const status = useSelector(store, () => store.client?.status, "connecting");
+  return useMemo(() => ({ status, error }), [status, error]);
+}
+function usePresenceClient() {
+  const store = useStore("usePresenceClient");
+  return useSelector(store, () => store.client, void 0);
 }
 function createClientFor(url, props) {
-    const getToken = (signal) => callTokenCallback(props.current.getToken, signal);
-    if (url) {
-        return new PresenceClient(url, getToken, props.current.options);
-    }
-    // A function that does not expect the callback may have an optional parameter of its own.
-    const create = props.current.createClient;
-    return "getToken" in props.current ? create(getToken) : create();
+  const getToken = (signal) => callTokenCallback(props.current.getToken, signal);
+  if (url) {
+    return new PresenceClient(url, getToken, props.current.options);
+  }
+  const create = props.current.createClient;
+  return "getToken" in props.current ? create(getToken) : create();
 }
-/** Keeps the request in the store while the component is mounted, with the metas that a `MetaFilter` lets through. */
 function useRequest(store, request, snapshot) {
-    const { topic, mode, key, metaJson } = request;
-    const probes = useSelector(store, () => store.probes, 0);
-    const mounted = useRef(undefined);
-    const time = performance.now();
-    useEffect(() => {
-        mounted.current = { filter: new MetaFilter() };
-        return () => mounted.current?.remove?.();
-    }, [store, topic, mode, key]);
-    useEffect(() => {
-        const last = mounted.current;
-        const isEcho = snapshot !== last.snapshot || time - store.notifiedAt < RENDER_ECHO_MS;
-        const decision = last.filter.decide({ metaJson, time, cause: probes !== last.probes ? "probe" : isEcho ? "presence" : "application" });
-        Object.assign(last, { probes, snapshot });
-        if (decision === "publish") {
-            last.remove?.();
-            last.remove = store.addTopic(request);
-        }
-        else if (decision === "probe") {
-            store.requestProbe();
-        }
-    });
+  const { topic, mode, key, metaJson } = request;
+  const probes = useSelector(store, () => store.probes, 0);
+  const mounted = useRef(void 0);
+  const time = performance.now();
+  useEffect(() => {
+    mounted.current = { filter: new MetaFilter() };
+    return () => mounted.current?.remove?.();
+  }, [store, topic, mode, key]);
+  useEffect(() => {
+    const last = mounted.current;
+    const isEcho = snapshot !== last.snapshot || time - store.notifiedAt < RENDER_ECHO_MS;
+    const decision = last.filter.decide({ metaJson, time, cause: probes !== last.probes ? "probe" : isEcho ? "presence" : "application" });
+    Object.assign(last, { probes, snapshot });
+    if (decision === "publish") {
+      last.remove?.();
+      last.remove = store.addTopic(request);
+    } else if (decision === "probe") {
+      store.requestProbe();
+    }
+  });
 }
-/** Logs once the client, and so its logger, exists. */
 function useUnknownOptions(store, others, expected) {
-    const names = Object.keys(others).join();
-    const log = useSelector(store, () => (names ? store.client?.internalLog : undefined), undefined);
-    useEffect(() => log && logUnknown(log, others, expected), [log, names]);
+  const names = Object.keys(others).join();
+  const log = useSelector(store, () => names ? store.client?.internalLog : void 0, void 0);
+  useEffect(() => log && logUnknown(log, others, expected), [log, names]);
 }
-/** @param request Must be memoized. */
 function useView(hook, request) {
-    const store = useStore(hook);
-    useEffect(() => store.addView(request), [store, request]);
-    const { select, initial } = useMemo(() => {
-        let last = snapshotOfView(request, undefined);
-        return { initial: last, select: () => (last = reuseIfEqual(last, snapshotOfView(request, store.views.viewFor(request)))) };
-    }, [store, request]);
-    return useSelector(store, select, initial);
+  const store = useStore(hook);
+  useEffect(() => store.addView(request), [store, request]);
+  const { select, initial } = useMemo(() => {
+    let last = snapshotOfView(request, void 0);
+    return { initial: last, select: () => last = reuseIfEqual(last, snapshotOfView(request, store.views.viewFor(request))) };
+  }, [store, request]);
+  return useSelector(store, select, initial);
 }
-/** Returns the same array for as long as the elements are the same. */
 function useStableArray(parameter, names) {
-    requireArray(parameter, names);
-    const json = JSON.stringify(names);
-    return useMemo(() => JSON.parse(json), [json]);
+  requireArray(parameter, names);
+  const json = JSON.stringify(names);
+  return useMemo(() => JSON.parse(json), [json]);
 }
 function useSnapshot(store, topic, mode) {
-    return useSelector(store, () => store.snapshotOf(topic, mode), LOADING);
+  return useSelector(store, () => store.snapshotOf(topic, mode), LOADING);
 }
-/** @param initial The value on the server, during hydration, and while `select` returns undefined. */
 function useSelector(store, select, initial) {
-    return useSyncExternalStore(store.subscribe, () => select() ?? initial, () => initial);
+  return useSyncExternalStore(store.subscribe, () => select() ?? initial, () => initial);
 }
-/** The value of the last committed render. An insertion effect runs before all other effects, and does not warn on the server. */
 function useLatest(value) {
-    const latest = useRef(value);
-    useInsertionEffect(() => {
-        latest.current = value;
-    });
-    return latest;
+  const latest = useRef(value);
+  useInsertionEffect(() => {
+    latest.current = value;
+  });
+  return latest;
 }
 function useStore(hook) {
-    const store = useContext(StoreContext);
-    if (!store) {
-        throw new Error(`${hook} must be used inside a PresenceProvider.`);
-    }
-    return store;
+  const store = useContext(StoreContext);
+  if (!store) {
+    throw new Error(`${hook} must be used inside a PresenceProvider.`);
+  }
+  return store;
 }
+export {
+  PresenceProvider,
+  useConnectionStatus,
+  useFriendsStatus,
+  useIdle,
+  useLastSeen,
+  useMessages,
+  useOnline,
+  usePresence,
+  usePresenceClient,
+  usePresenceCount,
+  usePresenceCounts,
+  usePresenceKeys,
+  usePresenceList,
+  usePresencePage,
+  useSend,
+  useTrackPresence,
+  useTyping
+};

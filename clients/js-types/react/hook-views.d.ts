@@ -1,0 +1,68 @@
+import type { RefusedError } from "../common/refused-error.js";
+import type { AnyMeta, PageRange, PresenceUser, SubscriptionStatus, TopicSummary } from "../common/types.js";
+import type { PresenceClient } from "../presence-client.js";
+import type { View } from "../views.js";
+/** What the results of all view hooks have in common. */
+export interface ViewSnapshot {
+    /** True until the first result or error arrives. */
+    isLoading: boolean;
+    status: SubscriptionStatus;
+    /** Why the status is `retrying` or `failed`. */
+    error: RefusedError | undefined;
+}
+/** A page of a topic. Immutable. */
+export interface PageSnapshot<TMeta extends object = AnyMeta> extends ViewSnapshot {
+    users: readonly PresenceUser<TMeta>[];
+    /** The position of `users[0]` in the topic. It differs from the requested offset until the new users arrive. */
+    offset: number;
+    /** The number of users who match; at most 100 for a `search`. */
+    total: number;
+}
+/** The result of `usePresencePage`. Immutable. */
+export interface GroupedPageSnapshot<TMeta extends object = AnyMeta> extends PageSnapshot<TMeta> {
+    /** The number of matches in each group. Empty unless the server has the `GroupBy` option. */
+    groups: ReadonlyMap<string, number>;
+    /** Whether a `search` has reached a limit, so that further users can match. The hooks always set it. */
+    hasMore?: boolean;
+}
+/** The result of `usePresenceKeys`. Immutable. */
+export interface KeysSnapshot<TMeta extends object = AnyMeta> extends ViewSnapshot {
+    /** The users who are in the topic, in the order of your keys. */
+    users: ReadonlyMap<string, PresenceUser<TMeta>>;
+}
+/** The result of `usePresenceCounts`. Immutable. */
+export interface CountsSnapshot<TMeta extends object = AnyMeta> extends ViewSnapshot {
+    /** The counts, in the order of your topics. Topics that the user may not list are absent. */
+    counts: ReadonlyMap<string, TopicSummary<TMeta>>;
+}
+/** What one hook needs. */
+export type ViewRequest = {
+    kind: "page";
+    topic: string;
+    range: PageRange;
+    hookId: string;
+} | {
+    kind: "keys";
+    topic: string;
+    names: readonly string[];
+} | {
+    kind: "counts";
+    preview: number;
+    names: readonly string[];
+};
+/** The views of the mounted components. Keys of one topic share a view, and so do all counts, so that each row of a list can use a hook. */
+export declare class HookViews {
+    #private;
+    constructor(notify: () => void);
+    viewFor(request: ViewRequest): View | undefined;
+    /** Opens, changes and closes views, so that they serve exactly these requests. */
+    apply(client: PresenceClient, requests: Iterable<ViewRequest>): void;
+    closeAll(): void;
+}
+/**
+ * Returns the part of a view that one hook asked for.
+ * @param view Undefined on the server, and until the component has mounted.
+ */
+export declare function snapshotOfView(request: ViewRequest, view: View | undefined): GroupedPageSnapshot | KeysSnapshot | CountsSnapshot;
+/** Returns `previous` if `next` has the same content, so that changes to other components' keys or topics cause no render. */
+export declare function reuseIfEqual<T extends object>(previous: T, next: T): T;

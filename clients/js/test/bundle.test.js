@@ -1,0 +1,27 @@
+// Checks the committed bundles, which web pages and installs from Git get.
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { fileURLToPath } from "node:url";
+import { build } from "esbuild";
+import * as client from "../dist/index.js";
+import * as hooks from "../dist/react.js";
+
+const FOLDER = new URL("../../../PresenceTracker.SignalR/wwwroot/presence-tracker-client/", import.meta.url);
+const [index, react] = ["index.js", "react.js"].map(name => readFileSync(new URL(name, FOLDER), "utf8"));
+
+test("index.js is one module, with the public exports under their own names", async () => {
+  const bundled = await import(new URL("index.js", FOLDER));
+  assert.doesNotMatch(index, /^import /m);
+  assert.deepEqual(Object.keys(client).map(name => bundled[name]?.name), Object.keys(client));
+});
+
+test("react.js has every hook, and imports the client from index.js instead of copying it", async () => {
+  // The build fails if index.js lacks one of the imports.
+  const options = { bundle: true, format: "esm", packages: "external", write: false, metafile: true };
+  const { metafile } = await build({ ...options, entryPoints: [fileURLToPath(new URL("react.js", FOLDER))] });
+  assert.deepEqual(Object.values(metafile.outputs)[0].exports.sort(), Object.keys(hooks));
+  assert.deepEqual(react.match(/^\/\/ src\/.*/gm).filter(source => !source.startsWith("// src/react")), []);
+  assert.match(react, /^"use client";/);
+});
