@@ -7,9 +7,10 @@ import type {
 } from "./common/types.js";
 import { Unproxied } from "./common/unproxied.js";
 import { ClientIdentity } from "./connections/client-identity.js";
-import { Connection, type HubEvents } from "./connections/connection.js";
+import { Connection } from "./connections/connection.js";
 import type { Session } from "./connections/session.js";
-import { buildHub, interceptWaits } from "./connections/signalr.js";
+import { buildHub } from "./connections/signalr.js";
+import { interceptWaits } from "./connections/signalr-internals.js";
 import { TokenRenewal } from "./connections/token-renewal.js";
 import { Mover } from "./subscriptions/mover.js";
 import { Reconciler } from "./subscriptions/reconciler.js";
@@ -86,7 +87,7 @@ export class PresenceClient extends Unproxied {
     this.#log = this.internalLog = new Log(logger);
     this.#listeners = new Listeners<ClientEvents>(this, this.#log, ["connected", "disconnected", "status"]);
     this.#connection = new Connection(new ClientIdentity(clientId), this.#log, {
-      hubCreated: (hub, events) => this.#hubCreated(hub, events),
+      hubCreated: events => [this.topics, this.viewRouter, this.friends.subscription].forEach(each => each.handleEventsOf(events)),
       askedToMove: () => void this.#mover.moveIfAsked(),
       sessionStarted: session => this.#sessionStarted(session),
       sessionEnded: () => this.#sessionEnded(),
@@ -106,7 +107,13 @@ export class PresenceClient extends Unproxied {
     this.topics = new Topics(this.#connection, this.reconciler);
     this.friends = new FriendsList(this.#connection, this.reconciler, this.#log);
     this.#mover = new Mover(this.#connection, this.reconciler, this.topics, this.#tokens, this.#log);
-    this.#connection.use(isUrl ? () => buildHub(String(target), getToken) : target);
+    const getPhase = () => this.#connection.phase;
+    if (isUrl) {
+      this.#connection.use(() => buildHub(String(target), this.#log, getPhase, getToken && this.#tokens.wrap(getToken)));
+    } else {
+      this.#connection.use(target);
+      interceptWaits(target, this.#log, getPhase, callback => this.#tokens.wrap(callback));
+    }
   }
 
   /**
@@ -222,13 +229,6 @@ export class PresenceClient extends Unproxied {
     this.#stop(error).catch(this.#log.error);
     this.#log.failure("The connection", error, { isObserved: this.#listeners.observes("status", "disconnected") });
     this.#listeners.emit("disconnected", error);
-  }
-
-  #hubCreated(hub: HubConnection, events: HubEvents): void {
-    interceptWaits(hub, callback => this.#tokens.wrap(hub, callback), () => this.#connection.phase);
-    this.topics.handleEventsOf(events);
-    this.viewRouter.handleEventsOf(events);
-    this.friends.subscription.handleEventsOf(events);
   }
 
   #sessionStarted(session: Session): void {

@@ -4,10 +4,11 @@ import { HttpTransportType, HubConnectionBuilder, LogLevel } from "@microsoft/si
 import { withConnectTimeout } from "../dist/index.js";
 
 /** One that is never answered. */
-class DeafSocket extends EventTarget {
+class DeafSocket {
+  readyState = 0;
+
   close() {
     this.onclose({});
-    this.dispatchEvent(new Event("close"));
   }
 }
 

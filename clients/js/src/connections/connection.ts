@@ -6,7 +6,7 @@ import { type Notice, RefusedError } from "../common/refused-error.js";
 import { type ClientIdentity, hasSignedUrl } from "./client-identity.js";
 import { retryDelay } from "./retry-delay.js";
 import { asError, isOpen, PROBE_METHOD, Session } from "./session.js";
-import { hasPendingCalls } from "./signalr.js";
+import { hasPendingCalls } from "./signalr-internals.js";
 
 // The backoff resets after a connection has lasted this long, so a server that closes every connection causes no tight loop. With a longer
 // time, a quick rolling restart would keep clients away for longer than the leave grace.
@@ -35,7 +35,7 @@ export interface HubEvents {
 
 export interface ConnectionObserver {
   /** Called before the first connection attempt, and for each attempt to move. */
-  hubCreated(hub: HubConnection, events: HubEvents): void;
+  hubCreated(events: HubEvents): void;
   askedToMove(): void;
   sessionStarted(session: Session): void;
   sessionEnded(): void;
@@ -174,7 +174,7 @@ export class Connection {
     this.#skipBackoff();
     const { session } = this;
     if (session) {
-      const timeout = hasPendingCalls(session.hub) ? BUSY_CHECK_TIMEOUT_MS : CHECK_TIMEOUT_MS;
+      const timeout = !session.isIdle || this.#mayRunApplicationCall ? BUSY_CHECK_TIMEOUT_MS : CHECK_TIMEOUT_MS;
       void this.#responds(session.hub, timeout).then(isAlive => isAlive || session.ended.aborted || this.drop());
     }
   }
@@ -242,7 +242,7 @@ export class Connection {
       this.#identity.removeFrom(hub);
       this.#lost(error, { isClosed: true });
     }));
-    this.#observer.hubCreated(hub, events);
+    this.#observer.hubCreated(events);
   }
 
   #open(hub: HubConnection): Promise<void> {
@@ -281,7 +281,7 @@ export class Connection {
   }
 
   get #mayRunApplicationCall(): boolean {
-    return !this.#buildHub && this.session !== undefined && hasPendingCalls(this.session.hub);
+    return this.session?.isShared === true && hasPendingCalls(this.session.hub);
   }
 
   #connected(hub: HubConnection, { wasOpen = false } = {}): void {

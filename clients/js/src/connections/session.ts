@@ -30,25 +30,24 @@ export class Session {
   hasAcceptedCall = false;
   readonly hub: HubConnection;
 
+  /** Whether the application can use the connection for its own calls. */
+  readonly isShared: boolean;
+
   /** Called when the last pending call has its reply. */
   onIdle = (): void => {};
 
   /** Called when the server has accepted a join. */
   onJoined = (): void => {};
-  readonly #isShared: boolean;
   readonly #drop: (cause: Error) => void;
 
   // The reject functions of the calls that have no reply yet, oldest first.
   readonly #pending = new Set<(error: Error) => void>();
   #replyTimer: ReturnType<typeof setTimeout> | undefined;
 
-  /**
-   * @param isShared Whether the application can use the connection for its own calls.
-   * @param drop Ends the connection because it has failed, or a newer login has replaced it.
-   */
+  /** @param drop Ends the connection because it has failed, or a newer login has replaced it. */
   constructor(hub: HubConnection, isShared: boolean, ended: AbortSignal, drop: (cause: Error) => void) {
     this.hub = hub;
-    this.#isShared = isShared;
+    this.isShared = isShared;
     this.ended = ended;
     this.#drop = drop;
     ended.addEventListener("abort", () => {
@@ -132,6 +131,6 @@ export class Session {
     const resume = () => afterHalf(() => this.#drop(new Error(message)));
 
     // The probe pauses the timeout while our call waits behind one of the application, which a reconnect would cancel.
-    afterHalf(this.#isShared ? () => void this.hub.invoke(PROBE_METHOD).then(resume, resume) : resume);
+    afterHalf(this.isShared ? () => void this.hub.invoke(PROBE_METHOD).then(resume, resume) : resume);
   }
 }

@@ -1,126 +1,26 @@
 import type * as SignalR from "@microsoft/signalr";
-import { onDeadline } from "../common/deadline.js";
-import type { AbortableTokenCallback } from "../common/types.js";
-import { isOpen } from "./session.js";
-import { callTokenCallback } from "./token-source.js";
+import type { Log } from "../common/log.js";
+import { interceptWaits, socketOption } from "./signalr-internals.js";
 
-const SOCKET_OPEN_TIMEOUT_MS = 15_000;
-const SOCKET_CONNECTING = 0;
-
-// SignalR supports the WebSocket option, but omits it from its types.
-type Options = SignalR.IHttpConnectionOptions & { WebSocket?: typeof WebSocket };
-
-/** Builds a connection that skips negotiation, so that it needs no sticky sessions. */
-export async function buildHub(url: string, getToken: AbortableTokenCallback | undefined): Promise<SignalR.HubConnection> {
+/**
+ * Builds a connection that skips negotiation, so that it needs no sticky sessions.
+ * @param getSignal Returns a signal that is aborted when the current connection attempt is no longer needed.
+ */
+export async function buildHub(url: string, log: Log, getSignal: () => AbortSignal, accessTokenFactory?: () => Promise<string>) {
   // A static import would break pages without a build step, which load SignalR as a global.
   const { HubConnectionBuilder, HttpTransportType, LogLevel } =
     (globalThis as { signalR?: typeof SignalR }).signalR ??
     (await import("@microsoft/signalr").catch((cause: unknown) => {
       throw new Error("Failed to load SignalR. Install @microsoft/signalr, or add a script tag for signalr.min.js.", { cause });
     }));
-  const options: Options = { skipNegotiation: true, transport: HttpTransportType.WebSockets };
-  if (getToken) {
-    options.accessTokenFactory = (signal?: AbortSignal) => callTokenCallback(getToken, signal);
-  }
+  const socket = socketOption({ getSignal, isHandshakeNext: () => true });
+  const options = { skipNegotiation: true, transport: HttpTransportType.WebSockets, ...(accessTokenFactory && { accessTokenFactory }) };
 
   // The client logs failures itself. SignalR would also log every rejected attempt to move, and the URL, which contains the token.
-  return new HubConnectionBuilder().withUrl(url, options).configureLogging(LogLevel.None).build();
-}
-
-/** Returns the fields of SignalR's inner connection, and the name of the one that holds its options. */
-function findOptions(hub: SignalR.HubConnection): [Record<string, Options | undefined>, string | undefined] {
-  const fields = (hub as unknown as { connection?: Record<string, Options | undefined> }).connection ?? {};
-  return [fields, Object.keys(fields).find(field => typeof fields[field]?.withCredentials === "boolean")];
-}
-
-/**
- * Replaces the token that SignalR sends with the requests of long polling and server-sent events. It would keep the first one, and close
- * the connection when the server rejects that. Its HTTP client is recognized by the token callback that it holds.
- */
-export function setHttpToken(hub: SignalR.HubConnection, token: string): void {
-  const [fields, name = ""] = findOptions(hub);
-  const callback = fields[name]?.accessTokenFactory;
-  for (const field of Object.values(fields) as (Record<string, unknown> | undefined)[]) {
-    if (callback && field?.getCookieString && Object.values(field).includes(callback)) {
-      Object.keys(field).filter(key => typeof field[key] === "string").forEach(key => (field[key] = token));
-    }
-  }
-}
-
-/** Whether any call, including the application's own, has no reply yet. SignalR keeps their callbacks in an object, by number. */
-export const hasPendingCalls = (hub: SignalR.HubConnection): boolean =>
-  Object.values(hub).some(field => field?.constructor === Object && Object.keys(field).some(id => /^\d+$/.test(id)));
-
-// The application's options for each connection, so that a second client on a connection does not wrap the wrappers of the first.
-const originalOptions = new WeakMap<SignalR.HubConnection, Options>();
-
-/**
- * Takes control of the two waits that SignalR neither limits nor cancels: for the token and for the WebSocket to open. While either is
- * pending, the connection can be neither stopped nor started.
- *
- * SignalR has no public access to the options of a built connection, and its browser bundle renames private fields, so the options are
- * recognized by their content. A connection without such a field is left unchanged.
- * @param getSignal Returns a signal that is aborted when the current connection attempt is no longer needed.
- */
-export function interceptWaits(
-  hub: SignalR.HubConnection,
-  wrapTokenCallback: (callback: AbortableTokenCallback) => () => Promise<string>,
-  getSignal: () => AbortSignal,
-): void {
-  const [fields, name] = findOptions(hub);
-  if (name === undefined) {
-    return;
+  const hub = new HubConnectionBuilder().withUrl(url, { ...options, ...socket }).configureLogging(LogLevel.None).build();
+  if (!socket) {
+    interceptWaits(hub, log, getSignal);
   }
 
-  const original = originalOptions.get(hub) ?? fields[name]!;
-  originalOptions.set(hub, original);
-
-  // Copied, because connections from one builder share their options.
-  const options = (fields[name] = { ...original });
-  if (options.accessTokenFactory) {
-    options.accessTokenFactory = wrapTokenCallback(options.accessTokenFactory);
-  }
-
-  if (options.WebSocket) {
-    options.WebSocket = new Proxy(options.WebSocket, {
-      construct(Socket, args: ConstructorParameters<typeof WebSocket>) {
-        const socket = new Socket(...args);
-        const cancel = onDeadline(SOCKET_OPEN_TIMEOUT_MS, getSignal(), () => socket.readyState === SOCKET_CONNECTING && socket.close());
-
-        // SignalR sets its handlers when this returns.
-        void Promise.resolve().then(() => {
-          afterAttempt(socket, cancel);
-
-          // On a stateful reconnect, the server may send first.
-          if (!isOpen(hub)) {
-            ignoreMessagesBeforeHandshake(socket);
-          }
-        });
-        return socket;
-      },
-    });
-  }
-}
-
-/** Calls the action when the socket has opened, or has failed to. */
-function afterAttempt(socket: WebSocket, action: () => void): void {
-  for (const name of ["onopen", "onclose"] as const) {
-    const handler = socket[name] as ((event: Event) => void) | null;
-    socket[name] = (event: Event) => {
-      action();
-      handler?.(event);
-    };
-  }
-}
-
-/**
- * A stopping server can cancel the handshake in the packet of its upgrade. Node.js then delivers that message before SignalR has noticed
- * the open socket, and SignalR throws an exception that nothing can catch. The attempt still fails, because the socket closes next.
- */
-function ignoreMessagesBeforeHandshake(socket: WebSocket): void {
-  const { onmessage, send } = socket;
-  socket.onmessage = () => {};
-  socket.send = data => {
-    Object.assign(socket, { onmessage, send }).send(data);
-  };
+  return hub;
 }

@@ -1,11 +1,10 @@
-import type { HubConnection } from "@microsoft/signalr";
 import { RefusedError } from "../common/refused-error.js";
 import type { AbortableTokenCallback } from "../common/types.js";
 import type { Connection } from "./connection.js";
 import { policyOf } from "./error-policy.js";
 import { retryDelay } from "./retry-delay.js";
 import { asError, type Session } from "./session.js";
-import { setHttpToken } from "./signalr.js";
+import { trySetHttpToken } from "./signalr-internals.js";
 import { callTokenCallback, TokenSource } from "./token-source.js";
 
 const RENEW_AHEAD_MAX_MS = 60_000;
@@ -76,12 +75,12 @@ export class TokenRenewal {
   }
 
   /** Adopts the application's callback, and returns the one that SignalR calls to connect. */
-  wrap(hub: HubConnection, callback: AbortableTokenCallback): () => Promise<string> {
+  wrap(callback: AbortableTokenCallback): () => Promise<string> {
     const source = (this.#source ??= new TokenSource(signal => callTokenCallback(callback, this.#passesSignal ? signal : undefined)));
     return async () => {
       // SignalR also needs tokens for HTTP requests and stateful reconnects. The next renewal must still send such a token.
       const { session, phase } = this.#connection;
-      if (session?.hub === hub) {
+      if (session?.isShared) {
         return source.fetch(phase);
       }
 
@@ -219,17 +218,16 @@ export class TokenRenewal {
       return;
     }
 
-    if (isAccepted) {
+    if (isAccepted && (!session.isShared || trySetHttpToken(session.hub, token))) {
       this.#current = token;
       this.#isOutdated = true;
-      setHttpToken(session.hub, token);
       this.discardPrefetched();
       this.#observer.renewed();
       return;
     }
 
     this.#prefetched = isChanged && token !== "" ? token : undefined;
-    if (reconnect === "always" || (reconnect === "ifTokenChanged" && isChanged)) {
+    if (isAccepted || reconnect === "always" || (reconnect === "ifTokenChanged" && isChanged)) {
       this.#connection.reconnectForToken();
     } else if (this.#expiresAt === undefined) {
       await this.#send(session, null);

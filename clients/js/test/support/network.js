@@ -61,8 +61,12 @@ export class Network {
     return url;
   }
 
+  get WebSocket() {
+    return Object.assign(Socket.bind(null, this), { OPEN: 1 });
+  }
+
   buildHub(accessTokenFactory) {
-    const WebSocket = Object.assign(Socket.bind(null, this), { OPEN: 1 });
+    const { WebSocket } = this;
     return new HubConnectionBuilder()
       .withUrl("http://hub", { skipNegotiation: true, transport: HttpTransportType.WebSockets, WebSocket, accessTokenFactory })
       .withServerTimeout(DAY_MS)
@@ -88,7 +92,7 @@ class Socket {
   #peer;
   #inbox = [];
 
-  constructor(network, url, _protocols, { headers }) {
+  constructor(network, url, _protocols, { headers } = {}) {
     this.#network = network;
     network.sockets.push(this);
     this.query = new URL(url).searchParams;
@@ -100,7 +104,7 @@ class Socket {
         this.readyState = 1;
         this.onopen({});
       });
-      this.#peer = network.server.connect(headers.Authorization.slice("Bearer ".length), {
+      this.#peer = network.server.connect(headers?.Authorization.slice("Bearer ".length) ?? this.query.get("access_token"), {
         receive: message => this.#receive(message),
         closed: () => this.#later(() => this.close()),
         query: this.query,

@@ -1,0 +1,93 @@
+// Every use of SignalR beyond its public API; see decision 23. Its browser build renames private fields, so they are recognized by their
+// content. signalr-contract.test.js checks this against the oldest and the newest version that we support.
+
+import type { HubConnection, IHttpConnectionOptions } from "@microsoft/signalr";
+import type { Log } from "../common/log.js";
+import type { AbortableTokenCallback } from "../common/types.js";
+import { isOpen } from "./session.js";
+import { guardSocket, type SocketGuard } from "./socket-guard.js";
+
+// SignalR supports the WebSocket option, but omits it from its types.
+type Options = IHttpConnectionOptions & { WebSocket?: typeof WebSocket };
+
+interface Interception {
+  /** Kept so that a second client on a connection does not wrap the wrappers of the first. */
+  original: Options;
+  options: Options;
+
+  /** The last token that SignalR was given. */
+  token?: string;
+}
+
+const interceptions = new WeakMap<HubConnection, Interception>();
+
+const innerConnectionOf = (hub: HubConnection) => (hub as unknown as { connection?: Record<string, any> }).connection ?? {};
+
+/** Returns the name of the field that matches, if exactly one does. */
+function findField(fields: object, matches: (value: any) => boolean): string | undefined {
+  const found = Object.entries(fields).filter(([, value]) => matches(value));
+  return found.length === 1 ? found[0]![0] : undefined;
+}
+
+/** Returns the option for `withUrl` that guards its sockets. Undefined in Node.js, where SignalR must load the class of the ws package. */
+export function socketOption(guard: SocketGuard): IHttpConnectionOptions | undefined {
+  const isNode = (globalThis as { process?: { release?: { name?: string } } }).process?.release?.name === "node";
+  return isNode || !globalThis.WebSocket ? undefined : ({ WebSocket: guardSocket(WebSocket, guard) } as Options);
+}
+
+/**
+ * Takes control of the two waits that SignalR neither limits nor cancels: for the token and for the WebSocket to open. While either is
+ * pending, the connection can be neither stopped nor started.
+ * @param getSignal Returns a signal that is aborted when the current connection attempt is no longer needed.
+ */
+export function interceptWaits(
+  hub: HubConnection,
+  log: Log,
+  getSignal: () => AbortSignal,
+  wrapTokenCallback?: (callback: AbortableTokenCallback) => () => Promise<string>,
+): void {
+  const connection = innerConnectionOf(hub);
+  const field = findField(connection, value => typeof value?.withCredentials === "boolean" && "logMessageContent" in value);
+  if (field === undefined) {
+    // A test double has no URL, and needs no warning.
+    const problem = "This version of SignalR is not supported, so tokens are not renewed and connection attempts have no timeout.";
+    log.failure("Reading the connection's options", hub.baseUrl ? new Error(problem) : undefined, { isObserved: false });
+    return;
+  }
+
+  // Copied, because connections from one builder share their options.
+  const original: Options = interceptions.get(hub)?.original ?? connection[field];
+  const options = (connection[field] = { ...original });
+  const interception: Interception = { original, options };
+  interceptions.set(hub, interception);
+  if (options.accessTokenFactory && wrapTokenCallback) {
+    const getToken = wrapTokenCallback(options.accessTokenFactory);
+    options.accessTokenFactory = async () => (interception.token = await getToken());
+  }
+
+  options.WebSocket &&= guardSocket(options.WebSocket, { getSignal, isHandshakeNext: () => !isOpen(hub) });
+}
+
+/**
+ * Replaces the token that SignalR sends with the requests of long polling and server-sent events. It would keep the first one, and close
+ * the connection when the server rejects that. Returns false if only a new connection can send the new token.
+ */
+export function trySetHttpToken(hub: HubConnection, token: string): boolean {
+  const [connection, interception] = [innerConnectionOf(hub), interceptions.get(hub)!];
+  const httpClient = Object.values(connection).find(value => typeof value?.getCookieString === "function") ?? {};
+  const field = findField(httpClient, value => typeof value === "string" && value === interception.token);
+  if (field !== undefined) {
+    httpClient[field] = interception.token = token;
+    return true;
+  }
+
+  // After a redirect, as to Azure SignalR Service, SignalR drops the callback and sends that service's token.
+  const callbacks = [interception.original.accessTokenFactory, interception.options.accessTokenFactory];
+  const isRedirected = !Object.values(connection).some(value => callbacks.includes(value));
+  const usesWebSocket = Object.values<any>(connection.transport ?? {}).some(value => value?.send && "readyState" in value);
+  return isRedirected || usesWebSocket;
+}
+
+/** Whether any call, including the application's own, has no reply yet. SignalR keeps their callbacks in an object, by number. */
+export const hasPendingCalls = (hub: HubConnection): boolean =>
+  Object.values(hub).some(field => field?.constructor === Object && Object.keys(field).some(id => /^\d+$/.test(id)));
