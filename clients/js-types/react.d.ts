@@ -1,11 +1,10 @@
 import type { ReactElement, ReactNode } from "react";
-import type { RefusedError } from "./common/refused-error.js";
-import type { AbortableTokenCallback, AnyMeta, ClientOptions, ConnectionStatus, CountsOptions, MessageCallback, PageRange, SubscriptionStatus, TokenCallback } from "./common/types.js";
-import { type CountsSnapshot, type GroupedPageSnapshot, type KeysSnapshot } from "./react/hook-views.js";
+import type { AbortableTokenCallback, AnyMeta, ClientOptions, ConnectionStatus, CountsOptions, MessageCallback, PageRange, TokenCallback } from "./common/types.js";
+import { type CountsSnapshot, type GroupedPageSnapshot, type KeysSnapshot, type SubscriptionState } from "./react/hook-views.js";
 import { type TopicSnapshot } from "./react/shared-topic.js";
 import { PresenceClient } from "./presence-client.js";
 import { type ListContent, type ListOptions } from "./scroll-follower.js";
-export type { CountsSnapshot, GroupedPageSnapshot, KeysSnapshot, PageSnapshot, ViewSnapshot } from "./react/hook-views.js";
+export type { CountsSnapshot, GroupedPageSnapshot, KeysSnapshot, PageSnapshot, SubscriptionState, ViewSnapshot, } from "./react/hook-views.js";
 export type { ListOptions, ListRow } from "./scroll-follower.js";
 export type { PresenceSnapshot, TopicSnapshot } from "./react/shared-topic.js";
 export type { PresenceUser } from "./common/types.js";
@@ -33,11 +32,6 @@ export interface UsePresenceOptions<TMeta extends object = AnyMeta> {
     watchOnly?: boolean | undefined;
     /** Receive only `count`, and leave `users` empty. Prefer `useTrackPresence` with `usePresenceCounts`. */
     countOnly?: boolean | undefined;
-}
-export interface SubscriptionState {
-    status: SubscriptionStatus;
-    /** Why the status is `retrying` or `failed`. */
-    error: RefusedError | undefined;
 }
 export interface UseMessagesOptions {
     /** Called when messages arrive again after a gap, such as a reconnect. Fetch the missing ones from your own backend. */

@@ -1,3 +1,17 @@
+// src/common/coalesce.ts
+function coalesce(action, schedule = (run) => queueMicrotask(run)) {
+  let isScheduled = false;
+  return () => {
+    if (!isScheduled) {
+      isScheduled = true;
+      schedule(() => {
+        isScheduled = false;
+        action();
+      });
+    }
+  };
+}
+
 // src/common/connection-lost-error.ts
 var ConnectionLostError = class extends Error {
   name = "ConnectionLostError";
@@ -250,23 +264,217 @@ var TokenSource = class {
   }
 };
 
-// src/connections/connect-timeout.ts
-var CONNECT_MAX_MS = 15e3;
-var isNode = () => globalThis.process?.release?.name === "node";
-var withConnectTimeout = (options = {}) => {
-  if (typeof document === "undefined" || isNode()) {
-    return options;
+// src/common/names.ts
+var NAME_BYTES_MAX = { key: 256, topic: 512 };
+var PART_NAMES_MAX = 1e3;
+var PART_BYTES_MAX = 15e3;
+var RESERVED_KEY = "__proto__";
+var byteLength = (text) => new TextEncoder().encode(text).length;
+var isValidName = (kind, name) => typeof name === "string" && name !== "" && !/\p{Surrogate}/u.test(name) && byteLength(name) <= NAME_BYTES_MAX[kind];
+function splitNames(names, previous = [[]]) {
+  const unplaced = new Set(names);
+  const parts = previous.map((part) => part.filter((name) => unplaced.delete(name)));
+  const sizes = parts.map((part) => part.reduce((sum, name) => sum + sizeOf(name), 0));
+  let index = 0;
+  for (const name of unplaced) {
+    const size = sizeOf(name);
+    while (sizes[index] && (sizes[index] + size > PART_BYTES_MAX || parts[index].length === PART_NAMES_MAX)) {
+      index++;
+    }
+    (parts[index] ??= []).push(name);
+    sizes[index] = (sizes[index] ?? 0) + size;
   }
-  class LimitedWebSocket extends WebSocket {
-    constructor(...address) {
-      super(...address);
-      const timer = setTimeout(() => this.close(), CONNECT_MAX_MS);
-      for (const event of ["open", "close"]) {
-        this.addEventListener(event, () => clearTimeout(timer));
+  return parts;
+}
+var sizeOf = (name) => byteLength(JSON.stringify([name]));
+
+// src/common/well-formed.ts
+var wellFormed = (text) => typeof text === "string" ? text.replace(/\p{Surrogate}/gu, "\uFFFD") : text;
+var wellFormedJson = (json) => json.replace(/\\(?:(ud[89a-f]..)|.)/g, (escape, half) => half ? "\uFFFD" : escape);
+
+// src/connections/session.ts
+var CALL_BYTES_MAX = 32e3;
+var REPLY_TIMEOUT_MS = 35e3;
+var PROBE_METHOD = "presence.probe";
+var asError = (error) => error instanceof Error ? error : new Error(String(error));
+var isOpen = (hub) => hub.state === "Connected";
+var Session = class {
+  startedAt = performance.now();
+  /** Aborted when the connection ends. */
+  ended;
+  /** Whether the hub has accepted `EnablePresenceNotices`. Servers before 0.3 and hubs that only offer some of our methods do not. */
+  isStandardHub = false;
+  hasAcceptedCall = false;
+  hub;
+  /** Whether the application can use the connection for its own calls. */
+  isShared;
+  /** Called when the last pending call has its reply. */
+  onIdle = () => {
+  };
+  /** Called when the server has accepted a join. */
+  onJoined = () => {
+  };
+  #drop;
+  // The reject functions of the calls that have no reply yet, oldest first.
+  #pending = /* @__PURE__ */ new Set();
+  #replyTimer;
+  /** @param drop Ends the connection because it has failed, or a newer login has replaced it. */
+  constructor(hub, isShared, ended, drop) {
+    this.hub = hub;
+    this.isShared = isShared;
+    this.ended = ended;
+    this.#drop = drop;
+    ended.addEventListener("abort", () => {
+      clearTimeout(this.#replyTimer);
+      queueMicrotask(() => this.#pending.forEach((reject) => reject(new Error("The connection has ended."))));
+    });
+  }
+  get isIdle() {
+    return this.#pending.size === 0;
+  }
+  /** Calls a hub method. Rejects with a `RefusedError`, or with a `ConnectionLostError` if the session has ended. */
+  async invoke(method, ...args) {
+    const originalJson = JSON.stringify(args);
+    const json = wellFormedJson(originalJson);
+    const bytes = byteLength(json);
+    if (bytes > CALL_BYTES_MAX) {
+      throw new RefusedError(`The call has ${bytes} bytes. Allowed: at most ${CALL_BYTES_MAX}.`, { code: "TooLarge" });
+    }
+    if (this.ended.aborted) {
+      throw new ConnectionLostError("The client is not connected.");
+    }
+    try {
+      const result = await this.#send(method, json === originalJson ? args : JSON.parse(json));
+      this.hasAcceptedCall = true;
+      return result;
+    } catch (error) {
+      if (!this.ended.aborted) {
+        const refusal = RefusedError.from(error);
+        if (isOpen(this.hub) && RefusedError.isAnswer(error, method) && !RefusedError.isOfNode(error) && refusal.code !== "Superseded") {
+          if (refusal.code === "Replaced") {
+            this.#drop(refusal);
+          }
+          throw refusal;
+        }
+        this.#drop(asError(error));
       }
+      throw new ConnectionLostError("The connection was lost before the server responded.", { cause: error });
     }
   }
-  return Object.assign({ WebSocket: LimitedWebSocket, timeout: CONNECT_MAX_MS }, options);
+  #send(method, args) {
+    return new Promise((resolve, reject) => {
+      if (this.#pending.add(reject).size === 1) {
+        this.#restartReplyTimer();
+      }
+      void this.hub.invoke(method, ...args).then(resolve, reject).then(() => {
+        const [oldest] = this.#pending;
+        this.#pending.delete(reject);
+        if (oldest === reject) {
+          this.#restartReplyTimer();
+        }
+        if (this.isIdle) {
+          this.onIdle();
+        }
+      });
+    });
+  }
+  /** Times only the oldest call, because others may wait for it. Its outcome is unknown after a timeout, so the session ends. */
+  #restartReplyTimer() {
+    clearTimeout(this.#replyTimer);
+    const [oldest] = this.#pending;
+    const afterHalf = (action) => {
+      if (oldest && this.#pending.has(oldest) && !this.ended.aborted) {
+        this.#replyTimer = setTimeout(action, REPLY_TIMEOUT_MS / 2);
+      }
+    };
+    const message = `The server did not respond to a call within ${REPLY_TIMEOUT_MS / 1e3} seconds.`;
+    const resume = () => afterHalf(() => this.#drop(new Error(message)));
+    afterHalf(this.isShared ? () => void this.hub.invoke(PROBE_METHOD).then(resume, resume) : resume);
+  }
+};
+
+// src/connections/socket-guard.ts
+var CONNECT_TIMEOUT_MS = 15e3;
+var SOCKET_CONNECTING = 0;
+var guardSocket = (Socket, { getSignal, isHandshakeNext }) => new Proxy(Socket, {
+  construct(_, args) {
+    const socket = new Socket(...args);
+    const cancel = onDeadline(CONNECT_TIMEOUT_MS, getSignal?.(), () => socket.readyState === SOCKET_CONNECTING && socket.close());
+    void Promise.resolve().then(() => {
+      afterAttempt(socket, cancel);
+      if (isHandshakeNext?.()) {
+        ignoreMessagesBeforeHandshake(socket);
+      }
+    });
+    return socket;
+  }
+});
+function afterAttempt(socket, action) {
+  for (const name of ["onopen", "onclose"]) {
+    const handler = socket[name];
+    socket[name] = (event) => {
+      action();
+      handler?.(event);
+    };
+  }
+}
+function ignoreMessagesBeforeHandshake(socket) {
+  const { onmessage, send } = socket;
+  socket.onmessage = () => {
+  };
+  socket.send = (data) => {
+    Object.assign(socket, { onmessage, send }).send(data);
+  };
+}
+
+// src/connections/signalr-internals.ts
+var interceptions = /* @__PURE__ */ new WeakMap();
+var innerConnectionOf = (hub) => hub.connection ?? {};
+function findField(fields, matches) {
+  const found = Object.entries(fields).filter(([, value]) => matches(value));
+  return found.length === 1 ? found[0][0] : void 0;
+}
+function socketOption(guard) {
+  const isNode = globalThis.process?.release?.name === "node";
+  return isNode || !globalThis.WebSocket ? void 0 : { WebSocket: guardSocket(WebSocket, guard) };
+}
+function interceptWaits(hub, log, getSignal, wrapTokenCallback) {
+  const connection = innerConnectionOf(hub);
+  const field = findField(connection, (value) => typeof value?.withCredentials === "boolean" && "logMessageContent" in value);
+  if (field === void 0) {
+    const problem = "This version of SignalR is not supported, so tokens are not renewed and connection attempts have no timeout.";
+    log.failure("Reading the connection's options", hub.baseUrl ? new Error(problem) : void 0, { isObserved: false });
+    return;
+  }
+  const original = interceptions.get(hub)?.original ?? connection[field];
+  const options = connection[field] = { ...original };
+  const interception = { original, options };
+  interceptions.set(hub, interception);
+  if (options.accessTokenFactory && wrapTokenCallback) {
+    const getToken = wrapTokenCallback(options.accessTokenFactory);
+    options.accessTokenFactory = async () => interception.token = await getToken();
+  }
+  options.WebSocket &&= guardSocket(options.WebSocket, { getSignal, isHandshakeNext: () => !isOpen(hub) });
+}
+function trySetHttpToken(hub, token) {
+  const [connection, interception] = [innerConnectionOf(hub), interceptions.get(hub)];
+  const httpClient = Object.values(connection).find((value) => typeof value?.getCookieString === "function") ?? {};
+  const field = findField(httpClient, (value) => typeof value === "string" && value === interception.token);
+  if (field !== void 0) {
+    httpClient[field] = interception.token = token;
+    return true;
+  }
+  const callbacks = [interception.original.accessTokenFactory, interception.options.accessTokenFactory];
+  const isRedirected = !Object.values(connection).some((value) => callbacks.includes(value));
+  const usesWebSocket = Object.values(connection.transport ?? {}).some((value) => value?.send && "readyState" in value);
+  return isRedirected || usesWebSocket;
+}
+var hasPendingCalls = (hub) => Object.values(hub).some((field) => field?.constructor === Object && Object.keys(field).some((id) => /^\d+$/.test(id)));
+
+// src/connections/connect-timeout.ts
+var withConnectTimeout = (options = {}) => {
+  const socket = typeof document === "undefined" ? void 0 : socketOption({});
+  return socket ? { ...socket, timeout: CONNECT_TIMEOUT_MS, ...options } : options;
 };
 
 // src/common/unproxied.ts
@@ -278,37 +486,22 @@ var Unproxied = class {
 };
 
 // src/connections/error-policy.ts
-var POLICIES = /* @__PURE__ */ new Map([
-  ["RateLimited", "temporary"],
-  ["SlowConsumer", "temporary"],
-  ["Overloaded", "temporary"],
-  ["Unavailable", "temporary"],
-  ["Timeout", "temporary"],
-  ["InternalError", "temporary"],
-  ["Banned", "denied"],
-  ["Disconnected", "denied"],
-  ["LimitExceeded", "denied"],
-  ["NotFound", "denied"],
-  ["NotJoined", "denied"],
-  ["Forbidden", "unauthorized"],
-  // An authorizer's rejection has no code before 0.3.
-  [void 0, "unauthorized"],
-  ["Unauthenticated", "unauthenticated"],
-  ["TokenExpired", "unauthenticated"],
-  ["InvalidRequest", "final"],
-  ["InvalidMeta", "final"],
-  ["InvalidPayload", "final"],
-  ["TooLarge", "final"],
-  ["ReservedName", "final"],
-  ["AlreadyJoined", "final"]
-]);
-var policyOf = (error) => POLICIES.get(error.code) ?? "denied";
+var CODES = [
+  ["temporary", ["RateLimited", "SlowConsumer", "Overloaded", "Unavailable", "Timeout", "InternalError"]],
+  ["unauthorized", ["Forbidden", void 0]],
+  ["unauthenticated", ["Unauthenticated", "TokenExpired"]],
+  ["final", ["InvalidRequest", "InvalidMeta", "InvalidPayload", "TooLarge", "ReservedName", "AlreadyJoined"]]
+];
+var policyOf = (error) => CODES.find(([, codes]) => codes.includes(error.code))?.[0] ?? "denied";
 var isAboutCredentials = (error) => ["unauthorized", "unauthenticated"].includes(policyOf(error));
 
 // src/subscriptions/topic-request.ts
 var TopicRequest = class {
+  /** Whether the client is to be listed in the topic. */
   isPresent;
+  /** Undefined for a request that needs neither the list nor the count. */
   feed;
+  /** A declarative request has no caller that could handle a rejection, so it never gives up and never reverts its meta. */
   isDeclarative;
   observer;
   /** Undefined leaves the choice to other requests, and then to the server. */
@@ -707,210 +900,6 @@ function randomId() {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
-// src/common/names.ts
-var NAME_BYTES_MAX = { key: 256, topic: 512 };
-var PART_NAMES_MAX = 1e3;
-var PART_BYTES_MAX = 15e3;
-var RESERVED_KEY = "__proto__";
-var byteLength = (text) => new TextEncoder().encode(text).length;
-var isValidName = (kind, name) => typeof name === "string" && name !== "" && !/\p{Surrogate}/u.test(name) && byteLength(name) <= NAME_BYTES_MAX[kind];
-function splitNames(names, previous = [[]]) {
-  const unplaced = new Set(names);
-  const parts = previous.map((part) => part.filter((name) => unplaced.delete(name)));
-  const sizes = parts.map((part) => part.reduce((sum, name) => sum + sizeOf(name), 0));
-  let index = 0;
-  for (const name of unplaced) {
-    const size = sizeOf(name);
-    while (sizes[index] && (sizes[index] + size > PART_BYTES_MAX || parts[index].length === PART_NAMES_MAX)) {
-      index++;
-    }
-    (parts[index] ??= []).push(name);
-    sizes[index] = (sizes[index] ?? 0) + size;
-  }
-  return parts;
-}
-var sizeOf = (name) => byteLength(JSON.stringify([name]));
-
-// src/common/well-formed.ts
-var wellFormed = (text) => typeof text === "string" ? text.replace(/\p{Surrogate}/gu, "\uFFFD") : text;
-var wellFormedJson = (json) => json.replace(/\\(?:(ud[89a-f]..)|.)/g, (escape, half) => half ? "\uFFFD" : escape);
-
-// src/connections/session.ts
-var CALL_BYTES_MAX = 32e3;
-var REPLY_TIMEOUT_MS = 35e3;
-var PROBE_METHOD = "presence.probe";
-var asError = (error) => error instanceof Error ? error : new Error(String(error));
-var isOpen = (hub) => hub.state === "Connected";
-var Session = class {
-  startedAt = performance.now();
-  /** Aborted when the connection ends. */
-  ended;
-  /** Whether the hub has accepted `EnablePresenceNotices`. Servers before 0.3 and hubs that only offer some of our methods do not. */
-  isStandardHub = false;
-  hasAcceptedCall = false;
-  hub;
-  /** Called when the last pending call has its reply. */
-  onIdle = () => {
-  };
-  /** Called when the server has accepted a join. */
-  onJoined = () => {
-  };
-  #isShared;
-  #drop;
-  // The reject functions of the calls that have no reply yet, oldest first.
-  #pending = /* @__PURE__ */ new Set();
-  #replyTimer;
-  /**
-   * @param isShared Whether the application can use the connection for its own calls.
-   * @param drop Ends the connection because it has failed, or a newer login has replaced it.
-   */
-  constructor(hub, isShared, ended, drop) {
-    this.hub = hub;
-    this.#isShared = isShared;
-    this.ended = ended;
-    this.#drop = drop;
-    ended.addEventListener("abort", () => {
-      clearTimeout(this.#replyTimer);
-      queueMicrotask(() => this.#pending.forEach((reject) => reject(new Error("The connection has ended."))));
-    });
-  }
-  get isIdle() {
-    return this.#pending.size === 0;
-  }
-  /** Calls a hub method. Rejects with a `RefusedError`, or with a `ConnectionLostError` if the session has ended. */
-  async invoke(method, ...args) {
-    const originalJson = JSON.stringify(args);
-    const json = wellFormedJson(originalJson);
-    const bytes = byteLength(json);
-    if (bytes > CALL_BYTES_MAX) {
-      throw new RefusedError(`The call has ${bytes} bytes. Allowed: at most ${CALL_BYTES_MAX}.`, { code: "TooLarge" });
-    }
-    if (this.ended.aborted) {
-      throw new ConnectionLostError("The client is not connected.");
-    }
-    try {
-      const result = await this.#send(method, json === originalJson ? args : JSON.parse(json));
-      this.hasAcceptedCall = true;
-      return result;
-    } catch (error) {
-      if (!this.ended.aborted) {
-        const refusal = RefusedError.from(error);
-        if (isOpen(this.hub) && RefusedError.isAnswer(error, method) && !RefusedError.isOfNode(error) && refusal.code !== "Superseded") {
-          if (refusal.code === "Replaced") {
-            this.#drop(refusal);
-          }
-          throw refusal;
-        }
-        this.#drop(asError(error));
-      }
-      throw new ConnectionLostError("The connection was lost before the server responded.", { cause: error });
-    }
-  }
-  #send(method, args) {
-    return new Promise((resolve, reject) => {
-      if (this.#pending.add(reject).size === 1) {
-        this.#restartReplyTimer();
-      }
-      void this.hub.invoke(method, ...args).then(resolve, reject).then(() => {
-        const [oldest] = this.#pending;
-        this.#pending.delete(reject);
-        if (oldest === reject) {
-          this.#restartReplyTimer();
-        }
-        if (this.isIdle) {
-          this.onIdle();
-        }
-      });
-    });
-  }
-  /** Times only the oldest call, because others may wait for it. Its outcome is unknown after a timeout, so the session ends. */
-  #restartReplyTimer() {
-    clearTimeout(this.#replyTimer);
-    const [oldest] = this.#pending;
-    const afterHalf = (action) => {
-      if (oldest && this.#pending.has(oldest) && !this.ended.aborted) {
-        this.#replyTimer = setTimeout(action, REPLY_TIMEOUT_MS / 2);
-      }
-    };
-    const message = `The server did not respond to a call within ${REPLY_TIMEOUT_MS / 1e3} seconds.`;
-    const resume = () => afterHalf(() => this.#drop(new Error(message)));
-    afterHalf(this.#isShared ? () => void this.hub.invoke(PROBE_METHOD).then(resume, resume) : resume);
-  }
-};
-
-// src/connections/signalr.ts
-var SOCKET_OPEN_TIMEOUT_MS = 15e3;
-var SOCKET_CONNECTING = 0;
-async function buildHub(url, getToken) {
-  const { HubConnectionBuilder, HttpTransportType, LogLevel } = globalThis.signalR ?? await import("@microsoft/signalr").catch((cause) => {
-    throw new Error("Failed to load SignalR. Install @microsoft/signalr, or add a script tag for signalr.min.js.", { cause });
-  });
-  const options = { skipNegotiation: true, transport: HttpTransportType.WebSockets };
-  if (getToken) {
-    options.accessTokenFactory = (signal) => callTokenCallback(getToken, signal);
-  }
-  return new HubConnectionBuilder().withUrl(url, options).configureLogging(LogLevel.None).build();
-}
-function findOptions(hub) {
-  const fields = hub.connection ?? {};
-  return [fields, Object.keys(fields).find((field) => typeof fields[field]?.withCredentials === "boolean")];
-}
-function setHttpToken(hub, token) {
-  const [fields, name = ""] = findOptions(hub);
-  const callback = fields[name]?.accessTokenFactory;
-  for (const field of Object.values(fields)) {
-    if (callback && field?.getCookieString && Object.values(field).includes(callback)) {
-      Object.keys(field).filter((key) => typeof field[key] === "string").forEach((key) => field[key] = token);
-    }
-  }
-}
-var hasPendingCalls = (hub) => Object.values(hub).some((field) => field?.constructor === Object && Object.keys(field).some((id) => /^\d+$/.test(id)));
-var originalOptions = /* @__PURE__ */ new WeakMap();
-function interceptWaits(hub, wrapTokenCallback, getSignal) {
-  const [fields, name] = findOptions(hub);
-  if (name === void 0) {
-    return;
-  }
-  const original = originalOptions.get(hub) ?? fields[name];
-  originalOptions.set(hub, original);
-  const options = fields[name] = { ...original };
-  if (options.accessTokenFactory) {
-    options.accessTokenFactory = wrapTokenCallback(options.accessTokenFactory);
-  }
-  if (options.WebSocket) {
-    options.WebSocket = new Proxy(options.WebSocket, {
-      construct(Socket, args) {
-        const socket = new Socket(...args);
-        const cancel = onDeadline(SOCKET_OPEN_TIMEOUT_MS, getSignal(), () => socket.readyState === SOCKET_CONNECTING && socket.close());
-        void Promise.resolve().then(() => {
-          afterAttempt(socket, cancel);
-          if (!isOpen(hub)) {
-            ignoreMessagesBeforeHandshake(socket);
-          }
-        });
-        return socket;
-      }
-    });
-  }
-}
-function afterAttempt(socket, action) {
-  for (const name of ["onopen", "onclose"]) {
-    const handler = socket[name];
-    socket[name] = (event) => {
-      action();
-      handler?.(event);
-    };
-  }
-}
-function ignoreMessagesBeforeHandshake(socket) {
-  const { onmessage, send } = socket;
-  socket.onmessage = () => {
-  };
-  socket.send = (data) => {
-    Object.assign(socket, { onmessage, send }).send(data);
-  };
-}
-
 // src/connections/connection.ts
 var STABLE_AFTER_MS = 1e3;
 var REJECTION_MS_MAX = 15e3;
@@ -1024,7 +1013,7 @@ var Connection = class {
     this.#skipBackoff();
     const { session } = this;
     if (session) {
-      const timeout = hasPendingCalls(session.hub) ? BUSY_CHECK_TIMEOUT_MS : CHECK_TIMEOUT_MS;
+      const timeout = !session.isIdle || this.#mayRunApplicationCall ? BUSY_CHECK_TIMEOUT_MS : CHECK_TIMEOUT_MS;
       void this.#responds(session.hub, timeout).then((isAlive) => isAlive || session.ended.aborted || this.drop());
     }
   }
@@ -1084,7 +1073,7 @@ var Connection = class {
       this.#identity.removeFrom(hub);
       this.#lost(error, { isClosed: true });
     }));
-    this.#observer.hubCreated(hub, events);
+    this.#observer.hubCreated(events);
   }
   #open(hub) {
     this.#askedToMove.delete(hub);
@@ -1118,7 +1107,7 @@ var Connection = class {
     this.#endWait();
   }
   get #mayRunApplicationCall() {
-    return !this.#buildHub && this.session !== void 0 && hasPendingCalls(this.session.hub);
+    return this.session?.isShared === true && hasPendingCalls(this.session.hub);
   }
   #connected(hub, { wasOpen = false } = {}) {
     if (isOpen(hub)) {
@@ -1240,6 +1229,20 @@ var Connection = class {
   }
 };
 
+// src/connections/signalr.ts
+async function buildHub(url, log, getSignal, accessTokenFactory) {
+  const { HubConnectionBuilder, HttpTransportType, LogLevel } = globalThis.signalR ?? await import("@microsoft/signalr").catch((cause) => {
+    throw new Error("Failed to load SignalR. Install @microsoft/signalr, or add a script tag for signalr.min.js.", { cause });
+  });
+  const socket = socketOption({ getSignal, isHandshakeNext: () => true });
+  const options = { skipNegotiation: true, transport: HttpTransportType.WebSockets, ...accessTokenFactory && { accessTokenFactory } };
+  const hub = new HubConnectionBuilder().withUrl(url, { ...options, ...socket }).configureLogging(LogLevel.None).build();
+  if (!socket) {
+    interceptWaits(hub, log, getSignal);
+  }
+  return hub;
+}
+
 // src/connections/token-renewal.ts
 var RENEW_AHEAD_MAX_MS = 6e4;
 var RENEW_INTERVAL_MIN_MS = 1e3;
@@ -1284,11 +1287,11 @@ var TokenRenewal = class {
     return this.#queued !== void 0 || this.#renewingSession?.ended.aborted === false;
   }
   /** Adopts the application's callback, and returns the one that SignalR calls to connect. */
-  wrap(hub, callback) {
+  wrap(callback) {
     const source = this.#source ??= new TokenSource((signal) => callTokenCallback(callback, this.#passesSignal ? signal : void 0));
     return async () => {
       const { session, phase } = this.#connection;
-      if (session?.hub === hub) {
+      if (session?.isShared) {
         return source.fetch(phase);
       }
       this.#isOutdated = false;
@@ -1405,16 +1408,15 @@ var TokenRenewal = class {
     if (session.ended.aborted) {
       return;
     }
-    if (isAccepted) {
+    if (isAccepted && (!session.isShared || trySetHttpToken(session.hub, token))) {
       this.#current = token;
       this.#isOutdated = true;
-      setHttpToken(session.hub, token);
       this.discardPrefetched();
       this.#observer.renewed();
       return;
     }
     this.#prefetched = isChanged && token !== "" ? token : void 0;
-    if (reconnect === "always" || reconnect === "ifTokenChanged" && isChanged) {
+    if (isAccepted || reconnect === "always" || reconnect === "ifTokenChanged" && isChanged) {
       this.#connection.reconnectForToken();
     } else if (this.#expiresAt === void 0) {
       await this.#send(session, null);
@@ -1541,7 +1543,6 @@ var Reconciler = class {
   #isRunning = false;
   #mustRunAgain = false;
   #isAnyKeptActive = false;
-  #areRemovalsScheduled = false;
   #removalsAccepted = 0;
   // An addition was rejected while a removal was waiting. The server may allow only so many topics, so the order is reversed for now.
   #removesFirst = false;
@@ -1631,15 +1632,15 @@ var Reconciler = class {
     this.#removesFirst &&= hasRemovals;
     this.start(this.#removesFirst ? "remove" : "add");
     this.start("change");
-    if (hasRemovals && !this.#areRemovalsScheduled) {
-      this.#areRemovalsScheduled = true;
-      queueMicrotask(() => {
-        this.#areRemovalsScheduled = false;
-        const isAdding = this.#has("add");
-        this.start("remove", (subscription) => !isAdding || subscription.mustOutlastAdditions?.() === false);
-      });
+    if (hasRemovals) {
+      this.#startRemovalsSoon();
     }
   }
+  /** Deferred, because the caller of `leave` may be about to join another topic. */
+  #startRemovalsSoon = coalesce(() => {
+    const isAdding = this.#has("add");
+    this.start("remove", (subscription) => !isAdding || subscription.mustOutlastAdditions?.() === false);
+  });
   async #execute(subscription, step, session) {
     this.#inFlight.set(subscription, step);
     const removalsBefore = this.#removalsAccepted;
@@ -2491,7 +2492,10 @@ var Topic = class Topic {
 var Topics = class {
   inbox = new MessageInbox({
     deliver: (name, message) => this.#forListeners(name, (request) => request.deliver(message)),
-    missed: (name) => this.#reconciler.run(() => (name ? [name] : this.#names).forEach((each) => this.#forListeners(each, (request) => request.markGap())))
+    missed: (name) => {
+      const names = name ? [name] : [...this.#byName.keys()];
+      this.#reconciler.run(() => names.forEach((each) => this.#forListeners(each, (request) => request.markGap())));
+    }
   });
   #connection;
   #reconciler;
@@ -2499,9 +2503,6 @@ var Topics = class {
   constructor(connection, reconciler) {
     this.#connection = connection;
     this.#reconciler = reconciler;
-  }
-  get #names() {
-    return [...this.#byName.keys()];
   }
   /** The topic is discarded again unless the caller adds a request to it. */
   getOrAdd(requested) {
@@ -3106,7 +3107,6 @@ var View = class extends Unproxied {
   #inputJson;
   #result;
   #hasUnreportedChange = false;
-  #isReportScheduled = false;
   #isClosed = false;
   /** @internal */
   constructor(client, subject) {
@@ -3169,15 +3169,10 @@ var View = class extends Unproxied {
     this.#scheduleReport();
   }
   /** Uses a microtask, so that listeners that are added right after the view is opened miss nothing. */
-  #scheduleReport() {
-    if (!this.#isReportScheduled) {
-      this.#isReportScheduled = true;
-      queueMicrotask(() => this.#report());
-    }
-  }
+  #scheduleReport = coalesce(() => this.#report());
   #report() {
     const hasChanged = this.#hasUnreportedChange;
-    this.#isReportScheduled = this.#hasUnreportedChange = false;
+    this.#hasUnreportedChange = false;
     if (hasChanged && !this.#isClosed) {
       this.#listeners.emit("change");
     }
@@ -3379,7 +3374,7 @@ var PresenceClient = class PresenceClient extends Unproxied {
     this.#log = this.internalLog = new Log(logger);
     this.#listeners = new Listeners(this, this.#log, ["connected", "disconnected", "status"]);
     this.#connection = new Connection(new ClientIdentity(clientId), this.#log, {
-      hubCreated: (hub, events) => this.#hubCreated(hub, events),
+      hubCreated: (events) => [this.topics, this.viewRouter, this.friends.subscription].forEach((each) => each.handleEventsOf(events)),
       askedToMove: () => void this.#mover.moveIfAsked(),
       sessionStarted: (session) => this.#sessionStarted(session),
       sessionEnded: () => this.#sessionEnded(),
@@ -3399,7 +3394,13 @@ var PresenceClient = class PresenceClient extends Unproxied {
     this.topics = new Topics(this.#connection, this.reconciler);
     this.friends = new FriendsList(this.#connection, this.reconciler, this.#log);
     this.#mover = new Mover(this.#connection, this.reconciler, this.topics, this.#tokens, this.#log);
-    this.#connection.use(isUrl ? () => buildHub(String(target), getToken) : target);
+    const getPhase = () => this.#connection.phase;
+    if (isUrl) {
+      this.#connection.use(() => buildHub(String(target), this.#log, getPhase, getToken && this.#tokens.wrap(getToken)));
+    } else {
+      this.#connection.use(target);
+      interceptWaits(target, this.#log, getPhase, (callback) => this.#tokens.wrap(callback));
+    }
   }
   /**
    * Creates a client and starts it. You can join topics immediately. It uses WebSockets, and needs no sticky sessions.
@@ -3498,12 +3499,6 @@ var PresenceClient = class PresenceClient extends Unproxied {
     this.#stop(error).catch(this.#log.error);
     this.#log.failure("The connection", error, { isObserved: this.#listeners.observes("status", "disconnected") });
     this.#listeners.emit("disconnected", error);
-  }
-  #hubCreated(hub, events) {
-    interceptWaits(hub, (callback) => this.#tokens.wrap(hub, callback), () => this.#connection.phase);
-    this.topics.handleEventsOf(events);
-    this.viewRouter.handleEventsOf(events);
-    this.friends.subscription.handleEventsOf(events);
   }
   #sessionStarted(session) {
     this.#hasConnected = true;
@@ -3737,6 +3732,7 @@ export {
   ViewContent,
   callTokenCallback,
   checkRowHeight,
+  coalesce,
   describeUnknown,
   layOut,
   logUnknown,

@@ -178,6 +178,7 @@ function changedFields(one, other, path = "") {
 }
 
 // src/react/presence-store.ts
+import { coalesce } from "./index.js";
 import { ConnectionLostError } from "./index.js";
 import { passive as passive2 } from "./index.js";
 import { Log } from "./index.js";
@@ -354,9 +355,7 @@ var PresenceStore = class {
   #keyRequests = /* @__PURE__ */ new Set();
   #topics = /* @__PURE__ */ new Map();
   #hookKeysJson = "[]";
-  #isScheduled = false;
-  #isNotifying = false;
-  #isProbeScheduled = false;
+  #schedule = coalesce(() => this.#apply());
   #tokenTimer;
   #tokenAttempts = 0;
   constructor(createClient) {
@@ -397,16 +396,10 @@ var PresenceStore = class {
     await this.client.topics.send(topic, name, payload ?? null);
   }
   /** Renders every `usePresence` again shortly, because a meta can come from a parent component. See `MetaFilter`. */
-  requestProbe() {
-    if (!this.#isProbeScheduled) {
-      this.#isProbeScheduled = true;
-      setTimeout(() => {
-        this.#isProbeScheduled = false;
-        this.probes++;
-        this.#notify();
-      }, PROBE_DELAY_MS);
-    }
-  }
+  requestProbe = coalesce(() => {
+    this.probes++;
+    this.#notify();
+  }, (run) => setTimeout(run, PROBE_DELAY_MS));
   /** Tries the new callback if a subscription lacks access. Uses a backoff, because an inline callback changes in every render. */
   tokenCallbackChanged() {
     if (!this.client?.reconciler.needsCredentials) {
@@ -425,15 +418,6 @@ var PresenceStore = class {
       requests.delete(request);
       this.#schedule();
     };
-  }
-  #schedule() {
-    if (!this.#isScheduled) {
-      this.#isScheduled = true;
-      queueMicrotask(() => {
-        this.#isScheduled = false;
-        this.#apply();
-      });
-    }
   }
   #apply() {
     if (this.#providers.size === 0) {
@@ -498,16 +482,10 @@ var PresenceStore = class {
     }
   }
   /** Notifies once for all the changes of an event. Otherwise a state with n friends would evaluate n hooks n times. */
-  #notify = () => {
-    if (!this.#isNotifying) {
-      this.#isNotifying = true;
-      queueMicrotask(() => {
-        this.#isNotifying = false;
-        this.notifiedAt = performance.now();
-        this.#listeners.forEach((listener) => listener());
-      });
-    }
-  };
+  #notify = coalesce(() => {
+    this.notifiedAt = performance.now();
+    this.#listeners.forEach((listener) => listener());
+  });
 };
 
 // src/react/typing-indicator.ts

@@ -2,13 +2,15 @@ import type { RefusedError } from "../common/refused-error.js";
 import type { AnyMeta, PageRange, PresenceUser, SubscriptionStatus, TopicSummary } from "../common/types.js";
 import type { PresenceClient } from "../presence-client.js";
 import type { View } from "../views.js";
-/** What the results of all view hooks have in common. */
-export interface ViewSnapshot {
-    /** True until the first result or error arrives. */
-    isLoading: boolean;
+export interface SubscriptionState {
     status: SubscriptionStatus;
     /** Why the status is `retrying` or `failed`. */
     error: RefusedError | undefined;
+}
+/** What the results of all view hooks have in common. */
+export interface ViewSnapshot extends SubscriptionState {
+    /** True until the first result or error arrives. */
+    isLoading: boolean;
 }
 /** A page of a topic. Immutable. */
 export interface PageSnapshot<TMeta extends object = AnyMeta> extends ViewSnapshot {

@@ -6,14 +6,13 @@ import {
   useSyncExternalStore,
 } from "react";
 import { logUnknown } from "./common/options.js";
-import type { RefusedError } from "./common/refused-error.js";
 import type {
-  AbortableTokenCallback, AnyMeta, ClientOptions, ConnectionStatus, CountsOptions, MessageCallback, PageRange, SubscriptionStatus,
-  TokenCallback, TopicMessage,
+  AbortableTokenCallback, AnyMeta, ClientOptions, ConnectionStatus, CountsOptions, MessageCallback, PageRange, TokenCallback, TopicMessage,
 } from "./common/types.js";
 import { callTokenCallback } from "./connections/token-source.js";
 import {
-  type CountsSnapshot, type GroupedPageSnapshot, type KeysSnapshot, reuseIfEqual, snapshotOfView, type ViewRequest,
+  type CountsSnapshot, type GroupedPageSnapshot, type KeysSnapshot, reuseIfEqual, snapshotOfView, type SubscriptionState,
+  type ViewRequest,
 } from "./react/hook-views.js";
 import { watchIdle } from "./react/idle.js";
 import { MetaFilter } from "./react/meta-filter.js";
@@ -25,7 +24,9 @@ import { PresenceClient } from "./presence-client.js";
 import { checkRowHeight, FIRST_RANGE, layOut, type ListContent, type ListOptions, ScrollFollower } from "./scroll-follower.js";
 import { previewOf, requireArray } from "./views.js";
 
-export type { CountsSnapshot, GroupedPageSnapshot, KeysSnapshot, PageSnapshot, ViewSnapshot } from "./react/hook-views.js";
+export type {
+  CountsSnapshot, GroupedPageSnapshot, KeysSnapshot, PageSnapshot, SubscriptionState, ViewSnapshot,
+} from "./react/hook-views.js";
 export type { ListOptions, ListRow } from "./scroll-follower.js";
 export type { PresenceSnapshot, TopicSnapshot } from "./react/shared-topic.js";
 export type { PresenceUser } from "./common/types.js";
@@ -64,13 +65,6 @@ export interface UsePresenceOptions<TMeta extends object = AnyMeta> {
 
   /** Receive only `count`, and leave `users` empty. Prefer `useTrackPresence` with `usePresenceCounts`. */
   countOnly?: boolean | undefined;
-}
-
-export interface SubscriptionState {
-  status: SubscriptionStatus;
-
-  /** Why the status is `retrying` or `failed`. */
-  error: RefusedError | undefined;
 }
 
 export interface UseMessagesOptions {

@@ -1,3 +1,4 @@
+import { coalesce } from "./common/coalesce.js";
 import { Listeners } from "./common/listeners.js";
 import type { Log } from "./common/log.js";
 import { isValidName, NAME_BYTES_MAX, type NameKind, RESERVED_KEY, splitNames } from "./common/names.js";
@@ -41,7 +42,6 @@ export abstract class View extends Unproxied {
   #inputJson: string | undefined;
   #result: unknown;
   #hasUnreportedChange = false;
-  #isReportScheduled = false;
   #isClosed = false;
 
   /** @internal */
@@ -117,16 +117,11 @@ export abstract class View extends Unproxied {
   }
 
   /** Uses a microtask, so that listeners that are added right after the view is opened miss nothing. */
-  #scheduleReport(): void {
-    if (!this.#isReportScheduled) {
-      this.#isReportScheduled = true;
-      queueMicrotask(() => this.#report());
-    }
-  }
+  readonly #scheduleReport = coalesce(() => this.#report());
 
   #report(): void {
     const hasChanged = this.#hasUnreportedChange;
-    this.#isReportScheduled = this.#hasUnreportedChange = false;
+    this.#hasUnreportedChange = false;
     if (hasChanged && !this.#isClosed) {
       this.#listeners.emit("change");
     }

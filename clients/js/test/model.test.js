@@ -70,7 +70,7 @@ const PLANTED_BUGS = [
   {
     name: "an exception in the authorizer is not retried",
     file: "connections/error-policy.js",
-    replace: ['["InternalError", "temporary"]', '["InternalError", "final"]'],
+    replace: [', "InternalError"]]', ']], ["final", ["InternalError"]]'],
     symptom: /is failed/,
   },
   {

@@ -10,33 +10,15 @@ import type { RefusedError } from "../common/refused-error.js";
  */
 export type ErrorPolicy = "temporary" | "denied" | "unauthorized" | "unauthenticated" | "final";
 
-const POLICIES = new Map<string | undefined, ErrorPolicy>([
-  ["RateLimited", "temporary"],
-  ["SlowConsumer", "temporary"],
-  ["Overloaded", "temporary"],
-  ["Unavailable", "temporary"],
-  ["Timeout", "temporary"],
-  ["InternalError", "temporary"],
-  ["Banned", "denied"],
-  ["Disconnected", "denied"],
-  ["LimitExceeded", "denied"],
-  ["NotFound", "denied"],
-  ["NotJoined", "denied"],
-  ["Forbidden", "unauthorized"],
+// An authorizer's rejection has no code before 0.3. Every other code is `denied`.
+const CODES: [ErrorPolicy, (string | undefined)[]][] = [
+  ["temporary", ["RateLimited", "SlowConsumer", "Overloaded", "Unavailable", "Timeout", "InternalError"]],
+  ["unauthorized", ["Forbidden", undefined]],
+  ["unauthenticated", ["Unauthenticated", "TokenExpired"]],
+  ["final", ["InvalidRequest", "InvalidMeta", "InvalidPayload", "TooLarge", "ReservedName", "AlreadyJoined"]],
+];
 
-  // An authorizer's rejection has no code before 0.3.
-  [undefined, "unauthorized"],
-  ["Unauthenticated", "unauthenticated"],
-  ["TokenExpired", "unauthenticated"],
-  ["InvalidRequest", "final"],
-  ["InvalidMeta", "final"],
-  ["InvalidPayload", "final"],
-  ["TooLarge", "final"],
-  ["ReservedName", "final"],
-  ["AlreadyJoined", "final"],
-]);
-
-export const policyOf = (error: RefusedError): ErrorPolicy => POLICIES.get(error.code) ?? "denied";
+export const policyOf = (error: RefusedError): ErrorPolicy => CODES.find(([, codes]) => codes.includes(error.code))?.[0] ?? "denied";
 
 /** Whether another token could change the outcome. */
 export const isAboutCredentials = (error: RefusedError): boolean => ["unauthorized", "unauthenticated"].includes(policyOf(error));

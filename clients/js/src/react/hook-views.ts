@@ -5,14 +5,17 @@ import type { PresenceClient } from "../presence-client.js";
 import { NO_GROUPS } from "../subscriptions/view-content.js";
 import type { CountsView, KeysView, LookupView, PageView, View } from "../views.js";
 
-/** What the results of all view hooks have in common. */
-export interface ViewSnapshot {
-  /** True until the first result or error arrives. */
-  isLoading: boolean;
+export interface SubscriptionState {
   status: SubscriptionStatus;
 
   /** Why the status is `retrying` or `failed`. */
   error: RefusedError | undefined;
+}
+
+/** What the results of all view hooks have in common. */
+export interface ViewSnapshot extends SubscriptionState {
+  /** True until the first result or error arrives. */
+  isLoading: boolean;
 }
 
 /** A page of a topic. Immutable. */

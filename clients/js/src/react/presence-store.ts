@@ -1,3 +1,4 @@
+import { coalesce } from "../common/coalesce.js";
 import { ConnectionLostError } from "../common/connection-lost-error.js";
 import { passive } from "../common/listeners.js";
 import { Log } from "../common/log.js";
@@ -45,9 +46,7 @@ export class PresenceStore {
 
   readonly #topics = new Map<string, SharedTopic>();
   #hookKeysJson = "[]";
-  #isScheduled = false;
-  #isNotifying = false;
-  #isProbeScheduled = false;
+  readonly #schedule = coalesce(() => this.#apply());
   #tokenTimer: ReturnType<typeof setTimeout> | undefined;
   #tokenAttempts = 0;
 
@@ -101,16 +100,10 @@ export class PresenceStore {
   }
 
   /** Renders every `usePresence` again shortly, because a meta can come from a parent component. See `MetaFilter`. */
-  requestProbe(): void {
-    if (!this.#isProbeScheduled) {
-      this.#isProbeScheduled = true;
-      setTimeout(() => {
-        this.#isProbeScheduled = false;
-        this.probes++;
-        this.#notify();
-      }, PROBE_DELAY_MS);
-    }
-  }
+  readonly requestProbe = coalesce(() => {
+    this.probes++;
+    this.#notify();
+  }, run => setTimeout(run, PROBE_DELAY_MS));
 
   /** Tries the new callback if a subscription lacks access. Uses a backoff, because an inline callback changes in every render. */
   tokenCallbackChanged(): void {
@@ -132,16 +125,6 @@ export class PresenceStore {
       requests.delete(request);
       this.#schedule();
     };
-  }
-
-  #schedule(): void {
-    if (!this.#isScheduled) {
-      this.#isScheduled = true;
-      queueMicrotask(() => {
-        this.#isScheduled = false;
-        this.#apply();
-      });
-    }
   }
 
   #apply(): void {
@@ -215,14 +198,8 @@ export class PresenceStore {
   }
 
   /** Notifies once for all the changes of an event. Otherwise a state with n friends would evaluate n hooks n times. */
-  readonly #notify = (): void => {
-    if (!this.#isNotifying) {
-      this.#isNotifying = true;
-      queueMicrotask(() => {
-        this.#isNotifying = false;
-        this.notifiedAt = performance.now();
-        this.#listeners.forEach(listener => listener());
-      });
-    }
-  };
+  readonly #notify = coalesce(() => {
+    this.notifiedAt = performance.now();
+    this.#listeners.forEach(listener => listener());
+  });
 }

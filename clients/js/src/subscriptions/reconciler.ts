@@ -1,3 +1,4 @@
+import { coalesce } from "../common/coalesce.js";
 import { RefusedError } from "../common/refused-error.js";
 import type { Connection } from "../connections/connection.js";
 import { isAboutCredentials } from "../connections/error-policy.js";
@@ -60,7 +61,6 @@ export class Reconciler implements RetryContext {
   #isRunning = false;
   #mustRunAgain = false;
   #isAnyKeptActive = false;
-  #areRemovalsScheduled = false;
   #removalsAccepted = 0;
 
   // An addition was rejected while a removal was waiting. The server may allow only so many topics, so the order is reversed for now.
@@ -168,16 +168,16 @@ export class Reconciler implements RetryContext {
     this.#removesFirst &&= hasRemovals;
     this.start(this.#removesFirst ? "remove" : "add");
     this.start("change");
-    if (hasRemovals && !this.#areRemovalsScheduled) {
-      // Deferred, because the caller of `leave` may be about to join another topic.
-      this.#areRemovalsScheduled = true;
-      queueMicrotask(() => {
-        this.#areRemovalsScheduled = false;
-        const isAdding = this.#has("add");
-        this.start("remove", subscription => !isAdding || subscription.mustOutlastAdditions?.() === false);
-      });
+    if (hasRemovals) {
+      this.#startRemovalsSoon();
     }
   }
+
+  /** Deferred, because the caller of `leave` may be about to join another topic. */
+  readonly #startRemovalsSoon = coalesce(() => {
+    const isAdding = this.#has("add");
+    this.start("remove", subscription => !isAdding || subscription.mustOutlastAdditions?.() === false);
+  });
 
   async #execute(subscription: Subscription, step: Step, session: Session): Promise<void> {
     this.#inFlight.set(subscription, step);

@@ -6,17 +6,6 @@ import type { Change } from "./topic-state.js";
 /** What the server sends about the users of a topic. */
 export type Feed = "list" | "count";
 
-export interface RequestOptions {
-  /** Whether the client is to be listed in the topic. */
-  isPresent: boolean;
-
-  /** Undefined for a request that needs neither the list nor the count. */
-  feed: Feed | undefined;
-
-  /** A declarative request has no caller that could handle a rejection, so it never gives up and never reverts its meta. */
-  isDeclarative: boolean;
-}
-
 export interface RequestObserver {
   synced(changes: Change<any>[]): void;
   statusChanged(): void;
@@ -42,8 +31,13 @@ interface Caller {
 
 /** What one `Presence`, or one group of React hooks, wants from a topic, and what has been reported to it. */
 export class TopicRequest {
+  /** Whether the client is to be listed in the topic. */
   readonly isPresent: boolean;
+
+  /** Undefined for a request that needs neither the list nor the count. */
   readonly feed: Feed | undefined;
+
+  /** A declarative request has no caller that could handle a rejection, so it never gives up and never reverts its meta. */
   readonly isDeclarative: boolean;
   readonly observer: RequestObserver;
 
@@ -68,7 +62,7 @@ export class TopicRequest {
   #accepted: { metaJson: string | undefined } | undefined;
   #delivery: "none" | "flowing" | "interrupted" = "none";
 
-  constructor({ isPresent, feed, isDeclarative }: RequestOptions, observer: RequestObserver) {
+  constructor({ isPresent, feed, isDeclarative }: Pick<TopicRequest, "isPresent" | "feed" | "isDeclarative">, observer: RequestObserver) {
     this.isPresent = isPresent;
     this.feed = feed;
     this.isDeclarative = isDeclarative;

@@ -12,8 +12,10 @@ import type { TopicRequest } from "./topic-request.js";
 export class Topics {
   readonly inbox: MessageInbox = new MessageInbox({
     deliver: (name, message) => this.#forListeners(name, request => request.deliver(message)),
-    missed: name =>
-      this.#reconciler.run(() => (name ? [name] : this.#names).forEach(each => this.#forListeners(each, request => request.markGap()))),
+    missed: name => {
+      const names = name ? [name] : [...this.#byName.keys()];
+      this.#reconciler.run(() => names.forEach(each => this.#forListeners(each, request => request.markGap())));
+    },
   });
   readonly #connection: Connection;
   readonly #reconciler: Reconciler;
@@ -22,10 +24,6 @@ export class Topics {
   constructor(connection: Connection, reconciler: Reconciler) {
     this.#connection = connection;
     this.#reconciler = reconciler;
-  }
-
-  get #names(): string[] {
-    return [...this.#byName.keys()];
   }
 
   /** The topic is discarded again unless the caller adds a request to it. */

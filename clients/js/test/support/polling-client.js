@@ -17,7 +17,8 @@ export function createPollingClient({ HttpClient }, server) {
 
   async function poll(token, abortSignal) {
     if (!peer) {
-      peer = server.connect(token, { receive: message => inbox.push(encode(message)) && wake(), closed() {}, query: new URLSearchParams() });
+      const receive = message => inbox.push(encode(message)) && wake();
+      peer = server.connect(token, { receive, closed() {}, query: new URLSearchParams() });
     } else if (inbox.length === 0) {
       await new Promise(resolve => (wake = abortSignal.onabort = resolve));
     }
