@@ -1,6 +1,5 @@
 import type { RefusedError } from "../common/refused-error.js";
 import type { AnyMeta, PresenceUser, SubscriptionStatus, TopicMessage } from "../common/types.js";
-import type { PresenceClient } from "../presence-client.js";
 /** The list of a topic. Immutable. */
 export interface PresenceSnapshot<TMeta extends object = AnyMeta> {
     /** The users in the topic, sorted by key. The list keeps its last value while the client is disconnected. */
@@ -53,12 +52,3 @@ export interface HookRequest {
     onMissed?: () => void;
 }
 export declare const LOADING: TopicSnapshot<any>;
-/** One request and one snapshot for all the hooks that use a topic in the same mode. */
-export declare class SharedTopic {
-    #private;
-    snapshot: TopicSnapshot<any>;
-    constructor({ topics, internalLog: log }: PresenceClient, { topic: name, mode }: HookRequest, notify: () => void);
-    /** @param hooks Newest first. The newest key and the newest meta win. */
-    apply(hooks: readonly HookRequest[]): void;
-    leave(): void;
-}

@@ -47,7 +47,7 @@ export interface HookRequest {
 
 export const LOADING: TopicSnapshot<any> = { users: [], count: 0, isLoading: true, error: undefined, status: "pending" };
 
-/** One request and one snapshot for all the hooks that use a topic in the same mode. */
+/** One request and one snapshot for all the hooks that use a topic in the same mode. @internal */
 export class SharedTopic {
   snapshot = LOADING;
   readonly #topic: Topic;
