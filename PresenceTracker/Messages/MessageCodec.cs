@@ -32,9 +32,7 @@ internal static class MessageCodec
         var fields = new FieldIndex(encoded.Span);
         var topic = fields.Text(Schema.Message.TopicFieldNumber, WireLimits.TopicBytesMax, "a topic");
         var name = fields.Text(Schema.Message.NameFieldNumber, WireLimits.MessageNameBytesMax, "the name of a message");
-        var sender = fields.Has(Schema.Message.SenderFieldNumber)
-            ? fields.Text(Schema.Message.SenderFieldNumber, WireLimits.MessageNameBytesMax, "the sender of a message")
-            : null;
+        var sender = fields.OptionalText(Schema.Message.SenderFieldNumber, WireLimits.MessageNameBytesMax, "the sender of a message");
         var channel = fields.Text(Schema.Message.ChannelFieldNumber, WireLimits.MessageNameBytesMax, "a channel");
         var id = fields.Fixed64(Schema.Message.IdFieldNumber);
 

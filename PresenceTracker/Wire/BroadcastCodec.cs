@@ -12,6 +12,9 @@ namespace PresenceTracker.Wire;
 /// </remarks>
 internal static class BroadcastCodec
 {
+    public static MessageKind[] Kinds =>
+        [Kind("bg", DecodeGossip), Kind("bi", DecodeIHave), Kind("bt", DecodeGraft), Kind("bp", (in _, _) => new Prune())];
+
     public static IMessage Encode(BroadcastEnvelope envelope)
     {
         var sender = envelope.From;
@@ -36,40 +39,25 @@ internal static class BroadcastCodec
         };
     }
 
-    public static BroadcastEnvelope DecodeGossip(in FieldIndex fields)
-    {
-        var from = NamesCodec.DecodeSender(fields);
-        return new BroadcastEnvelope(
-            from,
-            new Gossip(
-                DecodeId(fields.Bytes(Schema.Gossip.IdFieldNumber, "a broadcast", "id"), from),
-                DecodeHops(fields, Schema.Gossip.HopsFieldNumber),
-                ImmutableCollectionsMarshal.AsImmutableArray(fields.Bytes(Schema.Gossip.PayloadFieldNumber).ToArray())
-            )
-        );
-    }
+    private static MessageKind Kind<T>(string manifest, FieldIndex.Decoder<NodeId, T> decode)
+        where T : BroadcastMessage => MessageKind.Of<T>(manifest, (in fields) =>
+        {
+            var from = NamesCodec.DecodeSender(fields);
+            return new BroadcastEnvelope(from, decode(fields, from));
+        });
 
-    public static BroadcastEnvelope DecodeIHave(in FieldIndex fields)
-    {
-        var from = NamesCodec.DecodeSender(fields);
-        return new BroadcastEnvelope(
-            from,
-            new IHave(
-                fields.All(Schema.IHave.AnnouncementsFieldNumber, WireLimits.AnnouncementsMax, element => DecodeAnnouncement(element, from))
-            )
+    private static Gossip DecodeGossip(in FieldIndex fields, NodeId from) =>
+        new(
+            DecodeId(fields.Bytes(Schema.Gossip.IdFieldNumber, "a broadcast", "id"), from),
+            DecodeHops(fields, Schema.Gossip.HopsFieldNumber),
+            ImmutableCollectionsMarshal.AsImmutableArray(fields.Bytes(Schema.Gossip.PayloadFieldNumber).ToArray())
         );
-    }
 
-    public static BroadcastEnvelope DecodeGraft(in FieldIndex fields)
-    {
-        var from = NamesCodec.DecodeSender(fields);
-        return new BroadcastEnvelope(
-            from,
-            new Graft(fields.Has(Schema.Graft.MissingFieldNumber) ? DecodeId(fields.Bytes(Schema.Graft.MissingFieldNumber), from) : null)
-        );
-    }
+    private static IHave DecodeIHave(in FieldIndex fields, NodeId from) =>
+        new(fields.All(Schema.IHave.AnnouncementsFieldNumber, WireLimits.AnnouncementsMax, (in item) => DecodeAnnouncement(item, from)));
 
-    public static BroadcastEnvelope DecodePrune(in FieldIndex fields) => new(NamesCodec.DecodeSender(fields), new Prune());
+    private static Graft DecodeGraft(in FieldIndex fields, NodeId from) =>
+        new(fields.Has(Schema.Graft.MissingFieldNumber) ? DecodeId(fields.Bytes(Schema.Graft.MissingFieldNumber), from) : null);
 
     private static Schema.BroadcastAnnouncement Encode(Announcement announced, NodeId sender) =>
         new() { Id = Encode(announced.Id, sender), Hops = (uint)announced.Hops };
@@ -77,24 +65,17 @@ internal static class BroadcastCodec
     private static Schema.BroadcastId Encode(BroadcastId id, NodeId sender) =>
         new() { Origin = id.Origin == sender ? null : NamesCodec.Encode(id.Origin), Sequence = id.Sequence };
 
-    private static Announcement DecodeAnnouncement(ReadOnlySpan<byte> message, NodeId sender)
-    {
-        var fields = new FieldIndex(message);
-        return new Announcement(
+    private static Announcement DecodeAnnouncement(in FieldIndex fields, NodeId sender) =>
+        new(
             DecodeId(fields.Bytes(Schema.BroadcastAnnouncement.IdFieldNumber, "an announcement", "id"), sender),
             DecodeHops(fields, Schema.BroadcastAnnouncement.HopsFieldNumber)
         );
-    }
 
     private static BroadcastId DecodeId(ReadOnlySpan<byte> message, NodeId sender)
     {
         var fields = new FieldIndex(message);
-        return new BroadcastId(
-            fields.Has(Schema.BroadcastId.OriginFieldNumber)
-                ? NamesCodec.DecodeNode(fields.Bytes(Schema.BroadcastId.OriginFieldNumber))
-                : sender,
-            fields.Number(Schema.BroadcastId.SequenceFieldNumber)
-        );
+        var origin = fields.Optional(Schema.BroadcastId.OriginFieldNumber, NamesCodec.DecodeNode) ?? sender;
+        return new BroadcastId(origin, fields.Number(Schema.BroadcastId.SequenceFieldNumber));
     }
 
     private static int DecodeHops(in FieldIndex fields, int field) =>

@@ -300,11 +300,10 @@ internal static class ChangesCodec
 
     private static ReadOnlySpan<byte> RefOf(NodeId node, ulong number, Span<byte> refUtf8)
     {
-        RefSource.Write(
-            node.Incarnation.ProcessId,
-            number <= RefSource.NumberMax ? number : throw new WireFormatException($"the ref number {number} is out of range"),
-            refUtf8
-        );
+        if (number > RefSource.NumberMax)
+            throw new WireFormatException($"the ref number {number} is out of range");
+
+        RefSource.Write(node.Incarnation.ProcessId, number, refUtf8);
         return refUtf8;
     }
 

@@ -10,6 +10,16 @@ namespace PresenceTracker.Wire;
 /// </remarks>
 internal static class ClientCodec
 {
+    public static MessageKind[] Kinds =>
+        [
+            Kind("cc", DecodeCalls, Schema.ClientCalls.ProofFieldNumber),
+            Kind("cr", DecodeResults),
+            Kind("cf", DecodeFollow, Schema.Follow.ProofFieldNumber),
+            Kind("cu", DecodeUnfollow),
+            Kind("ch", DecodeHeard),
+            Kind("cn", NewsCodec.Decode),
+        ];
+
     public static IMessage Encode(ClientEnvelope envelope) =>
         envelope.Message switch
         {
@@ -39,51 +49,43 @@ internal static class ClientCodec
             var unknown => throw new WireFormatException($"{unknown.GetType()} is not part of the wire format"),
         };
 
-    public static ClientEnvelope DecodeCalls(in FieldIndex fields) =>
-        new(
-            new ClientCalls(
-                fields.Number(Schema.ClientCalls.TokenFieldNumber),
-                fields.All(Schema.ClientCalls.LeasesFieldNumber, WireLimits.LeaseCallsMax, LeaseCodec.DecodeCall),
-                fields.All(Schema.ClientCalls.TopicsFieldNumber, WireLimits.LeaseCallsMax, topic =>
-                    FieldReader.TextOf(topic, WireLimits.TopicBytesMax, "a topic")
-                )
-            )
-        )
-        {
-            Proof = DecodeProof(fields.Bytes(Schema.ClientCalls.ProofFieldNumber)),
-        };
+    private static MessageKind Kind<T>(string manifest, FieldIndex.Decoder<T> decode, int? proofField = null)
+        where T : ClientMessage =>
+        MessageKind.Of<T>(manifest, (in fields) =>
+            new ClientEnvelope(decode(fields)) { Proof = proofField is { } field ? DecodeProof(fields.Bytes(field)) : default }
+        );
 
-    public static ClientEnvelope DecodeResults(in FieldIndex fields)
+    private static ClientCalls DecodeCalls(in FieldIndex fields) =>
+        new(
+            fields.Number(Schema.ClientCalls.TokenFieldNumber),
+            fields.All(Schema.ClientCalls.LeasesFieldNumber, WireLimits.LeaseCallsMax, LeaseCodec.DecodeCall),
+            fields.All(Schema.ClientCalls.TopicsFieldNumber, WireLimits.LeaseCallsMax, topic =>
+                FieldReader.TextOf(topic, WireLimits.TopicBytesMax, "a topic")
+            )
+        );
+
+    private static ClientResults DecodeResults(in FieldIndex fields)
     {
         var refusalBytes = 0;
-        return new ClientEnvelope(
-            new ClientResults(
-                fields.Number(Schema.ClientResults.TokenFieldNumber),
-                fields.All(Schema.ClientResults.LeasesFieldNumber, WireLimits.LeaseCallsMax, result =>
-                    DecodeResult(result, ref refusalBytes)
-                ),
-                fields.All(Schema.ClientResults.TopicsFieldNumber, WireLimits.LeaseCallsMax, DecodeCount)
-            )
+        return new ClientResults(
+            fields.Number(Schema.ClientResults.TokenFieldNumber),
+            fields.All(Schema.ClientResults.LeasesFieldNumber, WireLimits.LeaseCallsMax, (in item) => DecodeResult(item, ref refusalBytes)),
+            fields.All(Schema.ClientResults.TopicsFieldNumber, WireLimits.LeaseCallsMax, DecodeCount)
         );
     }
 
-    public static ClientEnvelope DecodeFollow(in FieldIndex fields) =>
+    private static Follow DecodeFollow(in FieldIndex fields) =>
         new(
-            new Follow(
-                fields.Number(Schema.Follow.SessionFieldNumber),
-                fields.Number(Schema.Follow.ReadingFieldNumber),
-                fields.Text(Schema.Follow.TopicFieldNumber, WireLimits.TopicBytesMax, "a topic")
-            )
-        )
-        {
-            Proof = DecodeProof(fields.Bytes(Schema.Follow.ProofFieldNumber)),
-        };
+            fields.Number(Schema.Follow.SessionFieldNumber),
+            fields.Number(Schema.Follow.ReadingFieldNumber),
+            fields.Text(Schema.Follow.TopicFieldNumber, WireLimits.TopicBytesMax, "a topic")
+        );
 
-    public static ClientEnvelope DecodeUnfollow(in FieldIndex fields) =>
-        new(new Unfollow(fields.Number(Schema.Unfollow.SessionFieldNumber), fields.Number(Schema.Unfollow.ReadingFieldNumber)));
+    private static Unfollow DecodeUnfollow(in FieldIndex fields) =>
+        new(fields.Number(Schema.Unfollow.SessionFieldNumber), fields.Number(Schema.Unfollow.ReadingFieldNumber));
 
-    public static ClientEnvelope DecodeHeard(in FieldIndex fields) =>
-        new(new Heard(fields.Number(Schema.Heard.SessionFieldNumber), fields.Number(Schema.Heard.NumberFieldNumber)));
+    private static Heard DecodeHeard(in FieldIndex fields) =>
+        new(fields.Number(Schema.Heard.SessionFieldNumber), fields.Number(Schema.Heard.NumberFieldNumber));
 
     public static Schema.Count Encode(TopicCount count) => new() { Keys = (uint)count.Keys, Metas = (uint)count.Metas };
 
@@ -106,9 +108,8 @@ internal static class ClientCodec
             Refusal = result.Refusal ?? "",
         };
 
-    private static ClientResult DecodeResult(ReadOnlySpan<byte> message, ref int refusalBytes)
+    private static ClientResult DecodeResult(in FieldIndex fields, ref int refusalBytes)
     {
-        var fields = new FieldIndex(message);
         var refusal = fields.Bytes(Schema.ClientResult.RefusalFieldNumber);
         refusalBytes += refusal.Length;
         if (refusalBytes > WireLimits.RefusalsBytesMax)

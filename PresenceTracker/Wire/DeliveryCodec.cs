@@ -12,6 +12,16 @@ namespace PresenceTracker.Wire;
 /// </remarks>
 internal static class DeliveryCodec
 {
+    public static MessageKind[] Kinds =>
+        [
+            Kind("df", DecodeFrame),
+            Kind("dr", DecodeReceived),
+            Kind("da", (in fields) => new Ask(fields.Number(Schema.Ask.StreamFieldNumber), fields.Number(Schema.Ask.SequenceFieldNumber))),
+            Kind("dg", (in fields) => new GroupsKnown(fields.Number(Schema.GroupsKnown.VersionFieldNumber))),
+            Kind("dl", (in fields) => new LinkRequest(fields.Fixed64(Schema.LinkRequest.TokenFieldNumber))),
+            Kind("do", DecodeLinkOffer),
+        ];
+
     public static IMessage Encode(DeliveryEnvelope envelope)
     {
         var from = NamesCodec.Encode(envelope.From);
@@ -53,53 +63,36 @@ internal static class DeliveryCodec
         };
     }
 
-    public static DeliveryEnvelope DecodeFrame(in FieldIndex fields) =>
+    private static MessageKind Kind<T>(string manifest, FieldIndex.Decoder<T> decode)
+        where T : DeliveryMessage =>
+        MessageKind.Of<T>(manifest, (in fields) => new DeliveryEnvelope(NamesCodec.DecodeSender(fields), decode(fields)));
+
+    private static Frame DecodeFrame(in FieldIndex fields) =>
         new(
-            NamesCodec.DecodeSender(fields),
-            new Frame(
-                fields.Number(Schema.Frame.StreamFieldNumber),
-                fields.Number(Schema.Frame.SequenceFieldNumber),
-                fields.All(Schema.Frame.PartsFieldNumber, WireLimits.MessagePartsMax, DecodePart)
-            )
-            {
-                FollowsGap = fields.Flag(Schema.Frame.FollowsGapFieldNumber),
-                IsLast = fields.Flag(Schema.Frame.IsLastFieldNumber),
-            }
+            fields.Number(Schema.Frame.StreamFieldNumber),
+            fields.Number(Schema.Frame.SequenceFieldNumber),
+            fields.All(Schema.Frame.PartsFieldNumber, WireLimits.MessagePartsMax, DecodePart)
+        )
+        {
+            FollowsGap = fields.Flag(Schema.Frame.FollowsGapFieldNumber),
+            IsLast = fields.Flag(Schema.Frame.IsLastFieldNumber),
+        };
+
+    private static Received DecodeReceived(in FieldIndex fields) =>
+        new(
+            fields.Number(Schema.Received.StreamFieldNumber),
+            fields.Number(Schema.Received.SequenceFieldNumber),
+            fields.Flag(Schema.Received.IsMissingFieldNumber)
         );
 
-    public static DeliveryEnvelope DecodeReceived(in FieldIndex fields) =>
+    private static LinkOffer DecodeLinkOffer(in FieldIndex fields) =>
         new(
-            NamesCodec.DecodeSender(fields),
-            new Received(
-                fields.Number(Schema.Received.StreamFieldNumber),
-                fields.Number(Schema.Received.SequenceFieldNumber),
-                fields.Flag(Schema.Received.IsMissingFieldNumber)
-            )
-        );
-
-    public static DeliveryEnvelope DecodeAsk(in FieldIndex fields) =>
-        new(
-            NamesCodec.DecodeSender(fields),
-            new Ask(fields.Number(Schema.Ask.StreamFieldNumber), fields.Number(Schema.Ask.SequenceFieldNumber))
-        );
-
-    public static DeliveryEnvelope DecodeGroupsKnown(in FieldIndex fields) =>
-        new(NamesCodec.DecodeSender(fields), new GroupsKnown(fields.Number(Schema.GroupsKnown.VersionFieldNumber)));
-
-    public static DeliveryEnvelope DecodeLinkRequest(in FieldIndex fields) =>
-        new(NamesCodec.DecodeSender(fields), new LinkRequest(fields.Fixed64(Schema.LinkRequest.TokenFieldNumber)));
-
-    public static DeliveryEnvelope DecodeLinkOffer(in FieldIndex fields) =>
-        new(
-            NamesCodec.DecodeSender(fields),
-            new LinkOffer(
-                fields.Fixed64(Schema.LinkOffer.TokenFieldNumber),
-                fields.Number(Schema.LinkOffer.PortFieldNumber, 1, ushort.MaxValue, "a port"),
-                DecodeHash(fields.Bytes(Schema.LinkOffer.KeyFieldNumber, "an offer", "key")),
-                fields.Has(Schema.LinkOffer.CertificateFieldNumber)
-                    ? DecodeHash(fields.Bytes(Schema.LinkOffer.CertificateFieldNumber))
-                    : default
-            )
+            fields.Fixed64(Schema.LinkOffer.TokenFieldNumber),
+            fields.Number(Schema.LinkOffer.PortFieldNumber, 1, ushort.MaxValue, "a port"),
+            DecodeHash(fields.Bytes(Schema.LinkOffer.KeyFieldNumber, "an offer", "key")),
+            fields.Has(Schema.LinkOffer.CertificateFieldNumber)
+                ? DecodeHash(fields.Bytes(Schema.LinkOffer.CertificateFieldNumber))
+                : default
         );
 
     private static ReadOnlyMemory<byte> DecodeHash(ReadOnlySpan<byte> bytes) =>

@@ -52,11 +52,10 @@ internal static class DigestCodec
         Dictionary<NodeId, uint> numbers = new() { [sender] = 0 };
         foreach (var (replica, context) in digest.Contexts)
         {
-            ref var number = ref CollectionsMarshal.GetValueRefOrAddDefault(numbers, replica.Node, out var known);
-            if (!known)
+            if (!numbers.TryGetValue(replica.Node, out var number))
             {
                 encoded.Nodes.Add(NamesCodec.Encode(replica.Node));
-                number = (uint)encoded.Nodes.Count;
+                numbers[replica.Node] = number = (uint)encoded.Nodes.Count;
             }
 
             encoded.Contexts.Add(
@@ -73,24 +72,21 @@ internal static class DigestCodec
         return encoded;
     }
 
-    public static GossipEnvelope DecodeBuckets(in FieldIndex fields, NodeId from)
+    public static DigestBuckets DecodeBuckets(in FieldIndex fields)
     {
         var bucketsPerShard = DecodeBucketsPerShard(fields, Schema.DigestBuckets.BucketsPerShardFieldNumber);
         var hashes = DecodeHashes(fields.Bytes(Schema.DigestBuckets.HashesFieldNumber));
         return hashes.Length > 0 && hashes.Length % bucketsPerShard == 0 && hashes.Length / bucketsPerShard <= WireLimits.ShardsMax
-            ? new GossipEnvelope(
-                from,
-                new DigestBuckets(
-                    bucketsPerShard,
-                    hashes,
-                    fields.Flag(Schema.DigestBuckets.SyncedFieldNumber),
-                    fields.Number(Schema.DigestBuckets.QuestionFieldNumber)
-                )
+            ? new DigestBuckets(
+                bucketsPerShard,
+                hashes,
+                fields.Flag(Schema.DigestBuckets.SyncedFieldNumber),
+                fields.Number(Schema.DigestBuckets.QuestionFieldNumber)
             )
             : throw new WireFormatException("a digest does not have exactly one hash per bucket of each shard");
     }
 
-    public static GossipEnvelope DecodeContexts(in FieldIndex fields, NodeId from)
+    public static DigestContexts DecodeContexts(in FieldIndex fields, NodeId from)
     {
         var bucketsPerShard = DecodeBucketsPerShard(fields, Schema.DigestContexts.BucketsPerShardFieldNumber);
         var contextCount = fields.Count(Schema.DigestContexts.ContextsFieldNumber, WireLimits.ContextsMax);
@@ -103,25 +99,20 @@ internal static class DigestCodec
             bytes = CheckedPage(bytes + node.Address.Length);
             return node;
         });
-        return new GossipEnvelope(
-            from,
-            new DigestContexts(
-                bucketsPerShard,
-                DecodeBucketSteps(fields.Bytes(Schema.DigestContexts.BucketStepsFieldNumber), bucketsPerShard, bytes),
-                fields.All(Schema.DigestContexts.ContextsFieldNumber, WireLimits.ContextsMax, element =>
-                    DecodeContext(element, from, nodes)
-                ),
-                fields.Flag(Schema.DigestContexts.ReplyFieldNumber),
-                fields.Flag(Schema.DigestContexts.SyncedFieldNumber),
-                fields.Number(Schema.DigestContexts.QuestionFieldNumber),
-                fields.Number(Schema.DigestContexts.AnswerToFieldNumber)
-            )
-            {
-                Subject = fields.Has(Schema.DigestContexts.SubjectFieldNumber)
-                    ? NamesCodec.DecodeReplica(fields.Bytes(Schema.DigestContexts.SubjectFieldNumber), from)
-                    : null,
-            }
-        );
+        return new DigestContexts(
+            bucketsPerShard,
+            DecodeBucketSteps(fields.Bytes(Schema.DigestContexts.BucketStepsFieldNumber), bucketsPerShard, bytes),
+            fields.All(Schema.DigestContexts.ContextsFieldNumber, WireLimits.ContextsMax, item => DecodeContext(item, from, nodes)),
+            fields.Flag(Schema.DigestContexts.ReplyFieldNumber),
+            fields.Flag(Schema.DigestContexts.SyncedFieldNumber),
+            fields.Number(Schema.DigestContexts.QuestionFieldNumber),
+            fields.Number(Schema.DigestContexts.AnswerToFieldNumber)
+        )
+        {
+            Subject = fields.Has(Schema.DigestContexts.SubjectFieldNumber)
+                ? NamesCodec.DecodeReplica(fields.Bytes(Schema.DigestContexts.SubjectFieldNumber), from)
+                : null,
+        };
     }
 
     /// <summary>Rejects a page that is larger than any sender produces, before it is decoded into much larger objects.</summary>

@@ -14,6 +14,9 @@ internal readonly ref struct FieldIndex
     /// <summary>Decodes a message from its fields.</summary>
     public delegate T Decoder<out T>(in FieldIndex fields);
 
+    /// <summary>Decodes a message that also depends on something outside its fields, such as its sender.</summary>
+    public delegate T Decoder<in TContext, out T>(in FieldIndex fields, TContext context);
+
     private readonly ReadOnlySpan<byte> _message;
     private readonly Offsets _offsets;
 
@@ -36,11 +39,19 @@ internal readonly ref struct FieldIndex
     /// <param name="min">The minimum for a field that is present. An absent field returns 0.</param>
     public int Number(int field, int min, int max, string what) => Has(field) ? Find(field).Number(min, max, what) : 0;
 
+    public ulong? OptionalNumber(int field) => Has(field) ? Number(field) : null;
+
     public ulong Fixed64(int field) => Has(field) ? Find(field).Fixed64() : 0;
 
     public bool Flag(int field) => Number(field) != 0;
 
     public string Text(int field, int bytesMax, string what) => FieldReader.TextOf(Bytes(field), bytesMax, what);
+
+    public string? OptionalText(int field, int bytesMax, string what) => Has(field) ? Text(field, bytesMax, what) : null;
+
+    /// <summary>Decodes the bytes of a field, or returns null if it is absent.</summary>
+    public T? Optional<T>(int field, Func<ReadOnlySpan<byte>, T> decode)
+        where T : class => Has(field) ? decode(Bytes(field)) : null;
 
     /// <summary>A nested message, or plain bytes.</summary>
     public ReadOnlySpan<byte> Bytes(int field) => Has(field) ? Find(field).Bytes() : [];
@@ -49,9 +60,22 @@ internal readonly ref struct FieldIndex
     public ReadOnlySpan<byte> Bytes(int field, string message, string name) =>
         Has(field) ? Find(field).Bytes() : throw NamesCodec.Missing(message, name);
 
-    /// <summary>Counts the occurrences of a field.</summary>
+    /// <summary>Counts the occurrences of a field, so that a list's length can be checked before it is allocated.</summary>
     /// <exception cref="WireFormatException">More than <paramref name="max"/> times.</exception>
-    public int Count(int field, int max) => FieldReader.CountOf(_message, field, max);
+    public int Count(int field, int max)
+    {
+        var count = 0;
+        var reader = new FieldReader(_message);
+        while (reader.Next())
+        {
+            if (reader.Field == field && ++count > max)
+            {
+                throw new WireFormatException($"more than {max} of one field");
+            }
+        }
+
+        return count;
+    }
 
     /// <summary>Decodes a repeated field of nested messages. The count is checked before anything is allocated.</summary>
     public ImmutableArray<T> All<T>(int field, int max, Decoder<T> decode)

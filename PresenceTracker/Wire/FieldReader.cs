@@ -10,7 +10,6 @@ namespace PresenceTracker.Wire;
 /// not used, because they build lists of any length and silently replace invalid UTF-8. Unlike standard Protobuf, where the last value
 /// wins, a repeated singular field is rejected: no node writes one, and each copy would cost memory.
 /// </summary>
-/// <param name="message">The encoded message.</param>
 internal ref struct FieldReader(ReadOnlySpan<byte> message)
 {
     private ReadOnlySpan<byte> _rest = message;
@@ -32,23 +31,6 @@ internal ref struct FieldReader(ReadOnlySpan<byte> message)
 
     /// <summary>The number of bytes after the current field.</summary>
     public readonly int Remaining => _rest.Length;
-
-    /// <summary>Counts the occurrences of a field, so that a list's length can be checked before it is allocated.</summary>
-    /// <exception cref="WireFormatException">More than <paramref name="max"/> times.</exception>
-    public static int CountOf(ReadOnlySpan<byte> message, int field, int max)
-    {
-        var count = 0;
-        var reader = new FieldReader(message);
-        while (reader.Next())
-        {
-            if (reader.Field == field && ++count > max)
-            {
-                throw new WireFormatException($"more than {max} of one field");
-            }
-        }
-
-        return count;
-    }
 
     /// <summary>Advances to the next field. The caller skips an unknown field by not reading its value.</summary>
     public bool Next()

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using PresenceTracker.Protocol.Gossip;
 using PresenceTracker.Protocol.Replication;
 using static PresenceTracker.Protocol.Gossip.GossipMessage;
 
@@ -12,9 +13,21 @@ namespace PresenceTracker.Wire;
 /// </remarks>
 internal static class GossipCodec
 {
+    public static MessageKind[] Kinds =>
+        [
+            Kind("gp", DecodePush),
+            Kind("ga", (in fields, _) => new PushAck(fields.Number(Schema.PushAck.NumberFieldNumber))),
+            Kind("gr", (in fields, _) => DecodeDigestRoot(fields), Schema.DigestRoot.TakesBriefFieldNumber),
+            Kind("ge", (in fields, _) => DecodeDigestEqual(fields), Schema.DigestEqual.TakesBriefFieldNumber),
+            Kind("gb", (in fields, _) => DigestCodec.DecodeBuckets(fields)),
+            Kind("gc", DigestCodec.DecodeContexts),
+            Kind("gq", DecodePull),
+            Kind("gd", DecodePullReply),
+        ];
+
     public static IMessage Encode(GossipEnvelope envelope)
     {
-        var from = NamesCodec.EncodeSender(envelope);
+        var from = envelope.AcceptsBriefEncoding ? new() { Hash = KnownSenders.HashOf(envelope.From) } : NamesCodec.Encode(envelope.From);
         return envelope.Message switch
         {
             Push push => new Schema.Push
@@ -57,7 +70,14 @@ internal static class GossipCodec
         };
     }
 
-    public static GossipEnvelope DecodePush(in FieldIndex fields, NodeId from)
+    private static MessageKind Kind<T>(string manifest, FieldIndex.Decoder<NodeId, T> decode, int? takesBriefField = null)
+        where T : GossipMessage => new(manifest, typeof(T), (in fields, senders) =>
+        {
+            var from = DecodeSender(fields, senders);
+            return new GossipEnvelope(from, decode(fields, from)) { AcceptsBriefEncoding = takesBriefField is { } at && fields.Flag(at) };
+        });
+
+    private static Push DecodePush(in FieldIndex fields, NodeId from)
     {
         var number = fields.Number(Schema.Push.NumberFieldNumber);
         if (number == 0)
@@ -66,60 +86,45 @@ internal static class GossipCodec
         }
 
         var replica = NamesCodec.DecodeReplica(fields.Bytes(Schema.Push.ReplicaFieldNumber, "a push", "replica"), from);
-        return new GossipEnvelope(from, new Push(number, ChangesCodec.Decode(fields.Bytes(Schema.Push.DotsFieldNumber), replica)));
+        return new Push(number, ChangesCodec.Decode(fields.Bytes(Schema.Push.DotsFieldNumber), replica));
     }
 
-    public static GossipEnvelope DecodePushAck(in FieldIndex fields, NodeId from) =>
-        new(from, new PushAck(fields.Number(Schema.PushAck.NumberFieldNumber)));
-
-    public static GossipEnvelope DecodeDigestRoot(in FieldIndex fields, NodeId from)
-    {
-        var root = new DigestRoot(
+    private static DigestRoot DecodeDigestRoot(in FieldIndex fields) =>
+        new(
             fields.Fixed64(Schema.DigestRoot.RootFieldNumber),
             fields.Number(Schema.DigestRoot.LastPushFieldNumber),
             fields.Flag(Schema.DigestRoot.SyncedFieldNumber)
         );
-        return new GossipEnvelope(from, root) { AcceptsBriefEncoding = fields.Flag(Schema.DigestRoot.TakesBriefFieldNumber) };
-    }
 
-    public static GossipEnvelope DecodeDigestEqual(in FieldIndex fields, NodeId from)
-    {
-        var equal = new DigestEqual(
+    private static DigestEqual DecodeDigestEqual(in FieldIndex fields) =>
+        new(
             fields.Flag(Schema.DigestEqual.SyncedFieldNumber),
             fields.Flag(Schema.DigestEqual.ToSyncedFieldNumber),
             fields.Fixed64(Schema.DigestEqual.RootFieldNumber)
         );
-        return new GossipEnvelope(from, equal) { AcceptsBriefEncoding = fields.Flag(Schema.DigestEqual.TakesBriefFieldNumber) };
-    }
 
-    public static GossipEnvelope DecodePull(in FieldIndex fields, NodeId from) =>
+    private static Pull DecodePull(in FieldIndex fields, NodeId from) =>
         new(
-            from,
-            new Pull(
-                fields.Number(Schema.Pull.TokenFieldNumber),
-                NamesCodec.DecodeReplica(fields.Bytes(Schema.Pull.ReplicaFieldNumber, "a pull", "replica"), from),
-                new PullPosition(
-                    fields.Number(Schema.Pull.ContextFieldNumber),
-                    fields.Number(Schema.Pull.CoveredToFieldNumber),
-                    fields.Number(Schema.Pull.CoveredAsOfFieldNumber)
-                )
+            fields.Number(Schema.Pull.TokenFieldNumber),
+            NamesCodec.DecodeReplica(fields.Bytes(Schema.Pull.ReplicaFieldNumber, "a pull", "replica"), from),
+            new PullPosition(
+                fields.Number(Schema.Pull.ContextFieldNumber),
+                fields.Number(Schema.Pull.CoveredToFieldNumber),
+                fields.Number(Schema.Pull.CoveredAsOfFieldNumber)
             )
         );
 
-    public static GossipEnvelope DecodePullReply(in FieldIndex fields, NodeId from)
+    private static PullReply DecodePullReply(in FieldIndex fields, NodeId from)
     {
         var replica = NamesCodec.DecodeReplica(fields.Bytes(Schema.PullReply.ReplicaFieldNumber, "the answer to a pull", "replica"), from);
         var changes = fields.Has(Schema.PullReply.DotsFieldNumber)
             ? ChangesCodec.Decode(fields.Bytes(Schema.PullReply.DotsFieldNumber), replica)
             : null;
-        return new GossipEnvelope(
-            from,
-            new PullReply(fields.Number(Schema.PullReply.TokenFieldNumber), replica, changes, fields.Flag(Schema.PullReply.LastFieldNumber))
-        );
+        return new(fields.Number(Schema.PullReply.TokenFieldNumber), replica, changes, fields.Flag(Schema.PullReply.LastFieldNumber));
     }
 
     /// <summary>Decodes the sender of a gossip message, which is either a full node id or its hash.</summary>
-    public static NodeId DecodeSender(in FieldIndex fields, KnownSenders senders)
+    private static NodeId DecodeSender(in FieldIndex fields, KnownSenders senders)
     {
         // The sender has the same field number in all gossip messages.
         var sender = fields.Bytes(Schema.Push.FromFieldNumber, "a message", "sender");

@@ -13,79 +13,14 @@ internal static class HandshakeCodec
     // The size that a sender estimates for each member, excluding its address.
     private const int NodeBytes = 32;
 
-    public static IMessage Encode(MembershipMessage message, string from) =>
-        message switch
-        {
-            Hello hello => Encode(hello, from),
-            Welcome welcome => Encode(welcome, from),
-            Refused refused => new Schema.Refused
-            {
-                From = from,
-                Setting = refused.Setting,
-                Expected = refused.Expected,
-                Received = refused.Received,
-            },
-            _ => throw new WireFormatException($"{message.GetType()} is not part of the wire format"),
-        };
+    public static MessageKind[] Kinds =>
+        [
+            MessageKind.Of<Hello>("mh", DecodeHello),
+            MembershipCodec.Kind("mw", "a welcome", DecodeWelcome),
+            MembershipCodec.Kind("mr", "a refusal", DecodeRefused),
+        ];
 
-    public static MembershipEnvelope DecodeHello(in FieldIndex fields)
-    {
-        var newest = DecodeVersion(fields.Number(Schema.Hello.ProtocolVersionFieldNumber));
-        var hello = new Hello(
-            MembershipCodec.DecodeSelf(fields, "a hello"),
-            NamesCodec.DecodeAddress(fields.Bytes(Schema.Hello.TargetFieldNumber, "a hello", "target")),
-            new ProtocolVersions(
-                fields.Has(Schema.Hello.OldestProtocolVersionFieldNumber)
-                    ? DecodeVersion(fields.Number(Schema.Hello.OldestProtocolVersionFieldNumber))
-                    : newest,
-                newest
-            ),
-            fields.Text(Schema.Hello.ClusterNameFieldNumber, WireLimits.ClusterNameBytesMax, "a cluster name"),
-            // Any count is decoded, so that the membership core can report a mismatch to the joining node.
-            fields.Number(Schema.Hello.ShardCountFieldNumber, 0, int.MaxValue, "a shard count"),
-            DecodeProof(fields, Schema.Hello.ProofFieldNumber, Schema.Hello.SecondProofFieldNumber)
-        );
-        return MembershipCodec.EnvelopeOf(fields, "a hello", hello) with { IsSentTwice = fields.Flag(Schema.Hello.SentTwiceFieldNumber) };
-    }
-
-    public static MembershipEnvelope DecodeWelcome(in FieldIndex fields)
-    {
-        var memberBytes = 0;
-        var members = fields.All(Schema.Welcome.MembersFieldNumber, WireLimits.NodesMax, element =>
-        {
-            var member = NamesCodec.DecodeNode(element);
-            memberBytes += NodeBytes + member.Address.Length;
-
-            // Reject a list that is longer than any sender produces, before it is decoded into much larger objects.
-            return memberBytes <= WireLimits.MembersBytesMax
-                ? member
-                : throw new WireFormatException($"a welcome with more than {WireLimits.MembersBytesMax} bytes of members");
-        });
-        return MembershipCodec.EnvelopeOf(
-            fields,
-            "a welcome",
-            new Welcome(
-                MembershipCodec.DecodeSelf(fields, "a welcome"),
-                NamesCodec.DecodeAddress(fields.Bytes(Schema.Welcome.TargetFieldNumber, "a welcome", "target")),
-                members,
-                fields.Number(Schema.Welcome.KnownCounterFieldNumber),
-                DecodeProof(fields, Schema.Welcome.ProofFieldNumber, Schema.Welcome.SecondProofFieldNumber)
-            )
-        );
-    }
-
-    public static MembershipEnvelope DecodeRefused(in FieldIndex fields) =>
-        MembershipCodec.EnvelopeOf(
-            fields,
-            "a refusal",
-            new Refused(
-                fields.Text(Schema.Refused.SettingFieldNumber, WireLimits.SettingBytesMax, "the name of a setting"),
-                fields.Text(Schema.Refused.ExpectedFieldNumber, WireLimits.SettingBytesMax, "an expected value"),
-                fields.Text(Schema.Refused.ReceivedFieldNumber, WireLimits.SettingBytesMax, "a received value")
-            )
-        );
-
-    private static Schema.Hello Encode(Hello hello, string from)
+    public static Schema.Hello Encode(Hello hello, string from)
     {
         var encoded = new Schema.Hello
         {
@@ -103,32 +38,11 @@ internal static class HandshakeCodec
             encoded.OldestProtocolVersion = hello.Versions.Oldest;
         }
 
-        if (!hello.Proof.IsDefaultOrEmpty)
-        {
-            var proof = hello.Proof.AsSpan();
-            encoded.Proof = ByteString.CopyFrom(proof[..SharedToken.ProofBytes]);
-            if (proof.Length > SharedToken.ProofBytes)
-                encoded.SecondProof = ByteString.CopyFrom(proof[SharedToken.ProofBytes..]);
-        }
-
+        EncodeProof(hello.Proof, first => encoded.Proof = first, second => encoded.SecondProof = second);
         return encoded;
     }
 
-    private static uint DecodeVersion(ulong version) =>
-        version <= uint.MaxValue ? (uint)version : throw new WireFormatException("a protocol version exceeds 32 bits");
-
-    // The second proof has a field of its own, which nodes of 0.2 skip.
-    private static ImmutableArray<byte> DecodeProof(in FieldIndex fields, int first, int second) =>
-        !fields.Has(first) ? default
-        : fields.Has(second) ? [.. ProofIn(fields.Bytes(first)), .. ProofIn(fields.Bytes(second))]
-        : [.. ProofIn(fields.Bytes(first))];
-
-    private static ReadOnlySpan<byte> ProofIn(ReadOnlySpan<byte> field) =>
-        field.Length == SharedToken.ProofBytes
-            ? field
-            : throw new WireFormatException($"a proof does not have {SharedToken.ProofBytes} bytes");
-
-    private static Schema.Welcome Encode(Welcome welcome, string from)
+    public static Schema.Welcome Encode(Welcome welcome, string from)
     {
         var encoded = new Schema.Welcome
         {
@@ -139,14 +53,83 @@ internal static class HandshakeCodec
             KnownCounter = welcome.KnownCounter,
             Members = { welcome.Members.Select(NamesCodec.Encode) },
         };
-        if (!welcome.Proof.IsDefaultOrEmpty)
-        {
-            var proof = welcome.Proof.AsSpan();
-            encoded.Proof = ByteString.CopyFrom(proof[..SharedToken.ProofBytes]);
-            if (proof.Length > SharedToken.ProofBytes)
-                encoded.SecondProof = ByteString.CopyFrom(proof[SharedToken.ProofBytes..]);
-        }
-
+        EncodeProof(welcome.Proof, first => encoded.Proof = first, second => encoded.SecondProof = second);
         return encoded;
     }
+
+    public static Schema.Refused Encode(Refused refused, string from) =>
+        new()
+        {
+            From = from,
+            Setting = refused.Setting,
+            Expected = refused.Expected,
+            Received = refused.Received,
+        };
+
+    private static MembershipEnvelope DecodeHello(in FieldIndex fields)
+    {
+        var newest = DecodeVersion(fields.Number(Schema.Hello.ProtocolVersionFieldNumber));
+        var hello = new Hello(
+            MembershipCodec.DecodeSelf(fields, "a hello"),
+            NamesCodec.DecodeAddress(fields.Bytes(Schema.Hello.TargetFieldNumber, "a hello", "target")),
+            new ProtocolVersions(DecodeVersion(fields.OptionalNumber(Schema.Hello.OldestProtocolVersionFieldNumber) ?? newest), newest),
+            fields.Text(Schema.Hello.ClusterNameFieldNumber, WireLimits.ClusterNameBytesMax, "a cluster name"),
+            // Any count is decoded, so that the membership core can report a mismatch to the joining node.
+            fields.Number(Schema.Hello.ShardCountFieldNumber, 0, int.MaxValue, "a shard count"),
+            DecodeProof(fields, Schema.Hello.ProofFieldNumber, Schema.Hello.SecondProofFieldNumber)
+        );
+        return MembershipCodec.EnvelopeOf(fields, "a hello", hello) with { IsSentTwice = fields.Flag(Schema.Hello.SentTwiceFieldNumber) };
+    }
+
+    private static Welcome DecodeWelcome(in FieldIndex fields)
+    {
+        var memberBytes = 0;
+        var members = fields.All(Schema.Welcome.MembersFieldNumber, WireLimits.NodesMax, element =>
+        {
+            var member = NamesCodec.DecodeNode(element);
+            memberBytes += NodeBytes + member.Address.Length;
+
+            // Reject a list that is longer than any sender produces, before it is decoded into much larger objects.
+            return memberBytes <= WireLimits.MembersBytesMax
+                ? member
+                : throw new WireFormatException($"a welcome with more than {WireLimits.MembersBytesMax} bytes of members");
+        });
+        return new Welcome(
+            MembershipCodec.DecodeSelf(fields, "a welcome"),
+            NamesCodec.DecodeAddress(fields.Bytes(Schema.Welcome.TargetFieldNumber, "a welcome", "target")),
+            members,
+            fields.Number(Schema.Welcome.KnownCounterFieldNumber),
+            DecodeProof(fields, Schema.Welcome.ProofFieldNumber, Schema.Welcome.SecondProofFieldNumber)
+        );
+    }
+
+    private static Refused DecodeRefused(in FieldIndex fields) =>
+        new(
+            fields.Text(Schema.Refused.SettingFieldNumber, WireLimits.SettingBytesMax, "the name of a setting"),
+            fields.Text(Schema.Refused.ExpectedFieldNumber, WireLimits.SettingBytesMax, "an expected value"),
+            fields.Text(Schema.Refused.ReceivedFieldNumber, WireLimits.SettingBytesMax, "a received value")
+        );
+
+    private static uint DecodeVersion(ulong version) =>
+        version <= uint.MaxValue ? (uint)version : throw new WireFormatException("a protocol version exceeds 32 bits");
+
+    // The second proof has a field of its own, which nodes of 0.2 skip.
+    private static void EncodeProof(ImmutableArray<byte> proof, Action<ByteString> setFirst, Action<ByteString> setSecond)
+    {
+        var bytes = proof.AsSpan();
+        if (!bytes.IsEmpty)
+            setFirst(ByteString.CopyFrom(bytes[..SharedToken.ProofBytes]));
+        if (bytes.Length > SharedToken.ProofBytes)
+            setSecond(ByteString.CopyFrom(bytes[SharedToken.ProofBytes..]));
+    }
+
+    private static ImmutableArray<byte> DecodeProof(in FieldIndex fields, int first, int second) =>
+        !fields.Has(first) ? default
+        : fields.Has(second) ? [.. ProofIn(fields.Bytes(first)), .. ProofIn(fields.Bytes(second))]
+        : [.. ProofIn(fields.Bytes(first))];
+
+    private static ReadOnlySpan<byte> ProofIn(ReadOnlySpan<byte> field) =>
+        field.Length == SharedToken.ProofBytes
+            ? field
+            : throw new WireFormatException($"a proof does not have {SharedToken.ProofBytes} bytes");
 }

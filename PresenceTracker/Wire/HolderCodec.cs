@@ -23,16 +23,13 @@ internal static class HolderCodec
             },
         };
 
-    public static LeaseEnvelope Decode(in FieldIndex fields) =>
+    public static LeaseMessage.HolderRequest Decode(in FieldIndex fields) =>
         new(
-            NamesCodec.DecodeSender(fields),
-            new LeaseMessage.HolderRequest(
-                fields.Number(Schema.HolderRequest.TokenFieldNumber),
-                new HolderCall(
-                    (HolderAction)fields.Number(Schema.HolderRequest.ActionFieldNumber, 0, (int)HolderAction.Disconnect, "an action"),
-                    fields.All(Schema.HolderRequest.PresencesFieldNumber, WireLimits.LeaseCallsMax, DecodeId),
-                    fields.Text(Schema.HolderRequest.TextFieldNumber, WireLimits.RemovalTextBytesMax, "the reason of a removal")
-                )
+            fields.Number(Schema.HolderRequest.TokenFieldNumber),
+            new HolderCall(
+                (HolderAction)fields.Number(Schema.HolderRequest.ActionFieldNumber, 0, (int)HolderAction.Disconnect, "an action"),
+                fields.All(Schema.HolderRequest.PresencesFieldNumber, WireLimits.LeaseCallsMax, DecodeId),
+                fields.Text(Schema.HolderRequest.TextFieldNumber, WireLimits.RemovalTextBytesMax, "the reason of a removal")
             )
         );
 

@@ -10,6 +10,8 @@ namespace PresenceTracker.Wire;
 /// <summary>Encodes and decodes lease requests and their responses.</summary>
 internal static class LeaseCodec
 {
+    public static MessageKind[] Kinds => [Kind("lq", DecodeRequest), Kind("la", DecodeAnswer), Kind("lh", HolderCodec.Decode)];
+
     public static IMessage Encode(LeaseEnvelope envelope)
     {
         var from = NamesCodec.Encode(envelope.From);
@@ -33,23 +35,21 @@ internal static class LeaseCodec
         };
     }
 
-    public static LeaseEnvelope DecodeRequest(in FieldIndex fields) =>
+    private static MessageKind Kind<T>(string manifest, FieldIndex.Decoder<T> decode)
+        where T : LeaseMessage =>
+        MessageKind.Of<T>(manifest, (in fields) => new LeaseEnvelope(NamesCodec.DecodeSender(fields), decode(fields)));
+
+    private static LeaseRequest DecodeRequest(in FieldIndex fields) =>
         new(
-            NamesCodec.DecodeSender(fields),
-            new LeaseRequest(
-                fields.Number(Schema.LeaseRequest.TokenFieldNumber),
-                fields.All(Schema.LeaseRequest.CallsFieldNumber, WireLimits.LeaseCallsMax, DecodeCall)
-            )
+            fields.Number(Schema.LeaseRequest.TokenFieldNumber),
+            fields.All(Schema.LeaseRequest.CallsFieldNumber, WireLimits.LeaseCallsMax, DecodeCall)
         );
 
-    public static LeaseEnvelope DecodeAnswer(in FieldIndex fields) =>
+    private static LeaseAnswer DecodeAnswer(in FieldIndex fields) =>
         new(
-            NamesCodec.DecodeSender(fields),
-            new LeaseAnswer(
-                fields.Number(Schema.LeaseAnswer.TokenFieldNumber),
-                fields.All(Schema.LeaseAnswer.ResultsFieldNumber, WireLimits.LeaseCallsMax, DecodeResult),
-                DecodeTime(fields.Number(Schema.LeaseAnswer.ClockFieldNumber))
-            )
+            fields.Number(Schema.LeaseAnswer.TokenFieldNumber),
+            fields.All(Schema.LeaseAnswer.ResultsFieldNumber, WireLimits.LeaseCallsMax, DecodeResult),
+            DecodeTime(fields.Number(Schema.LeaseAnswer.ClockFieldNumber))
         );
 
     public static Schema.LeaseCall Encode(LeaseCall call)
@@ -104,9 +104,7 @@ internal static class LeaseCodec
             (int)Owner.LeaseOwner.DurationMax.TotalMilliseconds,
             "the duration of a lease in ms"
         );
-        var meta = fields.Has(Schema.LeaseCall.MetaFieldNumber)
-            ? ChangesCodec.DecodeMeta(fields.Bytes(Schema.LeaseCall.MetaFieldNumber))
-            : null;
+        var meta = fields.Optional(Schema.LeaseCall.MetaFieldNumber, ChangesCodec.DecodeMeta);
         var isUpdate = fields.Flag(Schema.LeaseCall.UpdateOnlyFieldNumber);
 
         // A peer must not use a lease call to end a presence that an actor or a connection owns.
@@ -134,10 +132,8 @@ internal static class LeaseCodec
             ),
             TimeSpan.FromMilliseconds(duration),
             meta,
-            fields.Has(Schema.LeaseCall.UnrenewedSinceFieldNumber)
-                ? DecodeTime(fields.Number(Schema.LeaseCall.UnrenewedSinceFieldNumber))
-                : null,
-            fields.Has(Schema.LeaseCall.RenewUntilFieldNumber) ? DecodeTime(fields.Number(Schema.LeaseCall.RenewUntilFieldNumber)) : null,
+            fields.OptionalNumber(Schema.LeaseCall.UnrenewedSinceFieldNumber) is { } since ? DecodeTime(since) : null,
+            fields.OptionalNumber(Schema.LeaseCall.RenewUntilFieldNumber) is { } until ? DecodeTime(until) : null,
             isUpdate
         )
         {

@@ -34,19 +34,14 @@ internal sealed class LocalSerializer(ExtendedActorSystem system) : Serializer(s
             )
             // The gateway replies with this type on errors. With remoting, Akka.Remote's own binding for it takes priority.
             .Append(typeof(Status.Failure));
-        system.Settings.InjectTopLevelFallback(
-            ConfigurationFactory.ParseString(
-                string.Join(
-                    '\n',
-                    [
-                        $"{Setting} = \"{PresenceSerializer.NameOf(typeof(LocalSerializer))}\"",
-                        "akka.actor.serialization-bindings {",
-                        .. types.Select(type => $"\"{PresenceSerializer.NameOf(type)}\" = presence-local"),
-                        "}",
-                    ]
-                )
-            )
-        );
+        string[] hocon =
+        [
+            $"{Setting} = \"{PresenceSerializer.NameOf(typeof(LocalSerializer))}\"",
+            "akka.actor.serialization-bindings {",
+            .. types.Select(type => $"\"{PresenceSerializer.NameOf(type)}\" = presence-local"),
+            "}",
+        ];
+        system.Settings.InjectTopLevelFallback(ConfigurationFactory.ParseString(string.Join('\n', hocon)));
     }
 
     public override byte[] ToBinary(object obj)

@@ -10,12 +10,22 @@ namespace PresenceTracker.Wire;
 /// </remarks>
 internal static class MembershipCodec
 {
+    public static MessageKind[] Kinds =>
+        [
+            Kind("ml", "a leave announcement", (in fields) => new Leaving(DecodeNode(fields, "a leave announcement"))),
+            Kind("mn", "a notice", (in fields) =>
+                new RemovalNotice(DecodeNode(fields, "a notice"), fields.Number(Schema.RemovalNotice.RefutationFieldNumber))
+            ),
+        ];
+
     public static IMessage Encode(MembershipEnvelope envelope)
     {
         var from = envelope.FromAddress;
         return envelope.Message switch
         {
-            Hello or Welcome or Refused => HandshakeCodec.Encode(envelope.Message, from),
+            Hello hello => HandshakeCodec.Encode(hello, from),
+            Welcome welcome => HandshakeCodec.Encode(welcome, from),
+            Refused refused => HandshakeCodec.Encode(refused, from),
             Leaving leaving => new Schema.Leaving { From = from, Node = NamesCodec.Encode(leaving.Node) },
             RemovalNotice notice => new Schema.RemovalNotice
             {
@@ -32,22 +42,9 @@ internal static class MembershipCodec
         };
     }
 
-    public static MembershipEnvelope DecodeLeaving(in FieldIndex fields) =>
-        EnvelopeOf(
-            fields,
-            "a leave announcement",
-            new Leaving(NamesCodec.DecodeNode(fields.Bytes(Schema.Leaving.NodeFieldNumber, "a leave announcement", "node")))
-        );
-
-    public static MembershipEnvelope DecodeRemovalNotice(in FieldIndex fields) =>
-        EnvelopeOf(
-            fields,
-            "a notice",
-            new RemovalNotice(
-                NamesCodec.DecodeNode(fields.Bytes(Schema.RemovalNotice.NodeFieldNumber, "a notice", "node")),
-                fields.Number(Schema.RemovalNotice.RefutationFieldNumber)
-            )
-        );
+    /// <param name="name">What error messages call the message.</param>
+    public static MessageKind Kind<T>(string manifest, string name, FieldIndex.Decoder<T> decode)
+        where T : MembershipMessage => MessageKind.Of<T>(manifest, (in fields) => EnvelopeOf(fields, name, decode(fields)));
 
     /// <summary>Wraps a message with its sender's address, which has the same field number in all membership messages.</summary>
     public static MembershipEnvelope EnvelopeOf(in FieldIndex fields, string name, MembershipMessage message) =>
@@ -78,7 +75,7 @@ internal static class MembershipCodec
     {
         var record = new FieldIndex(fields.Bytes(Schema.Ping.SelfFieldNumber, name, "record"));
         var last = -1;
-        var epochs = record.All(Schema.NodeRecord.EpochsFieldNumber, WireLimits.ShardsMax, element =>
+        var epochs = record.All(Schema.NodeRecord.EpochsFieldNumber, WireLimits.ShardsMax, (in FieldIndex element) =>
         {
             var epoch = DecodeShardEpoch(element);
             if (epoch.Shard <= last || epoch.Epoch == 0)
@@ -100,13 +97,14 @@ internal static class MembershipCodec
         };
     }
 
-    private static ShardEpoch DecodeShardEpoch(ReadOnlySpan<byte> message)
-    {
-        var fields = new FieldIndex(message);
-        return new ShardEpoch(
+    // The node has the same field number in Leaving and RemovalNotice.
+    private static NodeId DecodeNode(in FieldIndex fields, string name) =>
+        NamesCodec.DecodeNode(fields.Bytes(Schema.Leaving.NodeFieldNumber, name, "node"));
+
+    private static ShardEpoch DecodeShardEpoch(in FieldIndex fields) =>
+        new(
             fields.Number(Schema.ShardEpoch.ShardFieldNumber, 0, WireLimits.ShardsMax - 1, "a shard"),
             fields.Number(Schema.ShardEpoch.EpochFieldNumber, 0, int.MaxValue, "an epoch"),
             fields.Number(Schema.ShardEpoch.CompleteAtFieldNumber)
         );
-    }
 }

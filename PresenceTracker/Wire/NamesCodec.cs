@@ -15,10 +15,6 @@ internal static class NamesCodec
             ProcessId = node.Incarnation.ProcessId,
         };
 
-    /// <summary>Encodes the sender of a gossip message, as a hash if the receiver accepts that.</summary>
-    public static Schema.Node EncodeSender(GossipEnvelope envelope) =>
-        envelope.AcceptsBriefEncoding ? new() { Hash = KnownSenders.HashOf(envelope.From) } : Encode(envelope.From);
-
     /// <param name="sender">The node that the receiver can infer, and that is therefore omitted. Null to always write the node.</param>
     public static Schema.Replica Encode(ReplicaId replica, NodeId? sender) =>
         new()
@@ -62,9 +58,7 @@ internal static class NamesCodec
     {
         var fields = new FieldIndex(message);
         return new ReplicaId(
-            fields.Has(Schema.Replica.NodeFieldNumber)
-                ? DecodeNode(fields.Bytes(Schema.Replica.NodeFieldNumber))
-                : sender ?? throw Missing("a replica", "node"),
+            fields.Optional(Schema.Replica.NodeFieldNumber, DecodeNode) ?? sender ?? throw Missing("a replica", "node"),
             fields.Number(Schema.Replica.ShardFieldNumber, 0, WireLimits.ShardsMax - 1, "a shard"),
             fields.Number(Schema.Replica.EpochFieldNumber, 0, int.MaxValue, "an epoch")
         );

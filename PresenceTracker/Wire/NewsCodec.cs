@@ -20,18 +20,16 @@ internal static class NewsCodec
             Refusal = news.Refusal ?? "",
         };
 
-    public static ClientEnvelope Decode(in FieldIndex fields)
+    public static News Decode(in FieldIndex fields)
     {
         var refusal = fields.Text(Schema.News.RefusalFieldNumber, WireLimits.RefusalBytesMax, "a refusal");
-        return new ClientEnvelope(
-            new News(
-                fields.Number(Schema.News.SessionFieldNumber),
-                fields.Number(Schema.News.NumberFieldNumber),
-                fields.Number(Schema.News.ReadingFieldNumber),
-                (NewsKind)fields.Number(Schema.News.KindFieldNumber, 0, (int)NewsKind.EndOfState, "a kind of news"),
-                DecodeEvents(fields, Schema.News.EventsFieldNumber),
-                refusal.Length > 0 ? refusal : null
-            )
+        return new News(
+            fields.Number(Schema.News.SessionFieldNumber),
+            fields.Number(Schema.News.NumberFieldNumber),
+            fields.Number(Schema.News.ReadingFieldNumber),
+            (NewsKind)fields.Number(Schema.News.KindFieldNumber, 0, (int)NewsKind.EndOfState, "a kind of news"),
+            DecodeEvents(fields, Schema.News.EventsFieldNumber),
+            refusal.Length > 0 ? refusal : null
         );
     }
 
@@ -87,27 +85,22 @@ internal static class NewsCodec
     private static ImmutableArray<PresenceEvent> DecodeEvents(in FieldIndex fields, int field)
     {
         NodeId? previousNode = null;
-        return fields.All(field, WireLimits.EntriesMax, element => DecodeEvent(element, ref previousNode));
+        return fields.All(field, WireLimits.EntriesMax, (in element) => DecodeEvent(element, ref previousNode));
     }
 
-    private static PresenceEvent DecodeEvent(ReadOnlySpan<byte> message, ref NodeId? previousNode)
+    private static PresenceEvent DecodeEvent(in FieldIndex fields, ref NodeId? previousNode)
     {
-        var fields = new FieldIndex(message);
         var kind = (PresenceEventKind)fields.Number(Schema.Event.KindFieldNumber, 0, (int)PresenceEventKind.Updated, "a kind of event");
         var reason = (LeaveReason)fields.Number(Schema.Event.ReasonFieldNumber, 0, (int)LeaveReason.NodeDown, "a reason");
-        var isRemoved = fields.Has(Schema.Event.RemovedForFieldNumber);
         var presence = DecodeListed(fields.Bytes(Schema.Event.PresenceFieldNumber, "an event", "presence"), ref previousNode);
         var previous = fields.Has(Schema.Event.PreviousFieldNumber)
             ? DecodeListed(fields.Bytes(Schema.Event.PreviousFieldNumber), ref previousNode)
             : null;
-        return (previous is not null) == (kind == PresenceEventKind.Updated)
-            ? new PresenceEvent(kind, presence, previous, isRemoved ? LeaveReason.Removed : reason)
-            {
-                ReasonText = isRemoved
-                    ? fields.Text(Schema.Event.RemovedForFieldNumber, WireLimits.RemovalTextBytesMax, "the reason of a removal")
-                    : null,
-            }
-            : throw new WireFormatException("a previous presence is required for an update and not allowed for other events");
+        if ((previous is not null) != (kind == PresenceEventKind.Updated))
+            throw new WireFormatException("a previous presence is required for an update and not allowed for other events");
+
+        var removedFor = fields.OptionalText(Schema.Event.RemovedForFieldNumber, WireLimits.RemovalTextBytesMax, "the reason of a removal");
+        return new PresenceEvent(kind, presence, previous, removedFor is null ? reason : LeaveReason.Removed) { ReasonText = removedFor };
     }
 
     private static Presence DecodeListed(ReadOnlySpan<byte> message, ref NodeId? previousNode)

@@ -11,6 +11,18 @@ namespace PresenceTracker.Wire;
 /// </remarks>
 internal static class OverlayCodec
 {
+    public static MessageKind[] Kinds =>
+        [
+            Kind("oj", (in fields) => new Join(fields.Number(Schema.Join.TokenFieldNumber))),
+            Kind("of", DecodeForwardJoin),
+            Kind("on", DecodeNeighborRequest),
+            Kind("or", DecodeNeighborReply),
+            Kind("od", (in _) => new Disconnect()),
+            Kind("ok", (in _) => new KeepLink()),
+            Kind("os", DecodeShuffle),
+            Kind("ot", DecodeShuffleReply),
+        ];
+
     public static IMessage Encode(OverlayEnvelope envelope)
     {
         var from = NamesCodec.Encode(envelope.From);
@@ -55,59 +67,36 @@ internal static class OverlayCodec
         };
     }
 
-    public static OverlayEnvelope DecodeJoin(in FieldIndex fields) =>
-        EnvelopeOf(fields, new Join(fields.Number(Schema.Join.TokenFieldNumber)));
+    private static MessageKind Kind<T>(string manifest, FieldIndex.Decoder<T> decode)
+        where T : OverlayMessage =>
+        MessageKind.Of<T>(manifest, (in fields) => new OverlayEnvelope(Message: decode(fields), From: NamesCodec.DecodeSender(fields)));
 
-    public static OverlayEnvelope DecodeForwardJoin(in FieldIndex fields) =>
-        EnvelopeOf(
-            fields,
-            new ForwardJoin(
-                NamesCodec.DecodeNode(fields.Bytes(Schema.ForwardJoin.NewcomerFieldNumber, "a walk", "newcomer")),
-                DecodeHops(fields, Schema.ForwardJoin.HopsLeftFieldNumber)
-            )
+    private static ForwardJoin DecodeForwardJoin(in FieldIndex fields) =>
+        new(
+            NamesCodec.DecodeNode(fields.Bytes(Schema.ForwardJoin.NewcomerFieldNumber, "a walk", "newcomer")),
+            DecodeHops(fields, Schema.ForwardJoin.HopsLeftFieldNumber)
         );
 
-    public static OverlayEnvelope DecodeNeighborRequest(in FieldIndex fields) =>
-        EnvelopeOf(
-            fields,
-            new NeighborRequest(
-                fields.Number(Schema.NeighborRequest.TokenFieldNumber),
-                (NeighborPriority)
-                    fields.Number(Schema.NeighborRequest.PriorityFieldNumber, 0, (int)NeighborPriority.High, "the priority of a request")
-            )
+    private static NeighborRequest DecodeNeighborRequest(in FieldIndex fields) =>
+        new(
+            fields.Number(Schema.NeighborRequest.TokenFieldNumber),
+            (NeighborPriority)
+                fields.Number(Schema.NeighborRequest.PriorityFieldNumber, 0, (int)NeighborPriority.High, "the priority of a request")
         );
 
-    public static OverlayEnvelope DecodeNeighborReply(in FieldIndex fields) =>
-        EnvelopeOf(
-            fields,
-            new NeighborReply(fields.Number(Schema.NeighborReply.TokenFieldNumber), fields.Flag(Schema.NeighborReply.GrantedFieldNumber))
+    private static NeighborReply DecodeNeighborReply(in FieldIndex fields) =>
+        new(fields.Number(Schema.NeighborReply.TokenFieldNumber), fields.Flag(Schema.NeighborReply.GrantedFieldNumber));
+
+    private static Shuffle DecodeShuffle(in FieldIndex fields) =>
+        new(
+            fields.Optional(Schema.Shuffle.OriginFieldNumber, NamesCodec.DecodeNode) ?? NamesCodec.DecodeSender(fields),
+            fields.Number(Schema.Shuffle.TokenFieldNumber),
+            DecodeHops(fields, Schema.Shuffle.HopsLeftFieldNumber),
+            DecodeNodes(fields, Schema.Shuffle.NodesFieldNumber)
         );
 
-    public static OverlayEnvelope DecodeDisconnect(in FieldIndex fields) => EnvelopeOf(fields, new Disconnect());
-
-    public static OverlayEnvelope DecodeKeepLink(in FieldIndex fields) => EnvelopeOf(fields, new KeepLink());
-
-    public static OverlayEnvelope DecodeShuffle(in FieldIndex fields) =>
-        EnvelopeOf(
-            fields,
-            new Shuffle(
-                fields.Has(Schema.Shuffle.OriginFieldNumber)
-                    ? NamesCodec.DecodeNode(fields.Bytes(Schema.Shuffle.OriginFieldNumber))
-                    : NamesCodec.DecodeSender(fields),
-                fields.Number(Schema.Shuffle.TokenFieldNumber),
-                DecodeHops(fields, Schema.Shuffle.HopsLeftFieldNumber),
-                DecodeNodes(fields, Schema.Shuffle.NodesFieldNumber)
-            )
-        );
-
-    public static OverlayEnvelope DecodeShuffleReply(in FieldIndex fields) =>
-        EnvelopeOf(
-            fields,
-            new ShuffleReply(fields.Number(Schema.ShuffleReply.TokenFieldNumber), DecodeNodes(fields, Schema.ShuffleReply.NodesFieldNumber))
-        );
-
-    private static OverlayEnvelope EnvelopeOf(in FieldIndex fields, OverlayMessage message) =>
-        new(NamesCodec.DecodeSender(fields), message);
+    private static ShuffleReply DecodeShuffleReply(in FieldIndex fields) =>
+        new(fields.Number(Schema.ShuffleReply.TokenFieldNumber), DecodeNodes(fields, Schema.ShuffleReply.NodesFieldNumber));
 
     // This is only a loose bound. The overlay core checks the exact length of a random walk.
     private static int DecodeHops(in FieldIndex fields, int field) => fields.Number(field, 0, WireLimits.HopsMax, "the hops of a walk");

@@ -12,13 +12,7 @@ internal static class PayloadCodec
 {
     /// <param name="origin">The node that starts the broadcast.</param>
     public static ImmutableArray<byte> Encode(ReplicaChanges changes, NodeId origin) =>
-        Encode(
-            new Schema.BroadcastPayload
-            {
-                Replica = NamesCodec.Encode(changes.Replica, origin),
-                Dots = ChangesCodec.Encode(changes, isBrief: false),
-            }
-        );
+        Encode(new() { Replica = NamesCodec.Encode(changes.Replica, origin), Dots = ChangesCodec.Encode(changes, isBrief: false) });
 
     /// <param name="origin">The node that starts the broadcast, which is also the announcement's sender.</param>
     public static ImmutableArray<byte> Encode(MembershipMessage.Announcement announcement, NodeId origin) =>
@@ -45,12 +39,13 @@ internal static class PayloadCodec
 
         var announcement = fields.Bytes(Schema.BroadcastPayload.AnnouncementFieldNumber);
         var envelope = ProbeCodec.DecodeAnnouncement(new FieldIndex(announcement));
-        return envelope.FromAddress == origin.Address
-            ? envelope with
-            {
-                Bytes = announcement.Length,
-            }
-            : throw new WireFormatException($"a broadcast of {origin} contains a message from {envelope.FromAddress}");
+        if (envelope.FromAddress != origin.Address)
+            throw new WireFormatException($"a broadcast of {origin} contains a message from {envelope.FromAddress}");
+
+        return envelope with
+        {
+            Bytes = announcement.Length,
+        };
     }
 
     private static ImmutableArray<byte> Encode(Schema.BroadcastPayload payload) =>

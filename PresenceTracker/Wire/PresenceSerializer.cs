@@ -4,12 +4,6 @@ using Akka.Configuration;
 using Akka.Serialization;
 using Google.Protobuf;
 using PresenceTracker.AkkaCluster;
-using PresenceTracker.Protocol.Broadcast;
-using PresenceTracker.Protocol.Gossip;
-using PresenceTracker.Protocol.Leases;
-using PresenceTracker.Protocol.Messages;
-using PresenceTracker.Protocol.Overlay;
-using PresenceTracker.Protocol.Tables;
 
 namespace PresenceTracker.Wire;
 
@@ -22,8 +16,27 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
     /// <summary>The serializer id, which is part of the wire format and must not change. Akka.NET reserves 0 to 40.</summary>
     public const int Number = 4053;
 
-    private static readonly FrozenDictionary<string, Kind> ByManifest;
-    private static readonly FrozenDictionary<Type, string> Manifests;
+    /// <summary>Every kind of message that can be sent or received.</summary>
+    public static readonly ImmutableArray<MessageKind> Kinds =
+    [
+        .. GossipCodec.Kinds,
+        .. HandshakeCodec.Kinds,
+        .. ProbeCodec.Kinds,
+        .. MembershipCodec.Kinds,
+        .. LeaseCodec.Kinds,
+        .. OverlayCodec.Kinds,
+        .. BroadcastCodec.Kinds,
+        .. DeliveryCodec.Kinds,
+        .. TableCodec.Kinds,
+        .. ClientCodec.Kinds,
+        MessageKind.Of<PresenceNews>("pn", NewsCodec.DecodePublished),
+    ];
+
+    private static readonly FrozenDictionary<string, MessageKind> ByManifest = Kinds.ToFrozenDictionary(kind => kind.Manifest);
+    private static readonly FrozenDictionary<Type, string> Manifests = Kinds.ToFrozenDictionary(
+        kind => kind.Message,
+        kind => kind.Manifest
+    );
 
     // Not "presence", because an application may use that name for its own serializer.
     private const string Name = "presence-tracker";
@@ -56,70 +69,6 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
 
     private readonly StrongBox<long> _refused = RefusedBySystem.GetValue(system, _ => new StrongBox<long>());
     private readonly PresenceJsonSetup? _json = PresenceJsonSetup.Of(system);
-
-    static PresenceSerializer()
-    {
-        ByManifest = Kinds.ToFrozenDictionary(kind => kind.Manifest, StringComparer.Ordinal);
-        Manifests = Kinds.ToFrozenDictionary(kind => kind.Message, kind => kind.Manifest);
-    }
-
-    internal delegate object Decoder(in FieldIndex fields, KnownSenders senders);
-
-    internal delegate GossipEnvelope GossipDecoder(in FieldIndex fields, NodeId from);
-
-    /// <summary>Every kind of message that can be sent or received.</summary>
-    internal static ImmutableArray<Kind> Kinds { get; } =
-    [
-        new("gp", typeof(GossipMessage.Push), GossipCodec.DecodePush),
-        new("ga", typeof(GossipMessage.PushAck), GossipCodec.DecodePushAck),
-        new("gr", typeof(GossipMessage.DigestRoot), GossipCodec.DecodeDigestRoot),
-        new("ge", typeof(GossipMessage.DigestEqual), GossipCodec.DecodeDigestEqual),
-        new("gb", typeof(GossipMessage.DigestBuckets), DigestCodec.DecodeBuckets),
-        new("gc", typeof(GossipMessage.DigestContexts), DigestCodec.DecodeContexts),
-        new("gq", typeof(GossipMessage.Pull), GossipCodec.DecodePull),
-        new("gd", typeof(GossipMessage.PullReply), GossipCodec.DecodePullReply),
-        new("mh", typeof(MembershipMessage.Hello), HandshakeCodec.DecodeHello),
-        new("mw", typeof(MembershipMessage.Welcome), HandshakeCodec.DecodeWelcome),
-        new("mr", typeof(MembershipMessage.Refused), HandshakeCodec.DecodeRefused),
-        new("mp", typeof(MembershipMessage.Ping), ProbeCodec.DecodePing),
-        new("mq", typeof(MembershipMessage.PingRequest), ProbeCodec.DecodePingRequest),
-        new("ma", typeof(MembershipMessage.Ack), ProbeCodec.DecodeAck),
-        new("mk", typeof(MembershipMessage.Nack), ProbeCodec.DecodeNack),
-        new("mt", typeof(MembershipMessage.Announcement), ProbeCodec.DecodeAnnouncement),
-        new("ml", typeof(MembershipMessage.Leaving), MembershipCodec.DecodeLeaving),
-        new("mn", typeof(MembershipMessage.RemovalNotice), MembershipCodec.DecodeRemovalNotice),
-        new("lq", typeof(LeaseMessage.LeaseRequest), LeaseCodec.DecodeRequest),
-        new("la", typeof(LeaseMessage.LeaseAnswer), LeaseCodec.DecodeAnswer),
-        new("lh", typeof(LeaseMessage.HolderRequest), HolderCodec.Decode),
-        new("oj", typeof(OverlayMessage.Join), OverlayCodec.DecodeJoin),
-        new("of", typeof(OverlayMessage.ForwardJoin), OverlayCodec.DecodeForwardJoin),
-        new("on", typeof(OverlayMessage.NeighborRequest), OverlayCodec.DecodeNeighborRequest),
-        new("or", typeof(OverlayMessage.NeighborReply), OverlayCodec.DecodeNeighborReply),
-        new("od", typeof(OverlayMessage.Disconnect), OverlayCodec.DecodeDisconnect),
-        new("ok", typeof(OverlayMessage.KeepLink), OverlayCodec.DecodeKeepLink),
-        new("os", typeof(OverlayMessage.Shuffle), OverlayCodec.DecodeShuffle),
-        new("ot", typeof(OverlayMessage.ShuffleReply), OverlayCodec.DecodeShuffleReply),
-        new("bg", typeof(BroadcastMessage.Gossip), BroadcastCodec.DecodeGossip),
-        new("bi", typeof(BroadcastMessage.IHave), BroadcastCodec.DecodeIHave),
-        new("bt", typeof(BroadcastMessage.Graft), BroadcastCodec.DecodeGraft),
-        new("bp", typeof(BroadcastMessage.Prune), BroadcastCodec.DecodePrune),
-        new("df", typeof(DeliveryMessage.Frame), DeliveryCodec.DecodeFrame),
-        new("dr", typeof(DeliveryMessage.Received), DeliveryCodec.DecodeReceived),
-        new("da", typeof(DeliveryMessage.Ask), DeliveryCodec.DecodeAsk),
-        new("dg", typeof(DeliveryMessage.GroupsKnown), DeliveryCodec.DecodeGroupsKnown),
-        new("dl", typeof(DeliveryMessage.LinkRequest), DeliveryCodec.DecodeLinkRequest),
-        new("do", typeof(DeliveryMessage.LinkOffer), DeliveryCodec.DecodeLinkOffer),
-        new("tb", typeof(TableMessage.BanPage), TableCodec.DecodeBanPage),
-        new("ts", typeof(TableMessage.LastSeenPage), TableCodec.DecodeLastSeenPage),
-        new("ta", typeof(TableMessage.PageAck), TableCodec.DecodeAck),
-        new("cc", typeof(ClientMessage.ClientCalls), ClientCodec.DecodeCalls),
-        new("cr", typeof(ClientMessage.ClientResults), ClientCodec.DecodeResults),
-        new("cf", typeof(ClientMessage.Follow), ClientCodec.DecodeFollow),
-        new("cu", typeof(ClientMessage.Unfollow), ClientCodec.DecodeUnfollow),
-        new("ch", typeof(ClientMessage.Heard), ClientCodec.DecodeHeard),
-        new("cn", typeof(ClientMessage.News), NewsCodec.Decode),
-        new("pn", typeof(PresenceNews), NewsCodec.DecodePublished),
-    ];
 
     public override int Identifier => Number;
 
@@ -223,17 +172,5 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
         return ByManifest.TryGetValue(manifest ?? "", out var kind)
             ? kind.Decode(new FieldIndex(bytes), Senders)
             : throw new WireFormatException("an unknown message type");
-    }
-
-    /// <summary>A kind of message on the wire.</summary>
-    /// <param name="Manifest">The kind's name on the wire. Never reuse one for another kind.</param>
-    /// <param name="Message">The protocol's type for the message, which has the same name in presence.proto.</param>
-    internal sealed record Kind(string Manifest, Type Message, Decoder Decode)
-    {
-        public Kind(string manifest, Type message, FieldIndex.Decoder<object> decode)
-            : this(manifest, message, (in fields, _) => decode(fields)) { }
-
-        public Kind(string manifest, Type message, GossipDecoder decode)
-            : this(manifest, message, (in fields, senders) => decode(fields, GossipCodec.DecodeSender(fields, senders))) { }
     }
 }

@@ -10,6 +10,15 @@ namespace PresenceTracker.Wire;
 /// </remarks>
 internal static class ProbeCodec
 {
+    public static MessageKind[] Kinds =>
+        [
+            Kind("mp", "a ping", (in fields, self) => new Ping(TokenOf(fields), self, UpdatesOf(fields), RootOf(fields))),
+            Kind("mq", "a ping request", DecodePingRequest),
+            MessageKind.Of<Ack>("ma", DecodeAck),
+            Kind("mk", "a nack", (in fields, self) => new Nack(TokenOf(fields), self, UpdatesOf(fields))),
+            MessageKind.Of<Announcement>("mt", DecodeAnnouncement),
+        ];
+
     /// <param name="from">The sender's address; empty if the receiver can take it from the sender's record.</param>
     /// <param name="memoryMib">The memory usage of this process, which only an ack carries.</param>
     public static IMessage Encode(MembershipMessage message, string from, int memoryMib = 0)
@@ -70,48 +79,34 @@ internal static class ProbeCodec
         }
     }
 
-    public static MembershipEnvelope DecodePing(in FieldIndex fields)
+    public static MembershipEnvelope DecodeAnnouncement(in FieldIndex fields) =>
+        Decode(fields, "an announcement", (in fields, self) => new Announcement(self, UpdatesOf(fields)));
+
+    private static MessageKind Kind<T>(string manifest, string name, FieldIndex.Decoder<NodeRecord, T> decode)
+        where T : MembershipMessage => MessageKind.Of<T>(manifest, (in fields) => Decode(fields, name, decode));
+
+    /// <param name="name">What error messages call the message.</param>
+    private static MembershipEnvelope Decode(in FieldIndex fields, string name, FieldIndex.Decoder<NodeRecord, MembershipMessage> decode)
     {
-        var self = MembershipCodec.DecodeSelf(fields, "a ping");
-        return EnvelopeOf(fields, self, new Ping(TokenOf(fields), self, UpdatesOf(fields), RootOf(fields)));
+        var self = MembershipCodec.DecodeSelf(fields, name);
+        var message = decode(fields, self);
+        return new(fields.Optional(Schema.Ping.FromFieldNumber, NamesCodec.DecodeAddress) ?? self.Node.Address, message);
     }
 
-    public static MembershipEnvelope DecodePingRequest(in FieldIndex fields)
+    private static PingRequest DecodePingRequest(in FieldIndex fields, NodeRecord self)
     {
-        var self = MembershipCodec.DecodeSelf(fields, "a ping request");
         var target = NamesCodec.DecodeNode(fields.Bytes(Schema.PingRequest.TargetFieldNumber, "a ping request", "target"));
-        return EnvelopeOf(fields, self, new PingRequest(TokenOf(fields), self, target, UpdatesOf(fields)));
+        return new(TokenOf(fields), self, target, UpdatesOf(fields));
     }
 
-    public static MembershipEnvelope DecodeAck(in FieldIndex fields)
+    private static MembershipEnvelope DecodeAck(in FieldIndex fields)
     {
         var neighbors = fields.All(Schema.Ack.NeighborsFieldNumber, WireLimits.NeighborsMax, NamesCodec.DecodeAddress);
-        var self = MembershipCodec.DecodeSelf(fields, "an ack");
-        return EnvelopeOf(fields, self, new Ack(TokenOf(fields), self, UpdatesOf(fields), RootOf(fields), neighbors)) with
-        {
-            MemoryMib = fields.Number(Schema.Ack.MemoryMibFieldNumber, 0, int.MaxValue, "the memory of a process"),
-        };
-    }
-
-    public static MembershipEnvelope DecodeNack(in FieldIndex fields)
-    {
-        var self = MembershipCodec.DecodeSelf(fields, "a nack");
-        return EnvelopeOf(fields, self, new Nack(TokenOf(fields), self, UpdatesOf(fields)));
-    }
-
-    public static MembershipEnvelope DecodeAnnouncement(in FieldIndex fields)
-    {
-        var self = MembershipCodec.DecodeSelf(fields, "an announcement");
-        return EnvelopeOf(fields, self, new Announcement(self, UpdatesOf(fields)));
-    }
-
-    private static MembershipEnvelope EnvelopeOf(in FieldIndex fields, NodeRecord self, MembershipMessage message) =>
-        new(
-            fields.Has(Schema.Ping.FromFieldNumber)
-                ? NamesCodec.DecodeAddress(fields.Bytes(Schema.Ping.FromFieldNumber))
-                : self.Node.Address,
-            message
+        var ack = Decode(fields, "an ack", (in fields, self) =>
+            new Ack(TokenOf(fields), self, UpdatesOf(fields), RootOf(fields), neighbors)
         );
+        return ack with { MemoryMib = fields.Number(Schema.Ack.MemoryMibFieldNumber, 0, int.MaxValue, "the memory of a process") };
+    }
 
     private static ulong TokenOf(in FieldIndex fields) => fields.Number(Schema.Ping.TokenFieldNumber);
 
@@ -121,27 +116,21 @@ internal static class ProbeCodec
     private static ImmutableArray<MemberUpdate> UpdatesOf(in FieldIndex fields) =>
         fields.All(Schema.Ping.UpdatesFieldNumber, WireLimits.UpdatesMax, DecodeUpdate);
 
-    private static Schema.MemberUpdate Encode(MemberUpdate update)
-    {
-        var encoded = new Schema.MemberUpdate
+    private static Schema.MemberUpdate Encode(MemberUpdate update) =>
+        new()
         {
             Node = NamesCodec.Encode(update.Node),
             Refutation = update.Refutation,
             Kind = (uint)update.Kind,
+            Accuser = update.Accuser ?? "",
         };
-        if (update.Accuser is not null)
-            encoded.Accuser = update.Accuser;
-        return encoded;
-    }
 
     private static MemberUpdate DecodeUpdate(in FieldIndex fields)
     {
         var node = NamesCodec.DecodeNode(fields.Bytes(Schema.MemberUpdate.NodeFieldNumber, "an update", "node"));
         var kind = (UpdateKind)
             fields.Number(Schema.MemberUpdate.KindFieldNumber, (int)UpdateKind.Alive, (int)UpdateKind.Left, "the kind of an update");
-        var accuser = fields.Has(Schema.MemberUpdate.AccuserFieldNumber)
-            ? NamesCodec.DecodeAddress(fields.Bytes(Schema.MemberUpdate.AccuserFieldNumber))
-            : null;
+        var accuser = fields.Optional(Schema.MemberUpdate.AccuserFieldNumber, NamesCodec.DecodeAddress);
         return (kind == UpdateKind.Suspect) == (accuser is not null)
             ? new MemberUpdate(node, fields.Number(Schema.MemberUpdate.RefutationFieldNumber), kind, accuser)
             : throw new WireFormatException($"an update of kind {kind} {(accuser is null ? "without" : "with")} an accuser");

@@ -8,6 +8,13 @@ namespace PresenceTracker.Wire;
 /// <summary>Encodes and decodes the messages of the replicated tables: bans and last-seen times.</summary>
 internal static class TableCodec
 {
+    public static MessageKind[] Kinds =>
+        [
+            Kind("tb", (in fields) => new TableMessage.BanPage(DecodePage(fields, DecodeBan))),
+            Kind("ts", (in fields) => new TableMessage.LastSeenPage(DecodePage(fields, DecodeLastSeen))),
+            Kind("ta", (in fields) => new TableMessage.PageAck(fields.Number(Schema.PageAck.NumberFieldNumber))),
+        ];
+
     public static IMessage Encode(TableEnvelope envelope)
     {
         var from = NamesCodec.Encode(envelope.From);
@@ -34,14 +41,9 @@ internal static class TableCodec
         };
     }
 
-    public static TableEnvelope DecodeBanPage(in FieldIndex fields) =>
-        new(NamesCodec.DecodeSender(fields), new TableMessage.BanPage(DecodePage(fields, DecodeBan)));
-
-    public static TableEnvelope DecodeLastSeenPage(in FieldIndex fields) =>
-        new(NamesCodec.DecodeSender(fields), new TableMessage.LastSeenPage(DecodePage(fields, DecodeLastSeen)));
-
-    public static TableEnvelope DecodeAck(in FieldIndex fields) =>
-        new(NamesCodec.DecodeSender(fields), new TableMessage.PageAck(fields.Number(Schema.PageAck.NumberFieldNumber)));
+    private static MessageKind Kind<T>(string manifest, FieldIndex.Decoder<T> decode)
+        where T : TableMessage =>
+        MessageKind.Of<T>(manifest, (in fields) => new TableEnvelope(NamesCodec.DecodeSender(fields), decode(fields)));
 
     // The pages of all tables have the same field numbers.
     private static TablePage<TKey, TValue> DecodePage<TKey, TValue>(
@@ -81,9 +83,7 @@ internal static class TableCodec
         new(
             new BanKey(
                 fields.Text(Schema.BanRow.KeyFieldNumber, WireLimits.KeyBytesMax - BanLease.KeyPrefix.Length, "a banned key"),
-                fields.Has(Schema.BanRow.TopicFieldNumber)
-                    ? fields.Text(Schema.BanRow.TopicFieldNumber, WireLimits.MetaBytesMax, "a topic")
-                    : null
+                fields.OptionalText(Schema.BanRow.TopicFieldNumber, WireLimits.MetaBytesMax, "a topic")
             ),
             new BanValue(
                 DecodeTime(fields, Schema.BanRow.StampFieldNumber),
