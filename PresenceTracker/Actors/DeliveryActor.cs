@@ -1,10 +1,7 @@
-using Akka.Event;
-using Microsoft.Extensions.Logging;
 using PresenceTracker.Actors;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Protocol.Messages;
 using PresenceTracker.Protocol.Node;
-using PresenceTracker.Transport;
 using PresenceTracker.Wire;
 
 namespace PresenceTracker.Messages;
@@ -13,31 +10,20 @@ namespace PresenceTracker.Messages;
 /// Delivers application messages between nodes. The decisions are in <see cref="DeliveryPart"/>. This actor is separate from the
 /// presence actors, so that they never wait for message traffic.
 /// </summary>
-internal sealed class DeliveryActor : PartActor
+internal sealed class DeliveryActor(NodeRuntime runtime) : PeerActor(runtime, Part.Delivery, Name)
 {
     public const string Name = "messages";
 
-    private readonly ILogger _log = Context.GetLogger().AsLogger();
-    private readonly MessageExchange _exchange;
-    private readonly RemotePeers _peers;
-    private readonly DeliveryPart _part;
+    private readonly MessageExchange _exchange = runtime.Messages;
+    private readonly DeliveryPart _part = new(MessageExchange.Options, runtime.StartedAs);
     private readonly Dictionary<ulong, TaskCompletionSource<ImmutableArray<NodeId>>> _callers = [];
 
     // Holds callers' requests back until this node knows its peers. Null after that.
-    private JoinGate? _gate;
+    private JoinGate? _gate = new(runtime.StartedAs.Address);
     private ulong _lastRequestNumber;
 
     // Received bytes that have been processed, but not yet reported to the protocol's flow control.
     private int _handledBytes;
-
-    public DeliveryActor(NodeRuntime runtime)
-        : base(runtime, Part.Delivery)
-    {
-        _exchange = runtime.Messages;
-        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.LegacyNodes, Name);
-        _part = new DeliveryPart(MessageExchange.Options, runtime.StartedAs);
-        _gate = new JoinGate(runtime.StartedAs.Address);
-    }
 
     protected override void OnReceive(object message)
     {
@@ -87,7 +73,7 @@ internal sealed class DeliveryActor : PartActor
                 Handle(new DeliveryInput.Drain(RegisterCaller(drain.Done)));
                 break;
             case DeliveryEnvelope envelope:
-                Runtime.Traffic.Of(envelope.From.Address).CountReceived(envelope.Bytes);
+                CountReceived(envelope.From, envelope.Bytes);
                 Handle(new DeliveryInput.MessageReceived(envelope.From, envelope.Message));
                 break;
             case DeliveryCommand.Opened opened:
@@ -120,7 +106,7 @@ internal sealed class DeliveryActor : PartActor
             return;
 
         Runtime.Metrics.MessagesDropped(_part.Self, count);
-        _log.HeldMessagesAbandoned(count);
+        Log.HeldMessagesAbandoned(count);
     }
 
     private ulong RegisterCaller(TaskCompletionSource<ImmutableArray<NodeId>>? answer)
@@ -148,7 +134,7 @@ internal sealed class DeliveryActor : PartActor
         switch (effect)
         {
             case DeliveryEffect.SendMessage(var to, var message):
-                _peers.Tell(to.Address, new DeliveryEnvelope(_part.Self, message) { Traffic = Runtime.Traffic.Of(to.Address) });
+                Send(to, new DeliveryEnvelope(_part.Self, message));
                 break;
             case DeliveryEffect.Deliver(var from, var content):
                 Deliver(from, content);
@@ -177,7 +163,9 @@ internal sealed class DeliveryActor : PartActor
                 _handledBytes += _exchange.Channels.Values.Sum(channel => channel.ReleaseIfStalled());
                 break;
             case ReachabilityChanged(var peer, var isReachable):
-                OnReachabilityChanged(peer, isReachable);
+                // Publish first, because a reader may send to the node as soon as it is notified.
+                _exchange.Publish(_part.Core);
+                _exchange.Offer(new NodeMessage(peer, isReachable ? NodeMessageKind.Reachable : NodeMessageKind.Unreachable));
                 break;
             case DeliveryEffect.Interrupted(var peer):
                 // Callers that wait for a reply from that node will not get one.
@@ -185,17 +173,15 @@ internal sealed class DeliveryActor : PartActor
                 _exchange.Offer(new NodeMessage(peer, NodeMessageKind.Reachable));
                 break;
             case DeliveryEffect.LinkChanged(var peer, IsBroken: true):
-                _log.LinkBroken(peer.Address);
+                Log.LinkBroken(peer.Address);
                 break;
             case DeliveryEffect.LinkChanged(var peer, _):
-                _log.LinkRestored(peer.Address);
+                Log.LinkRestored(peer.Address);
                 break;
             case DeliveryEffect.Abandoned(var peer, var count):
                 // A node that has left in the meantime has no more recipients.
-                if (!Runtime.Directory.Knows(peer))
-                    break;
-
-                _log.MessagesAbandoned(peer.Address, count);
+                if (Runtime.Directory.Knows(peer))
+                    Log.MessagesAbandoned(peer.Address, count);
                 break;
             case DeliveryEffect.ReportDropped(var to, var count):
                 Runtime.Metrics.MessagesDropped(to, count);
@@ -213,13 +199,6 @@ internal sealed class DeliveryActor : PartActor
     {
         if (_callers.Remove(number, out var caller))
             caller.TrySetResult(nodes);
-    }
-
-    private void OnReachabilityChanged(NodeId peer, bool isReachable)
-    {
-        // Publish first, because a reader may send to the node as soon as it is notified.
-        _exchange.Publish(_part.Core);
-        _exchange.Offer(new NodeMessage(peer, isReachable ? NodeMessageKind.Reachable : NodeMessageKind.Unreachable));
     }
 
     private void Deliver(NodeId from, ReadOnlyMemory<byte> content)

@@ -27,9 +27,7 @@ internal sealed class DiffPublisher : ReceiveActor
         Receive<Subscribed>(Begin);
         Receive<Unsubscribe>(message => End(message.Subscription));
         Receive<SubscribedAll>(Begin);
-        Receive<UnsubscribeAll>(message => End(message.Subscription));
         Receive<Watch>(message => Begin(message.Subscription));
-        Receive<Unwatch>(message => End(message.Subscription));
         Receive<ShardStaysDown>(Fail);
 
         // Only batches are counted, because no other message causes work for another actor.
@@ -106,100 +104,75 @@ internal sealed class DiffPublisher : ReceiveActor
 
     private void PublishToShards(ShardBatch message)
     {
-        var diffs = new ShardDiff(message.Changes.Diffs, _runtime.Clock.GetUtcNow());
-        foreach (
-            var lagging in _shardSubscriptions
-                .Where(subscription => subscription.Shard == message.Shard && !subscription.Offer(diffs))
-                .ToList()
-        )
-        {
-            _runtime.Metrics.SubscriberLagged();
-            _shardSubscriptions.Remove(lagging);
-        }
+        var diff = new ShardDiff(message.Changes.Diffs, _runtime.Clock.GetUtcNow());
+
+        // A HashSet allows the removal of a lagging subscription during the loop.
+        foreach (var subscription in _shardSubscriptions.Where(subscription => subscription.Shard == message.Shard))
+            Offer(subscription, diff);
     }
 
     private void PublishToKeys(ShardBatch message)
     {
-        foreach (
-            var (lagging, _) in _keys
-                .Apply(message.Shard, message.Changes.Version, message.Keys)
-                .Where(change => !change.Subscription.Offer(change.Diff))
-                .ToList()
-        )
-        {
-            _runtime.Metrics.SubscriberLagged();
-            _keys.Remove(lagging);
-        }
+        foreach (var (subscription, diff) in _keys.Apply(message.Shard, message.Changes.Version, message.Keys))
+            Offer(subscription, diff);
     }
 
     private void Publish(TopicDiff diff, List<Subscription> subscriptions)
     {
         // Iterates backwards, because a lagging subscription is removed from the list.
         for (var i = subscriptions.Count - 1; i >= 0; i--)
-        {
-            if (subscriptions[i].Offer(diff))
-                continue;
+            Offer(subscriptions[i], diff);
+    }
 
-            _runtime.Metrics.SubscriberLagged();
-            Remove(subscriptions[i]);
-        }
+    private void Offer<TState, TDiff>(Subscriptions.Subscription<TState, TDiff> subscription, TDiff diff)
+        where TState : class
+        where TDiff : class
+    {
+        if (subscription.Offer(diff))
+            return;
+
+        _runtime.Metrics.SubscriberLagged();
+        Remove(subscription);
     }
 
     private void Fail(ShardStaysDown down)
     {
         _failedShard = down.Shard;
-        foreach (
-            var subscription in _byTopic
-                .Values.SelectMany(subscriptions => subscriptions)
-                .Where(subscription => StableHash.ShardOf(subscription.Topic, _runtime.Settings.ShardCount) == down.Shard)
-                .ToList()
-        )
-        {
-            subscription.Fail(new ShardUnavailableException(down.Shard, cause: null));
-            End(subscription);
-        }
-
-        foreach (var subscription in _shardSubscriptions.Where(subscription => subscription.Shard == down.Shard).ToList())
-        {
-            subscription.Fail(new ShardUnavailableException(down.Shard, cause: null));
-            End(subscription);
-        }
-
-        // Any watched key may have been in this shard, so all key subscriptions fail.
-        foreach (var subscription in _keys.Subscriptions.ToList())
+        var ofTopics = _byTopic.Where(topic => StableHash.ShardOf(topic.Key, _runtime.Settings.ShardCount) == down.Shard);
+        ISubscription[] affected =
+        [
+            .. ofTopics.SelectMany(topic => topic.Value),
+            .. _shardSubscriptions.Where(subscription => subscription.Shard == down.Shard),
+            // Any watched key may have been in this shard, so all key subscriptions fail.
+            .. _keys.Subscriptions,
+        ];
+        foreach (var subscription in affected)
         {
             subscription.Fail(new ShardUnavailableException(down.Shard, cause: null));
             End(subscription);
         }
     }
 
-    private void End(Subscription subscription)
+    private void End(ISubscription subscription)
     {
         Remove(subscription);
         _runtime.Gauges.SubscriptionEnded(subscription);
     }
 
-    private void Remove(Subscription subscription)
+    private void Remove(ISubscription subscription)
     {
-        if (
-            _byTopic.TryGetValue(subscription.Topic, out var subscriptions)
-            && subscriptions.Remove(subscription)
-            && subscriptions.Count == 0
-        )
+        switch (subscription)
         {
-            _byTopic.Remove(subscription.Topic);
+            case Subscription ofTopic when _byTopic.TryGetValue(ofTopic.Topic, out var subscriptions):
+                if (subscriptions.Remove(ofTopic) && subscriptions.Count == 0)
+                    _byTopic.Remove(ofTopic.Topic);
+                break;
+            case ShardSubscription ofShard:
+                _shardSubscriptions.Remove(ofShard);
+                break;
+            case KeySubscription ofKeys:
+                _keys.Remove(ofKeys);
+                break;
         }
-    }
-
-    private void End(ShardSubscription subscription)
-    {
-        _shardSubscriptions.Remove(subscription);
-        _runtime.Gauges.SubscriptionEnded(subscription);
-    }
-
-    private void End(KeySubscription subscription)
-    {
-        _keys.Remove(subscription);
-        _runtime.Gauges.SubscriptionEnded(subscription);
     }
 }

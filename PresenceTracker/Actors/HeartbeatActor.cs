@@ -1,9 +1,7 @@
-using Akka.Event;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Protocol.Collections;
 using PresenceTracker.Protocol.Gossip;
 using PresenceTracker.Protocol.Node;
-using PresenceTracker.Transport;
 using PresenceTracker.Wire;
 
 namespace PresenceTracker.Actors;
@@ -12,28 +10,20 @@ namespace PresenceTracker.Actors;
 /// Pushes this node's presence changes to its peers, and exchanges digests (hashes of the state) with random peers to repair lost changes.
 /// The decisions are in <see cref="GossipCore"/>; this actor adds the network and the metrics.
 /// </summary>
-internal sealed class HeartbeatActor : PartActor
+internal sealed class HeartbeatActor(NodeRuntime runtime, NodeId self, GossipOptions options, ulong seed)
+    : PeerActor(runtime, Part.Heartbeat, Name)
 {
     public const string Name = "heartbeat";
 
-    private readonly RemotePeers _peers;
-    private readonly HeartbeatPart _part;
-    private readonly KnownSenders _senders;
-
-    public HeartbeatActor(NodeRuntime runtime, NodeId self, GossipOptions options, ulong seed)
-        : base(runtime, Part.Heartbeat)
-    {
-        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.LegacyNodes, Name);
-        _part = new HeartbeatPart(options, self, new Prng(seed));
-        _senders = PresenceSerializer.Of((ExtendedActorSystem)Context.System).Senders;
-    }
+    private readonly HeartbeatPart _part = new(options, self, new Prng(seed));
+    private readonly KnownSenders _senders = PresenceSerializer.Of((ExtendedActorSystem)Context.System).Senders;
 
     protected override void OnReceive(object message)
     {
         switch (message)
         {
             case GossipEnvelope envelope:
-                Runtime.Traffic.Of(envelope.From.Address).CountReceived(envelope.Bytes);
+                CountReceived(envelope.From, envelope.Bytes);
                 Runtime.Metrics.GossipReceived(envelope.From, envelope.Message);
                 _senders.OnReceived(envelope);
                 message = new GossipInput.MessageReceived(envelope.From, envelope.Message);
@@ -60,20 +50,14 @@ internal sealed class HeartbeatActor : PartActor
         {
             case GossipEffect.SendMessage(var to, var message):
                 Runtime.Metrics.GossipSent(to, message);
-                _peers.Tell(
-                    to.Address,
-                    new GossipEnvelope(_part.Self, message)
-                    {
-                        Traffic = Runtime.Traffic.Of(to.Address),
-                        AcceptsBriefEncoding = _senders.AcceptsBriefEncoding(to) && !Runtime.LegacyNodes.Contains(to.Address),
-                    }
-                );
+                var isBrief = _senders.AcceptsBriefEncoding(to) && !Runtime.LegacyNodes.Contains(to.Address);
+                Send(to, new GossipEnvelope(_part.Self, message) { AcceptsBriefEncoding = isBrief });
                 break;
             case GossipEffect.ReportViolation(var violation, var from):
                 Runtime.Metrics.GossipViolated(violation, from);
                 break;
             case GossipEffect.ReportPause(var duration):
-                Context.GetLogger().AsLogger().NodePaused((long)duration.TotalSeconds);
+                Log.NodePaused((long)duration.TotalSeconds);
                 break;
             default:
                 base.Execute(effect);

@@ -1,5 +1,3 @@
-using Akka.Event;
-using Microsoft.Extensions.Logging;
 using PresenceTracker.Actors;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Protocol.LastSeen;
@@ -12,26 +10,21 @@ internal sealed class LastSeenActor(NodeRuntime runtime) : TableActor(runtime, P
 {
     public const string Name = "last-seen";
 
-    private readonly ILogger _log = Context.GetLogger().AsLogger();
-
     public override void Execute(object effect)
     {
-        if (effect is LastSeenLoaded(var isComplete))
+        switch (effect)
         {
-            if (!isComplete)
-            {
-                _log.LastSeenTimedOut();
-            }
-
-            Runtime.LastSeen.Loaded.TrySetResult();
-        }
-        else if (effect is HandoverEnded)
-        {
-            Runtime.LastSeen.HandedOver.TrySetResult();
-        }
-        else
-        {
-            base.Execute(effect);
+            case LastSeenLoaded(var isComplete):
+                if (!isComplete)
+                    Log.LastSeenTimedOut();
+                Runtime.LastSeen.Loaded.TrySetResult();
+                break;
+            case HandoverEnded:
+                Runtime.LastSeen.HandedOver.TrySetResult();
+                break;
+            default:
+                base.Execute(effect);
+                break;
         }
     }
 

@@ -1,9 +1,6 @@
-using Akka.Event;
-using Microsoft.Extensions.Logging;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Protocol.Node;
-using PresenceTracker.Transport;
 using PresenceTracker.Wire;
 
 namespace PresenceTracker.Actors;
@@ -12,21 +9,19 @@ namespace PresenceTracker.Actors;
 /// Forwards lease requests, kicks and refreshes to the node that holds the presence (its holder), and serves such requests from other
 /// nodes. The decisions are in <see cref="LeasesPart"/>.
 /// </summary>
-internal sealed class LeaseActor : PartActor
+internal sealed class LeaseActor(NodeRuntime runtime) : PeerActor(runtime, Part.Leases, Name)
 {
     public const string Name = "leases";
 
-    private readonly ILogger _log = Context.GetLogger().AsLogger();
-    private readonly RemotePeers _peers;
-    private readonly LeasesPart _part;
-
-    public LeaseActor(NodeRuntime runtime)
-        : base(runtime, Part.Leases)
-    {
-        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.LegacyNodes, Name);
-        var options = Options with { AnswerWait = runtime.ForwardingTimeout };
-        _part = new LeasesPart(options, runtime.StartedAs, runtime.Settings.ShardCount, runtime.Refs.Next);
-    }
+    private readonly LeasesPart _part = new(
+        Options with
+        {
+            AnswerWait = runtime.ForwardingTimeout,
+        },
+        runtime.StartedAs,
+        runtime.Settings.ShardCount,
+        runtime.Refs.Next
+    );
 
     /// <summary>The defaults. A node can have its own <see cref="NodeRuntime.ForwardingTimeout"/>.</summary>
     public static LeaseOptions Options { get; } = new();
@@ -35,7 +30,7 @@ internal sealed class LeaseActor : PartActor
     {
         if (message is LeaseEnvelope envelope)
         {
-            Runtime.Traffic.Of(envelope.From.Address).CountReceived(envelope.Bytes);
+            CountReceived(envelope.From, envelope.Bytes);
             message = new LeaseInput.MessageReceived(envelope.From, envelope.Message);
         }
 
@@ -48,10 +43,10 @@ internal sealed class LeaseActor : PartActor
         switch (effect)
         {
             case LeaseEffect.SendMessage(var to, var message):
-                _peers.Tell(to.Address, new LeaseEnvelope(Runtime.Directory.Self, message) { Traffic = Runtime.Traffic.Of(to.Address) });
+                Send(to, new LeaseEnvelope(Runtime.Directory.Self, message));
                 break;
             case LeaseEffect.ServeHolder(var to, _, var call):
-                _log.HolderRequestReceived(to, call.Action, call.Ids.Length);
+                Log.HolderRequestReceived(to, call.Action, call.Ids.Length);
                 break;
             case OwnersDisconnected({ Action: HolderAction.Remove } call):
                 Runtime.Events.RaisePresencesRemoved(call);
@@ -70,7 +65,7 @@ internal sealed class LeaseActor : PartActor
                 Runtime.Metrics.LeaseViolated(violation, from);
                 break;
             case HolderRequestFailed(var from, var count, var fault):
-                _log.PeerRequestFailed(from, count, fault.ToException()?.Message);
+                Log.PeerRequestFailed(from, count, fault.ToException()?.Message);
                 break;
             default:
                 base.Execute(effect);

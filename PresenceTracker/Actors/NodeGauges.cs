@@ -15,9 +15,7 @@ internal sealed class NodeGauges
     private readonly NodeRuntime _runtime;
     private readonly Meter _meter;
     private readonly KeyValuePair<string, object?> _node;
-    private readonly ConcurrentDictionary<IReaderQueue, int> _subscriptions = new();
-    private int _removedNodes;
-    private int _neighbors;
+    private readonly ConcurrentDictionary<ISubscription, int> _subscriptions = new();
 
     public NodeGauges(NodeRuntime runtime)
     {
@@ -29,54 +27,33 @@ internal sealed class NodeGauges
         ObservePeers();
         ObserveTraffic();
         ObserveStore();
-        _meter.CreateObservableGauge("presence.bans.size", () => Of(runtime.Bans.Bytes), "By", "Estimated memory of the ban table.");
-        _meter.CreateObservableGauge(
-            "presence.lastseen.keys",
-            () => Of(runtime.LastSeen.KeyCount),
-            "{key}",
-            "Keys in the last-seen table."
-        );
+        Gauge("presence.bans.size", "By", "Estimated memory of the ban table.", () => runtime.Bans.Bytes);
+        Gauge("presence.lastseen.keys", "{key}", "Keys in the last-seen table.", () => runtime.LastSeen.KeyCount);
     }
 
-    /// <summary>Sets the number of nodes that this one relays changes to. It is 0 if all nodes connect directly.</summary>
-    public void Neighbors(int count) => Volatile.Write(ref _neighbors, count);
+    /// <summary>The number of nodes that this one relays changes to. It is 0 if all nodes connect directly.</summary>
+    public int NeighborCount { get; set; }
 
-    /// <summary>Sets the number of removed nodes that membership still remembers.</summary>
-    public void RemovedNodes(int count) => Volatile.Write(ref _removedNodes, count);
+    /// <summary>The number of removed nodes that membership still remembers.</summary>
+    public int RemovedNodeCount { get; set; }
 
     /// <summary>Idempotent, because a subscription begins again after each overflow.</summary>
-    public void SubscriptionBegan(IReaderQueue subscription) => _subscriptions[subscription] = 0;
+    public void SubscriptionBegan(ISubscription subscription) => _subscriptions[subscription] = 0;
 
-    public void SubscriptionEnded(IReaderQueue subscription) => _subscriptions.TryRemove(subscription, out _);
+    public void SubscriptionEnded(ISubscription subscription) => _subscriptions.TryRemove(subscription, out _);
 
     /// <summary>Adds the counter of malformed messages that the serializer has rejected.</summary>
     public void Observe(PresenceSerializer serializer) =>
-        _meter.CreateObservableCounter(
-            "presence.wire.refused",
-            () => Of(serializer.Refused),
-            "{message}",
-            "Malformed messages rejected at the node port."
-        );
+        Counter("presence.wire.refused", "{message}", "Malformed messages rejected at the node port.", () => serializer.Refused);
 
     private void ObservePresencesAndNodes()
     {
-        _meter.CreateObservableGauge(
-            "presence.presences",
-            () => Of(_runtime.Views.Sum(view => view.PresenceCount)),
-            "{presence}",
-            "Presences listed on this node, including those held by other nodes."
+        Gauge("presence.presences", "{presence}", "Presences listed on this node, including those held by other nodes.", () =>
+            _runtime.Views.Sum(view => view.PresenceCount)
         );
-        _meter.CreateObservableGauge(
-            "presence.presences.own",
-            () => Of(NodeStatuses.OwnPresenceCount(_runtime)),
-            "{presence}",
-            "Presences held by this node."
-        );
-        _meter.CreateObservableGauge(
-            "presence.topics",
-            () => Of(_runtime.Views.Sum(view => (long)view.ApplicationTopicCount)),
-            "{topic}",
-            "Topics with at least one presence."
+        Gauge("presence.presences.own", "{presence}", "Presences held by this node.", () => NodeStatuses.OwnPresenceCount(_runtime));
+        Gauge("presence.topics", "{topic}", "Topics with at least one presence.", () =>
+            _runtime.Views.Sum(view => (long)view.ApplicationTopicCount)
         );
         _meter.CreateObservableCounter(
             "presence.changes",
@@ -84,21 +61,9 @@ internal sealed class NodeGauges
             "{change}",
             "Joins, updates and leaves applied on this node, with leaves by reason."
         );
-        _meter.CreateObservableGauge(
-            "presence.nodes",
-            () =>
-                _runtime
-                    .Directory.Nodes.CountBy(entry => entry.State)
-                    .Select(state => Of(state.Value, Tag("state", state.Key.ToString())))
-                    .Append(Of(Volatile.Read(ref _removedNodes), Tag("state", nameof(MemberState.Removed)))),
-            "{node}",
-            "Other nodes, by their state as seen from this node."
-        );
-        _meter.CreateObservableGauge(
-            "presence.nodes.quarantined",
-            () => Of(_runtime.Quarantines.Processes.Count),
-            "{node}",
-            "Nodes quarantined by Akka.Remote. Restart this node or the quarantined node."
+        _meter.CreateObservableGauge("presence.nodes", NodesByState, "{node}", "Other nodes, by their state as seen from this node.");
+        Gauge("presence.nodes.quarantined", "{node}", "Nodes quarantined by Akka.Remote. Restart this node or the quarantined node.", () =>
+            _runtime.Quarantines.Processes.Count
         );
         _meter.CreateObservableGauge(
             "presence.shards.queued",
@@ -110,101 +75,89 @@ internal sealed class NodeGauges
 
     private void ObserveStore()
     {
-        _meter.CreateObservableGauge(
+        Gauge(
             "presence.store.failing",
-            () => Of(_runtime.StoreHealth.IsFailing ? 1 : 0),
             "{store}",
-            "1 while this node cannot use its store for bans and last-seen times; otherwise 0."
+            "1 while this node cannot use its store for bans and last-seen times; otherwise 0.",
+            () => _runtime.StoreHealth.IsFailing ? 1 : 0
         );
-        _meter.CreateObservableGauge(
-            "presence.store.queued",
-            () => Of(_runtime.Store?.PendingCount ?? 0),
-            "{row}",
-            "Bans and last-seen times that wait to be written to the store."
+        Gauge("presence.store.queued", "{row}", "Bans and last-seen times that wait to be written to the store.", () =>
+            _runtime.Store?.PendingCount ?? 0
         );
-        _meter.CreateObservableCounter(
-            "presence.store.dropped",
-            () => Of(_runtime.LastSeen.Backlog.DroppedCount),
-            "{row}",
-            "Last-seen times that were not stored because the write queue was full."
+        Counter("presence.store.dropped", "{row}", "Last-seen times that were not stored because the write queue was full.", () =>
+            _runtime.LastSeen.Backlog.DroppedCount
         );
     }
 
     private void ObserveSubscriptions()
     {
-        _meter.CreateObservableGauge(
-            "presence.subscriptions",
-            () => Of(_subscriptions.Count),
-            "{subscription}",
-            "Open subscriptions to presence changes on this node."
+        Gauge("presence.subscriptions", "{subscription}", "Open subscriptions to presence changes on this node.", () =>
+            _subscriptions.Count
         );
-        _meter.CreateObservableGauge(
+        Gauge(
             "presence.subscriptions.queued",
-            () => Of(Queued().Sum()),
             "{diff}",
-            "Batches of presence changes that subscribers on this node have not read yet."
+            "Batches of presence changes that subscribers on this node have not read yet.",
+            () => Queued().Sum()
         );
-        _meter.CreateObservableGauge(
+        Gauge(
             "presence.subscriptions.queued.max",
-            () => Of(Queued().DefaultIfEmpty().Max()),
             "{diff}",
-            "Batches of presence changes that the slowest subscriber has not read yet."
+            "Batches of presence changes that the slowest subscriber has not read yet.",
+            () => Queued().DefaultIfEmpty().Max()
         );
     }
 
     private void ObservePeers()
     {
-        _meter.CreateObservableCounter(
+        Counter(
             "presence.gossip.rounds",
-            () => Of(_runtime.Gossip.Rounds),
             "{round}",
-            "Rounds in which this node compared its state with other nodes to find missed changes."
+            "Rounds in which this node compared its state with other nodes to find missed changes.",
+            () => _runtime.Gossip.Rounds
         );
-        _meter.CreateObservableGauge(
+        Gauge(
             "presence.overlay.neighbors",
-            () => Of(Volatile.Read(ref _neighbors)),
             "{node}",
-            "Nodes that this node relays changes to in a large cluster. 0 in a small cluster, where all nodes connect directly."
+            "Nodes that this node relays changes to in a large cluster. 0 in a small cluster, where all nodes connect directly.",
+            () => NeighborCount
         );
-        _meter.CreateObservableGauge(
+        Gauge(
             "presence.peers.blocked",
-            () => Of(_runtime.Gossip.Peers.Count(peer => peer.IsBlocked)),
             "{node}",
-            "Nodes to which this node has paused sending presence changes until they acknowledge earlier ones."
+            "Nodes to which this node has paused sending presence changes until they acknowledge earlier ones.",
+            () => _runtime.Gossip.Peers.Count(peer => peer.IsBlocked)
         );
-        _meter.CreateObservableGauge(
+        PeerGauge(
             "presence.pushes.unacknowledged",
-            () => PerPeer(peer => peer.UnacknowledgedPushes),
             "{message}",
-            "Messages with presence changes that another node has not acknowledged yet, by peer."
+            "Messages with presence changes that another node has not acknowledged yet, by peer.",
+            peer => peer.UnacknowledgedPushes
         );
-        _meter.CreateObservableGauge(
+        PeerGauge(
             "presence.pushes.unacknowledged.bytes",
-            () => PerPeer(peer => peer.UnacknowledgedBytes),
             "By",
-            "Estimated size of the presence changes that another node has not acknowledged yet, by peer."
+            "Estimated size of the presence changes that another node has not acknowledged yet, by peer.",
+            peer => peer.UnacknowledgedBytes
         );
-        _meter.CreateObservableGauge(
+        PeerGauge(
             "presence.lag.operations",
-            () => PerPeer(peer => (long)peer.Lag),
             "{operation}",
-            "Replication lag: presence changes made on another node that this node has not applied yet, by peer."
+            "Replication lag: presence changes made on another node that this node has not applied yet, by peer.",
+            peer => (long)peer.Lag
         );
-        _meter.CreateObservableGauge(
+        PeerGauge(
             "presence.lag.time",
-            () => PerPeer(peer => peer.Behind.TotalSeconds),
             "s",
-            "Replication lag: how long this node has been waiting for a presence change made on another node, by peer."
+            "Replication lag: how long this node has been waiting for a presence change made on another node, by peer.",
+            peer => peer.Behind.TotalSeconds
         );
     }
 
     private void ObserveTraffic()
     {
-        _meter.CreateObservableGauge(
-            "presence.delivery.queued",
-            () => Of(_runtime.Messages.QueuedBytes),
-            "By",
-            "Size of the application messages that are queued for the slowest other node."
+        Gauge("presence.delivery.queued", "By", "Size of the application messages that are queued for the slowest other node.", () =>
+            _runtime.Messages.QueuedBytes
         );
         _meter.CreateObservableGauge(
             "presence.links.broken",
@@ -212,30 +165,10 @@ internal sealed class NodeGauges
             "{link}",
             "1 if this node cannot reach the peer directly although the peer is not marked down; otherwise 0."
         );
-        _meter.CreateObservableCounter(
-            "presence.messages.sent",
-            () => Traffic(peer => peer.Sent.Messages),
-            "{message}",
-            "Messages sent to a peer."
-        );
-        _meter.CreateObservableCounter(
-            "presence.messages.received",
-            () => Traffic(peer => peer.Received.Messages),
-            "{message}",
-            "Messages received from a peer."
-        );
-        _meter.CreateObservableCounter(
-            "presence.bytes.sent",
-            () => Traffic(peer => peer.Sent.Bytes),
-            "By",
-            "Encoded bytes sent to a peer."
-        );
-        _meter.CreateObservableCounter(
-            "presence.bytes.received",
-            () => Traffic(peer => peer.Received.Bytes),
-            "By",
-            "Encoded bytes received from a peer."
-        );
+        TrafficCounter("presence.messages.sent", "{message}", "Messages sent to a peer.", peer => peer.Sent.Messages);
+        TrafficCounter("presence.messages.received", "{message}", "Messages received from a peer.", peer => peer.Received.Messages);
+        TrafficCounter("presence.bytes.sent", "By", "Encoded bytes sent to a peer.", peer => peer.Sent.Bytes);
+        TrafficCounter("presence.bytes.received", "By", "Encoded bytes received from a peer.", peer => peer.Received.Bytes);
     }
 
     private IEnumerable<Measurement<long>> Changes() =>
@@ -251,6 +184,12 @@ internal sealed class NodeGauges
             ),
         ];
 
+    private IEnumerable<Measurement<int>> NodesByState() =>
+        _runtime
+            .Directory.Nodes.CountBy(entry => entry.State)
+            .Select(state => Of(state.Value, Tag("state", state.Key.ToString())))
+            .Append(Of(RemovedNodeCount, Tag("state", nameof(MemberState.Removed))));
+
     private IEnumerable<Measurement<int>> MailboxSizes() =>
         !_runtime.Shards.IsCompletedSuccessfully
             ? []
@@ -263,6 +202,18 @@ internal sealed class NodeGauges
         select Of(_runtime.Messages.BrokenLinks.Contains(node.Record.Node) ? 1 : 0, Tag("peer", node.Record.Node.Address));
 
     private IEnumerable<int> Queued() => _subscriptions.Select(entry => entry.Key.Queued);
+
+    private void Gauge<T>(string name, string unit, string description, Func<T> read)
+        where T : struct => _meter.CreateObservableGauge(name, () => Of(read()), unit, description);
+
+    private void Counter(string name, string unit, string description, Func<long> read) =>
+        _meter.CreateObservableCounter(name, () => Of(read()), unit, description);
+
+    private void PeerGauge<T>(string name, string unit, string description, Func<PeerProgress, T> read)
+        where T : struct => _meter.CreateObservableGauge(name, () => PerPeer(read), unit, description);
+
+    private void TrafficCounter(string name, string unit, string description, Func<PeerTraffic, long> read) =>
+        _meter.CreateObservableCounter(name, () => Traffic(read), unit, description);
 
     private IEnumerable<Measurement<T>> PerPeer<T>(Func<PeerProgress, T> value)
         where T : struct => _runtime.Gossip.Peers.Select(peer => Of(value(peer), Tag("peer", peer.Peer.Address)));

@@ -7,10 +7,6 @@ namespace PresenceTracker.Actors;
 
 /// <summary>The options of a node's protocol state machines (its cores), derived from its settings.</summary>
 /// <param name="Discoveries">The configured discovery methods, which find nodes in addition to the seeds.</param>
-/// <param name="DiscoveryInterval">How often to look for nodes.</param>
-/// <param name="ClusterRole">
-/// The role of the Akka.Cluster members that are peers. Empty means all members; null means that Akka.Cluster is not used.
-/// </param>
 /// <param name="Seed">The seed for the random numbers of the cores.</param>
 /// <param name="Dispatcher">The path of the dispatcher that the actors run on.</param>
 internal sealed record NodeOptions(
@@ -18,8 +14,6 @@ internal sealed record NodeOptions(
     GossipOptions Gossip,
     TopologyOptions Topology,
     ImmutableArray<IDiscovery> Discoveries,
-    TimeSpan DiscoveryInterval,
-    string? ClusterRole,
     ulong Seed,
     string Dispatcher
 )
@@ -55,8 +49,6 @@ internal sealed record NodeOptions(
             },
             new TopologyOptions { FullMeshLimit = settings.FullMeshLimit },
             discoveries,
-            settings.DiscoveryInterval,
-            settings.IsInAkkaCluster ? settings.ClusterRole : null,
             seed,
             dispatcher
         );

@@ -170,8 +170,6 @@ internal sealed class NodeRuntime : INodeContext
             case MembershipEffect.NodeRemoved(var node, _) when !Directory.Knows(node.Address):
                 Traffic.Remove(node.Address);
                 break;
-            default:
-                break;
         }
     }
 
@@ -190,17 +188,14 @@ internal sealed class NodeRuntime : INodeContext
         Task prerequisites;
         lock (_readyPrerequisites)
             prerequisites = Task.WhenAll(_readyPrerequisites);
-        prerequisites.ContinueWith(
-            all =>
-            {
-                _ = all.Exception;
-                if (_ready.TrySetResult())
-                    PresenceActivities.CaughtUp(_createdAt, Directory.Self.Address);
-            },
-            CancellationToken.None,
-            TaskContinuationOptions.ExecuteSynchronously,
-            TaskScheduler.Default
-        );
+        _ = BecomeReadyAsync(prerequisites);
+    }
+
+    private async Task BecomeReadyAsync(Task prerequisites)
+    {
+        await prerequisites.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_ready.TrySetResult())
+            PresenceActivities.CaughtUp(_createdAt, Directory.Self.Address);
     }
 
     /// <summary>Whether the node is joined and synced and all its shards work.</summary>

@@ -2,7 +2,6 @@ using PresenceTracker.Protocol.Collections;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Protocol.Replication;
 using PresenceTracker.Protocol.Topology;
-using PresenceTracker.Transport;
 using PresenceTracker.Wire;
 
 namespace PresenceTracker.Actors;
@@ -11,30 +10,27 @@ namespace PresenceTracker.Actors;
 /// Maintains this node's neighbors in a large cluster, and broadcasts changes through them. The decisions are in
 /// <see cref="OverlayPart"/>; this actor adds the network, the metrics and the encoding of payloads.
 /// </summary>
-internal sealed class OverlayActor : PartActor
+internal sealed class OverlayActor : PeerActor
 {
     public const string Name = "overlay";
 
-    private readonly RemotePeers _peers;
     private readonly OverlayPart _part;
 
     public OverlayActor(NodeRuntime runtime, NodeId self, TopologyOptions options, ulong seed)
-        : base(runtime, Part.Overlay)
-    {
-        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.LegacyNodes, Name);
-        _part = new OverlayPart(options, self, new Prng(seed), Encode, Decode);
-    }
+        : base(runtime, Part.Overlay, Name) => _part = new OverlayPart(options, self, new Prng(seed), Encode, Decode);
 
     protected override void OnReceive(object message)
     {
         switch (message)
         {
             case OverlayEnvelope envelope:
-                CountReceived(envelope.Bytes, envelope.From, envelope.Message);
+                CountReceived(envelope.From, envelope.Bytes);
+                Runtime.Metrics.OverlayReceived(envelope.Message);
                 message = new TopologyInput.OverlayReceived(envelope.From, envelope.Message);
                 break;
             case BroadcastEnvelope envelope:
-                CountReceived(envelope.Bytes, envelope.From, envelope.Message);
+                CountReceived(envelope.From, envelope.Bytes);
+                Runtime.Metrics.OverlayReceived(envelope.Message);
                 message = new TopologyInput.BroadcastReceived(envelope.From, envelope.Message);
                 break;
         }
@@ -43,26 +39,20 @@ internal sealed class OverlayActor : PartActor
             _part.Receive(message, this);
     }
 
-    private void CountReceived(int bytes, NodeId from, object message)
-    {
-        Runtime.Traffic.Of(from.Address).CountReceived(bytes);
-        Runtime.Metrics.OverlayReceived(message);
-    }
-
     public override void Execute(object effect)
     {
         switch (effect)
         {
             case TopologyEffect.SendOverlay(var to, var message):
                 Runtime.Metrics.OverlaySent(message);
-                _peers.Tell(to.Address, new OverlayEnvelope(_part.Core.Self, message) { Traffic = Runtime.Traffic.Of(to.Address) });
+                Send(to, new OverlayEnvelope(_part.Core.Self, message));
                 break;
             case TopologyEffect.SendBroadcast(var to, var message):
                 Runtime.Metrics.OverlaySent(message);
-                _peers.Tell(to.Address, new BroadcastEnvelope(_part.Core.Self, message) { Traffic = Runtime.Traffic.Of(to.Address) });
+                Send(to, new BroadcastEnvelope(_part.Core.Self, message));
                 break;
             case TopologyEffect.NeighborsChanged(var neighbors):
-                Runtime.Gauges.Neighbors(neighbors?.Length ?? 0);
+                Runtime.Gauges.NeighborCount = neighbors?.Length ?? 0;
                 break;
             case TopologyEffect.ReportOverlay(var violation, var from):
                 Runtime.Metrics.OverlayViolated(violation.ToString(), from);

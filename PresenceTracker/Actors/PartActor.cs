@@ -1,4 +1,7 @@
 using System.Collections.Concurrent;
+using Akka.Event;
+using Microsoft.Extensions.Logging;
+using PresenceTracker.Diagnostics;
 using PresenceTracker.Protocol;
 using PresenceTracker.Protocol.Bans;
 using PresenceTracker.Protocol.Gossip;
@@ -47,6 +50,8 @@ internal abstract class PartActor(NodeRuntime runtime, Part part) : UntypedActor
     private long _handledCount;
 
     protected NodeRuntime Runtime { get; } = runtime;
+
+    protected ILogger Log { get; } = Context.GetLogger().AsLogger();
 
     public ITimerScheduler Timers { get; set; } = null!;
 

@@ -1,5 +1,4 @@
-using Akka.Event;
-using Microsoft.Extensions.Logging;
+using System.Linq.Expressions;
 using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Messages;
@@ -15,38 +14,26 @@ namespace PresenceTracker.Actors;
 /// Starts the actors of a node, routes membership changes to them through <see cref="CoordinatorPart"/>, and restarts a crashed shard.
 /// A crash of any other actor stops the node with an error, because that actor's state cannot be rebuilt.
 /// </summary>
-internal sealed class PresenceSupervisor : PartActor
+internal sealed class PresenceSupervisor(NodeRuntime runtime, NodeOptions options) : PartActor(runtime, Part.Coordinator)
 {
-    private readonly NodeOptions _options;
-    private readonly CoordinatorPart _part;
-    private readonly ILogger _log = Context.GetLogger().AsLogger();
+    private readonly CoordinatorPart _part = new(runtime.Directory, runtime.Settings.ShardCount);
     private readonly MembershipLog _membershipLog = new(Context.System);
     private IActorRef[] _shards = [];
     private Func<TrackerStoppedException>? _createStopException;
 
-    public PresenceSupervisor(NodeRuntime runtime, NodeOptions options)
-        : base(runtime, Part.Coordinator)
-    {
-        _options = options;
-        _part = new CoordinatorPart(runtime.Directory, runtime.Settings.ShardCount);
-    }
-
     protected override void PreStart()
     {
         Runtime[Part.Coordinator] = Self;
-        Runtime[Part.Owners] = Start(Props.Create(() => new OwnerWatchActor(Runtime)), "owner-watch");
-        Runtime[Part.Publisher] = Start(Props.Create(() => new DiffPublisher(Runtime)), "diff-publisher");
-        Runtime[Part.Leases] = Start(Props.Create(() => new LeaseActor(Runtime)), LeaseActor.Name);
-        Runtime[Part.Delivery] = Start(
-            Props.Create(() => new DeliveryActor(Runtime)),
-            DeliveryActor.Name,
-            PresenceConfig.MessageDispatcher(Context.System.Settings.Config)
-        );
-        Runtime[Part.Bans] = Start(Props.Create(() => new BansActor(Runtime)), BansActor.Name);
-        Runtime[Part.LastSeen] = Start(Props.Create(() => new LastSeenActor(Runtime)), LastSeenActor.Name);
-        Runtime[Part.Logins] = Start(Props.Create(() => new LoginsActor(Runtime)), "logins");
-        Runtime[Part.Monitor] = Start(Props.Create(() => new ReplicaMonitorActor(Runtime, _options)), ReplicaMonitorActor.Name);
-        Start(Props.Create(() => new LegacyPathActor()), LegacyPathActor.Name);
+        Runtime[Part.Owners] = Start(() => new OwnerWatchActor(Runtime), "owner-watch");
+        Runtime[Part.Publisher] = Start(() => new DiffPublisher(Runtime), "diff-publisher");
+        Runtime[Part.Leases] = Start(() => new LeaseActor(Runtime), LeaseActor.Name);
+        var messageDispatcher = PresenceConfig.MessageDispatcher(Context.System.Settings.Config);
+        Runtime[Part.Delivery] = Start(() => new DeliveryActor(Runtime), DeliveryActor.Name, messageDispatcher);
+        Runtime[Part.Bans] = Start(() => new BansActor(Runtime), BansActor.Name);
+        Runtime[Part.LastSeen] = Start(() => new LastSeenActor(Runtime), LastSeenActor.Name);
+        Runtime[Part.Logins] = Start(() => new LoginsActor(Runtime), "logins");
+        Runtime[Part.Monitor] = Start(() => new ReplicaMonitorActor(Runtime, options), ReplicaMonitorActor.Name);
+        Start(() => new LegacyPathActor(), LegacyPathActor.Name);
         Runtime.ActorsStarted.TrySetResult();
     }
 
@@ -54,7 +41,7 @@ internal sealed class PresenceSupervisor : PartActor
     {
         if (message is Terminated stopped)
         {
-            Stop(_createStopException ?? StopExceptions.ForTermination(stopped.ActorRef));
+            Stop(() => new TrackerStoppedException($"{stopped.ActorRef.Path.Name} stopped"));
         }
         else if (message is Failing(var reason))
         {
@@ -68,7 +55,7 @@ internal sealed class PresenceSupervisor : PartActor
 
     protected override void PreRestart(Exception reason, object message)
     {
-        _createStopException = StopExceptions.ForCrash(Self, reason);
+        _createStopException = ExceptionForCrash(Self, reason);
         base.PreRestart(reason, message);
     }
 
@@ -85,7 +72,7 @@ internal sealed class PresenceSupervisor : PartActor
                 return Directive.Restart;
             }
 
-            _createStopException = StopExceptions.ForCrash(Sender, exception);
+            _createStopException = ExceptionForCrash(Sender, exception);
             return Directive.Stop;
         });
 
@@ -100,7 +87,7 @@ internal sealed class PresenceSupervisor : PartActor
                 ((IInternalActorRef)_shards[shard]).Restart(cause);
                 break;
             case CoordinatorEffect.ShardStaysDown(var shard):
-                _log.ShardDown(shard);
+                Log.ShardDown(shard);
                 Runtime.ShardStaysDown(shard);
                 Tell(Part.Publisher, new PublisherMessages.ShardStaysDown(shard));
                 break;
@@ -113,10 +100,13 @@ internal sealed class PresenceSupervisor : PartActor
                 Context.Stop(Self);
                 break;
             case MembershipEffect.StopNode stop:
-                Stop(StopExceptions.Of(stop.Cause));
+                Stop(ExceptionFor(stop.Cause));
                 break;
             case MembershipEffect change:
-                ApplyMembership(change);
+                _membershipLog.Write(change);
+                Runtime.Apply(change);
+                if (change is MembershipEffect.IncarnationRaised(_, var self))
+                    Log.IncarnationRaised(self.Address, self);
                 break;
             default:
                 base.Execute(effect);
@@ -131,38 +121,35 @@ internal sealed class PresenceSupervisor : PartActor
         var self = Runtime.Directory.Self.Address;
         if (isAlone)
         {
-            _log.NodeReadyAlone(self);
+            Log.NodeReadyAlone(self);
         }
         else
         {
-            _log.NodeReady(self);
-        }
-    }
-
-    private void ApplyMembership(MembershipEffect change)
-    {
-        _membershipLog.Write(change);
-        Runtime.Apply(change);
-        if (change is MembershipEffect.IncarnationRaised(_, var self))
-        {
-            _log.IncarnationRaised(self.Address, self);
+            Log.NodeReady(self);
         }
     }
 
     private void StartParts(CoordinatorEffect.StartParts start)
     {
         var self = start.Self;
-        Runtime[Part.Heartbeat] = Start(
-            Props.Create(() => new HeartbeatActor(Runtime, self, _options.Gossip, _options.Seed)),
-            HeartbeatActor.Name
-        );
-        Runtime[Part.Overlay] = Start(
-            Props.Create(() => new OverlayActor(Runtime, self, _options.Topology, _options.Seed)),
-            OverlayActor.Name
-        );
+        Runtime[Part.Heartbeat] = Start(() => new HeartbeatActor(Runtime, self, options.Gossip, options.Seed), HeartbeatActor.Name);
+        Runtime[Part.Overlay] = Start(() => new OverlayActor(Runtime, self, options.Topology, options.Seed), OverlayActor.Name);
         _shards = [.. start.Shards.Select(shard => Start(ShardActor.PropsOf(Runtime, shard), $"shard-{shard.Shard}"))];
         Runtime.ShardsStarted(_shards);
     }
+
+    private static Func<TrackerStoppedException> ExceptionFor(StopCause cause) =>
+        cause switch
+        {
+            StopCause.SettingDiffers(var setting, var expected, var actual, var peer) => () =>
+                new ClusterMismatchException(setting, expected, actual, peer),
+            StopCause.AddressTaken(var address) => () => new AddressTakenException(address),
+            StopCause.Expelled(var address) => () => new RemovedFromClusterException(address),
+            _ => throw new InvalidOperationException($"Unknown stop cause {cause.GetType().Name}."),
+        };
+
+    private static Func<TrackerStoppedException> ExceptionForCrash(IActorRef actor, Exception cause) =>
+        () => new TrackerStoppedException($"{actor.Path.Name} crashed: {cause.Message}");
 
     private void Stop(Func<TrackerStoppedException> createException)
     {
@@ -170,14 +157,18 @@ internal sealed class PresenceSupervisor : PartActor
         Context.Stop(Self);
     }
 
+    // The first failure is the one that callers get.
     private void RecordFailure(Func<TrackerStoppedException> createException)
     {
         _createStopException ??= createException;
-        _log.TrackerStopping(_createStopException().Reason);
+        Log.TrackerStopping(_createStopException().Reason);
     }
 
+    private IActorRef Start<TActor>(Expression<Func<TActor>> create, string name, string? dispatcher = null)
+        where TActor : ActorBase => Start(Props.Create(create), name, dispatcher);
+
     private IActorRef Start(Props props, string name, string? dispatcher = null) =>
-        Context.Watch(Context.ActorOf(props.WithDeploy(Deploy.Local).WithDispatcher(dispatcher ?? _options.Dispatcher), name));
+        Context.Watch(Context.ActorOf(props.WithDeploy(Deploy.Local).WithDispatcher(dispatcher ?? options.Dispatcher), name));
 
     /// <summary>The node is about to leave although no shutdown was requested.</summary>
     public sealed record Failing(string Reason);

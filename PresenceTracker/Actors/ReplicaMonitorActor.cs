@@ -1,7 +1,5 @@
 using System.Net;
-using Akka.Event;
 using Akka.Remote;
-using Microsoft.Extensions.Logging;
 using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Discovery;
@@ -37,28 +35,20 @@ internal sealed class ReplicaMonitorActor : PartActor
     private readonly NodeOptions _options;
     private readonly SeedResolver _seedResolver;
     private Discovered _discovered;
-    private readonly ILogger _log = Context.GetLogger().AsLogger();
     private readonly MembershipLog _membershipLog = new(Context.System);
 
-    public ReplicaMonitorActor(NodeRuntime runtime, NodeOptions options)
-        : this(runtime, options, Dns.GetHostAddressesAsync) { }
-
-    /// <param name="resolve">Resolves a seed's host name to its addresses.</param>
-    public ReplicaMonitorActor(NodeRuntime runtime, NodeOptions options, Func<string, Task<IPAddress[]>> resolve)
+    /// <param name="resolve">Resolves a seed's host name to its addresses; null to use DNS.</param>
+    public ReplicaMonitorActor(NodeRuntime runtime, NodeOptions options, Func<string, Task<IPAddress[]>>? resolve = null)
         : base(runtime, Part.Monitor)
     {
+        var (system, self) = ((ExtendedActorSystem)Context.System, runtime.StartedAs.Address);
         _options = options;
         _trackerProbe = runtime.Settings.IsInAkkaCluster ? new TrackerProbe(Self) : null;
-        _peers = new RemotePeers((ExtendedActorSystem)Context.System, runtime.Ports, runtime.LegacyNodes, Name, _trackerProbe);
+        _peers = new RemotePeers(system, runtime.Ports, runtime.LegacyNodes, Name, _trackerProbe);
         _part = new MonitorPart(options.Membership, runtime.StartedAs, new Prng(options.Seed));
-        _seeds = new SeedAliases(options.Membership.Seeds, runtime.StartedAs.Address, options.Membership.AddressesMax);
-        _seedResolver = new SeedResolver(_seeds, resolve, _log, runtime.StartedAs.Address, runtime.Ports.Resolver.Family);
-        _connections = new PeerConnections(
-            (ExtendedActorSystem)Context.System,
-            _peers,
-            runtime.StartedAs.Address,
-            options.Membership.AddressesMax
-        );
+        _seeds = new SeedAliases(options.Membership.Seeds, self, options.Membership.AddressesMax);
+        _seedResolver = new SeedResolver(_seeds, resolve ?? Dns.GetHostAddressesAsync, Log, self, runtime.Ports.Resolver.Family);
+        _connections = new PeerConnections(system, _peers, self, options.Membership.AddressesMax);
         _discovered = new Discovered([], options.Membership.AwaitsMoreSeeds);
     }
 
@@ -79,31 +69,15 @@ internal sealed class ReplicaMonitorActor : PartActor
         }
 
         _seedResolver.Begin(Self);
-        Timers.StartPeriodicTimer(nameof(ResolveSeedsDue), new ResolveSeedsDue(), _options.DiscoveryInterval);
-        if (_options.ClusterRole is { } role)
-        {
-            var self = Runtime.StartedAs.Address;
-            Context.ActorOf(
-                Props.Create(() => new ClusterPeersActor(self, role)).WithDeploy(Deploy.Local).WithDispatcher(_options.Dispatcher),
-                ClusterPeersActor.Name
-            );
-        }
+        var (settings, self) = (Runtime.Settings, Runtime.StartedAs.Address);
+        Timers.StartPeriodicTimer(nameof(ResolveSeedsDue), new ResolveSeedsDue(), settings.DiscoveryInterval);
+        if (settings is { IsInAkkaCluster: true, ClusterRole: { } role })
+            StartChild(Props.Create(() => new ClusterPeersActor(self, role)), ClusterPeersActor.Name);
 
         if (!_options.Discoveries.IsEmpty)
         {
-            var discovery = new DiscoveryOptions(
-                _options.Discoveries,
-                _options.DiscoveryInterval,
-                Runtime.StartedAs.Address,
-                _options.Membership.AddressesMax
-            );
-            Context.ActorOf(
-                Props
-                    .Create(() => new DiscoveryActor(Runtime.Metrics, discovery))
-                    .WithDeploy(Deploy.Local)
-                    .WithDispatcher(_options.Dispatcher),
-                DiscoveryActor.Name
-            );
+            var discovery = new DiscoveryOptions(_options.Discoveries, settings.DiscoveryInterval, self, _options.Membership.AddressesMax);
+            StartChild(Props.Create(() => new DiscoveryActor(Runtime.Metrics, discovery)), DiscoveryActor.Name);
         }
     }
 
@@ -185,7 +159,7 @@ internal sealed class ReplicaMonitorActor : PartActor
             case MembershipEffect.IdentityConfirmed:
                 foreach (var seed in _seeds.Silent)
                 {
-                    _log.SeedNotResponding(seed);
+                    Log.SeedNotResponding(seed);
                 }
 
                 break;
@@ -206,14 +180,7 @@ internal sealed class ReplicaMonitorActor : PartActor
                 _connections.OnSending(address, message);
                 if (message is MembershipMessage.PingRequest probe)
                     Tell(Part.Delivery, new DeliveryInput.CheckLink(probe.Target));
-                _peers.Tell(
-                    address,
-                    MembershipEnvelope.Of(Runtime.StartedAs.Address, message) with
-                    {
-                        Traffic = Runtime.Traffic.Of(address),
-                        AcceptsBriefEncoding = !Runtime.LegacyNodes.Contains(address),
-                    }
-                );
+                _peers.Tell(address, EnvelopeFor(address, message));
                 break;
             case MembershipEffect.ReportViolation(var violation):
                 Runtime.Metrics.MembershipViolated(violation);
@@ -225,7 +192,18 @@ internal sealed class ReplicaMonitorActor : PartActor
         }
     }
 
+    private void StartChild(Props props, string name) =>
+        Context.ActorOf(props.WithDeploy(Deploy.Local).WithDispatcher(_options.Dispatcher), name);
+
     private void Handle(MembershipInput input) => _part.Receive(input, this);
+
+    private MembershipEnvelope EnvelopeFor(string address, MembershipMessage message) =>
+        new(Runtime.StartedAs.Address, message)
+        {
+            Traffic = Runtime.Traffic.Of(address),
+            AcceptsBriefEncoding = !Runtime.LegacyNodes.Contains(address),
+            MemoryMib = message is MembershipMessage.Ack ? (int)(Environment.WorkingSet >> 20) : 0,
+        };
 
     private void OnDisassociated(Address? remote)
     {
@@ -246,7 +224,7 @@ internal sealed class ReplicaMonitorActor : PartActor
     private void RefreshMembers()
     {
         var members = _part.Core.Members.ToLookup(member => member.State, member => member.Node.Address);
-        Runtime.Gauges.RemovedNodes(members[MemberState.Removed].Count());
+        Runtime.Gauges.RemovedNodeCount = members[MemberState.Removed].Count();
         _membershipLog.OnAdmitted(members[MemberState.Up]);
         if (_seeds.SetLiveNodes(members[MemberState.Up].Concat(members[MemberState.Suspect]).ToHashSet(StringComparer.Ordinal)))
             Self.Tell(CurrentSeeds());

@@ -79,14 +79,12 @@ internal sealed class ShardActor(NodeRuntime runtime, int shard, ShardPart part)
             case ReplicationEffect.ReportApplyVerdict(var verdict, var entryCount):
                 Runtime.Metrics.ChangesDelivered(verdict, entryCount);
                 break;
-            case SubscribeCall(var subscription):
+            case SubscribeCall { Subscription: Subscription subscription }:
                 Tell(Part.Publisher, new PublisherMessages.Subscribed(subscription, _view.Topic(subscription.Topic)));
                 break;
-            case SubscribeAllCall(var subscription):
-                Tell(
-                    Part.Publisher,
-                    new PublisherMessages.SubscribedAll(subscription, _view.Topics.ToImmutableDictionary(topic => topic.Topic))
-                );
+            case SubscribeCall { Subscription: ShardSubscription subscription }:
+                var topics = _view.Topics.ToImmutableDictionary(topic => topic.Topic);
+                Tell(Part.Publisher, new PublisherMessages.SubscribedAll(subscription, topics));
                 break;
             default:
                 base.Execute(effect);

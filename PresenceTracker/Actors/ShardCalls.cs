@@ -77,9 +77,11 @@ internal sealed class ShardCalls(NodeRuntime runtime)
 
     /// <summary>Ends the owner's presences, including those that earlier calls have yet to track.</summary>
     /// <returns>How many presences were ended.</returns>
-    public async Task<int> UntrackOwnerAsync(Owner owner, CancellationToken cancellationToken) =>
-        await TellOwnerGoneAsync(owner, silence: null, await GetShardsAsync(cancellationToken).ConfigureAwait(false), cancellationToken)
-            .ConfigureAwait(false);
+    public async Task<int> UntrackOwnerAsync(Owner owner, CancellationToken cancellationToken)
+    {
+        await GetShardsAsync(cancellationToken).ConfigureAwait(false);
+        return await TellOwnerGoneAsync(owner, silence: null, extraGrace: default, cancellationToken).ConfigureAwait(false);
+    }
 
     /// <summary>
     /// Completes when the leave grace of each of the connection's presences has started. Those without a grace have then ended.
@@ -92,21 +94,14 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     )
     {
         // Until the shards have started, no track call can have completed, so there is nothing to remove.
-        if (runtime.Shards.IsCompleted)
-        {
-            // The caller's token may already be cancelled because the connection closed. The shards must still be notified.
-            await TellOwnerGoneAsync(
-                    new Owner.ConnectionOwner(connectionId),
-                    silence,
-                    await runtime.Shards.ConfigureAwait(false),
-                    cancellationToken,
-                    extraGrace
-                )
-                .ConfigureAwait(false);
+        if (!runtime.Shards.IsCompleted)
+            return;
 
-            // Otherwise the result of a cancelled call would depend on whether the shards replied before the wait began.
-            cancellationToken.ThrowIfCancellationRequested();
-        }
+        // The caller's token may already be cancelled because the connection closed. The shards must still be notified.
+        await TellOwnerGoneAsync(new Owner.ConnectionOwner(connectionId), silence, extraGrace, cancellationToken).ConfigureAwait(false);
+
+        // Otherwise the result of a cancelled call would depend on whether the shards replied before the wait began.
+        cancellationToken.ThrowIfCancellationRequested();
     }
 
     public async ValueTask<IActorRef> GetShardAsync(string topic, CancellationToken cancellationToken) =>
@@ -124,27 +119,19 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     /// </summary>
     /// <param name="silence">For a lost connection, the time since its last sign of life. Null ends the presences at once.</param>
     /// <returns>How many presences the owner had.</returns>
-    private async Task<int> TellOwnerGoneAsync(
-        Owner owner,
-        TimeSpan? silence,
-        IReadOnlyList<IActorRef> shards,
-        CancellationToken cancellationToken,
-        TimeSpan extraGrace = default
-    )
+    private async Task<int> TellOwnerGoneAsync(Owner owner, TimeSpan? silence, TimeSpan extraGrace, CancellationToken cancellationToken)
     {
+        var shards = await runtime.Shards.ConfigureAwait(false);
         var counts = shards.Select(_ => new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously)).ToList();
         using var stopRegistration = runtime.WhenStopped(fault => counts.ForEach(count => count.TrySetException(fault)));
         for (var shard = 0; shard < shards.Count && !runtime.Stopped.IsCompleted; shard++)
         {
-            shards[shard]
-                .Tell(
-                    new OwnerGoneCall(owner.Id, shard, isConnectionLost: silence is not null, counts[shard])
-                    {
-                        Silence = silence ?? default,
-                        ExtraGrace = extraGrace,
-                    },
-                    ActorRefs.NoSender
-                );
+            var call = new OwnerGoneCall(owner.Id, shard, isConnectionLost: silence is not null, counts[shard])
+            {
+                Silence = silence ?? default,
+                ExtraGrace = extraGrace,
+            };
+            shards[shard].Tell(call, ActorRefs.NoSender);
         }
 
         return (await Task.WhenAll(counts.Select(count => count.Task)).WaitAsync(cancellationToken).ConfigureAwait(false)).Sum();

@@ -23,7 +23,7 @@ internal sealed class FollowingActor : ReceiveActor, IWithTimers
     private readonly ILogger _log = Context.GetLogger().AsLogger();
     private readonly Dictionary<string, FollowedTopic> _topics = new(StringComparer.Ordinal);
     private readonly Dictionary<ulong, FollowedTopic> _subscriptions = [];
-    private readonly IActorRef _cluster;
+    private readonly IActorRef _clusterClient;
     private readonly SharedToken? _token;
     private ulong _session;
     private ulong _lastSubscriptionId;
@@ -31,12 +31,11 @@ internal sealed class FollowingActor : ReceiveActor, IWithTimers
     private ulong _acknowledged;
     private TimeSpan _receivedAt;
 
-    /// <param name="cluster">The cluster client.</param>
-    public FollowingActor(IActorRef cluster, SharedToken? token)
+    public FollowingActor(IActorRef clusterClient, SharedToken? token)
     {
-        (_cluster, _token) = (cluster, token);
-        Receive<SubscribeCall>(subscribe => Begin(subscribe.Subscription));
-        Receive<PublisherMessages.Unsubscribe>(unsubscribe => End(unsubscribe.Subscription));
+        (_clusterClient, _token) = (clusterClient, token);
+        Receive<SubscribeCall>(subscribe => Begin((Subscription)subscribe.Subscription));
+        Receive<PublisherMessages.Unsubscribe>(unsubscribe => End((Subscription)unsubscribe.Subscription));
         Receive<ClientEnvelope>(envelope => OnNews((ClientMessage.News)envelope.Message));
         Receive<Tick>(_ => OnTick());
     }
@@ -193,7 +192,7 @@ internal sealed class FollowingActor : ReceiveActor, IWithTimers
         Send(new ClientMessage.Heard(_session, _received));
     }
 
-    private void Send(ClientMessage message) => _cluster.Tell(ClientGatewayActor.Wrap(message, _token));
+    private void Send(ClientMessage message) => _clusterClient.Tell(ClientGatewayActor.Wrap(message, _token));
 
     private sealed record Tick;
 }

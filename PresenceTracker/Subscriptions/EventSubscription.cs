@@ -106,7 +106,7 @@ public sealed class EventSubscription : IAsyncDisposable
 
         // A capacity of one keeps the backlog in the shard subscriptions, which handle overflow.
         var items = Channel.CreateBounded<T>(1);
-        var reading = ReadAllAsync(items.Writer, itemsOf, stop.Token);
+        var reading = ReadShardsAsync();
         try
         {
             await foreach (var item in items.Reader.ReadAllAsync(cancellationToken).ConfigureAwait(false))
@@ -119,39 +119,34 @@ public sealed class EventSubscription : IAsyncDisposable
             await stop.CancelAsync().ConfigureAwait(false);
             await reading.ConfigureAwait(false);
         }
-    }
 
-    private async Task ReadAllAsync<T>(
-        ChannelWriter<T> events,
-        Func<ShardSubscription, ShardDiff, IEnumerable<T>> itemsOf,
-        CancellationToken stop
-    )
-    {
-        await Task.WhenAll(
-                _shards.Select(async shard =>
+        async Task ReadShardsAsync()
+        {
+            await Task.WhenAll(_shards.Select(ReadShardAsync)).ConfigureAwait(false);
+            items.Writer.TryComplete();
+        }
+
+        async Task ReadShardAsync(ShardSubscription shard)
+        {
+            try
+            {
+                await foreach (var diff in shard.Diffs(stop.Token).ConfigureAwait(false))
                 {
-                    try
+                    foreach (var item in itemsOf(shard, diff))
                     {
-                        await foreach (var diff in shard.Diffs(stop).ConfigureAwait(false))
-                        {
-                            foreach (var item in itemsOf(shard, diff))
-                            {
-                                await events.WriteAsync(item, stop).ConfigureAwait(false);
-                            }
-                        }
+                        await items.Writer.WriteAsync(item, stop.Token).ConfigureAwait(false);
                     }
-                    catch (Exception ended) when (ended is OperationCanceledException or ChannelClosedException)
-                    {
-                        // The reader has stopped.
-                    }
-                    catch (PresenceException stopped)
-                    {
-                        events.TryComplete(stopped);
-                    }
-                })
-            )
-            .ConfigureAwait(false);
-        events.TryComplete();
+                }
+            }
+            catch (Exception ended) when (ended is OperationCanceledException or ChannelClosedException)
+            {
+                // The reader has stopped.
+            }
+            catch (PresenceException stopped)
+            {
+                items.Writer.TryComplete(stopped);
+            }
+        }
     }
 
     private bool IsWanted(string topic) => topic.StartsWith(_prefix, StringComparison.Ordinal) && !HandlerEvent.IsInternal(topic);

@@ -22,14 +22,9 @@ internal readonly record struct HandlerEvent(PresenceEvent Change, KeyChange Key
     /// <summary>Whether the tracker uses the topic for itself. Handlers receive no events of such a topic.</summary>
     public static bool IsInternal(string topic) => topic is ReservedTopics.Handlers or ReservedTopics.Bans;
 
-    private static HandlerEvent Of(KeyEvent seen, DateTimeOffset at) =>
-        new(
-            seen.Change with
-            {
-                At = at,
-            },
-            !seen.ChangesKey ? KeyChange.None
-                : seen.Change.Kind == PresenceEventKind.Joined ? KeyChange.Came
-                : KeyChange.Went
-        );
+    private static HandlerEvent Of(KeyEvent seen, DateTimeOffset at)
+    {
+        var keyChange = seen.Change.Kind == PresenceEventKind.Joined ? KeyChange.Came : KeyChange.Went;
+        return new(seen.Change with { At = at }, seen.ChangesKey ? keyChange : KeyChange.None);
+    }
 }

@@ -16,8 +16,6 @@ public sealed class KeySubscription : Subscription<ImmutableSortedSet<string>, K
 
     internal override void Request() => Publisher.Tell(new PublisherMessages.Watch(this), ActorRefs.NoSender);
 
-    private protected override void Unsubscribe() => Publisher.Tell(new PublisherMessages.Unwatch(this), ActorRefs.NoSender);
-
     private protected override KeyDiff Between(ImmutableSortedSet<string> before, ImmutableSortedSet<string> after) =>
         new([.. after.Except(before)], [.. before.Except(after)]);
 

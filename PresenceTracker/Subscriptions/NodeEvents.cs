@@ -71,10 +71,7 @@ internal sealed class NodeEvents
 
         foreach (var id in call.Ids.Where(UserConnections.IsReauthorize))
         {
-            foreach (var handler in Delegate.EnumerateInvocationList(ReauthorizationRequested))
-            {
-                Raise((string userId, string _) => handler(userId), nameof(ReauthorizationRequested), id.Key, call.Text);
-            }
+            CallEach(ReauthorizationRequested, nameof(ReauthorizationRequested), id.Key, static (handler, userId) => handler(userId));
         }
     }
 
@@ -90,14 +87,18 @@ internal sealed class NodeEvents
 
     public void RaiseBanChanged(string key, PresenceBan ban) => Raise(BanChanged, nameof(BanChanged), key, ban);
 
+    private void Raise<T>(Action<string, T>? handlers, string name, string id, T detail) =>
+        CallEach(handlers, name, (id, detail), static (handler, arguments) => handler(arguments.id, arguments.detail));
+
     /// <summary>A failing handler does not affect the other handlers, which serve other connections.</summary>
-    private void Raise<T>(Action<string, T>? handlers, string name, string id, T detail)
+    private void CallEach<THandler, TArguments>(THandler? handlers, string name, TArguments arguments, Action<THandler, TArguments> call)
+        where THandler : Delegate
     {
         foreach (var handler in Delegate.EnumerateInvocationList(handlers))
         {
             try
             {
-                handler(id, detail);
+                call(handler, arguments);
             }
             catch (Exception exception)
             {
@@ -106,7 +107,6 @@ internal sealed class NodeEvents
         }
     }
 
-    /// <summary>A failing handler does not affect the other handlers.</summary>
     public void RaiseRefreshed(ChangeBatch batch)
     {
         if (Refreshed is not { } handlers)
@@ -116,17 +116,7 @@ internal sealed class NodeEvents
 
         foreach (var change in batch.Diffs.SelectMany(diff => diff.Events).Where(IsRefresh))
         {
-            foreach (var handler in Delegate.EnumerateInvocationList(handlers))
-            {
-                try
-                {
-                    handler(change.Presence);
-                }
-                catch (Exception exception)
-                {
-                    Log.EventHandlerFailed(exception, nameof(Refreshed));
-                }
-            }
+            CallEach(handlers, nameof(Refreshed), change.Presence, static (handler, presence) => handler(presence));
         }
     }
 

@@ -12,17 +12,13 @@ internal static class PublisherMessages
     /// <summary>A topic's snapshot for a subscription. The shard sends it, so that it is ordered with the shard's diffs.</summary>
     public sealed record Subscribed(Subscription Subscription, TopicView View);
 
-    public sealed record Unsubscribe(Subscription Subscription);
-
     /// <summary>A whole shard's snapshot for a subscription. The shard sends it, so that it is ordered with the shard's diffs.</summary>
     public sealed record SubscribedAll(ShardSubscription Subscription, ImmutableDictionary<string, TopicView> Topics);
-
-    public sealed record UnsubscribeAll(ShardSubscription Subscription);
 
     /// <summary>Starts or restarts reporting which of the keys are online.</summary>
     public sealed record Watch(KeySubscription Subscription);
 
-    public sealed record Unwatch(KeySubscription Subscription);
+    public sealed record Unsubscribe(ISubscription Subscription);
 
     /// <summary>The shard will publish nothing more, so the subscriptions that depend on it fail.</summary>
     public sealed record ShardStaysDown(int Shard);

@@ -5,25 +5,16 @@ internal sealed class ShardSubscription(int shard, SubscriptionSource source, IA
 {
     public int Shard { get; } = shard;
 
-    internal override void Request() => actor.Tell(new SubscribeAllCall(this), ActorRefs.NoSender);
+    internal override void Request() => actor.Tell(new SubscribeCall(this), ActorRefs.NoSender);
 
-    private protected override void Unsubscribe() => Publisher.Tell(new PublisherMessages.UnsubscribeAll(this), ActorRefs.NoSender);
+    private protected override ShardDiff Between(ShardState before, ShardState after)
+    {
+        var topics = before.Topics.Keys.Union(after.Topics.Keys, StringComparer.Ordinal);
+        var diffs = topics.Select(topic => TopicDiff.Between(ViewOf(topic, before), ViewOf(topic, after)));
+        return new([.. diffs.Where(diff => !diff.Events.IsEmpty)], after.At);
 
-    private protected override ShardDiff Between(ShardState before, ShardState after) =>
-        new(
-            [
-                .. before
-                    .Topics.Keys.Union(after.Topics.Keys, StringComparer.Ordinal)
-                    .Select(topic =>
-                        TopicDiff.Between(
-                            before.Topics.GetValueOrDefault(topic) ?? TopicView.Empty(topic),
-                            after.Topics.GetValueOrDefault(topic) ?? TopicView.Empty(topic)
-                        )
-                    )
-                    .Where(diff => !diff.Events.IsEmpty),
-            ],
-            after.At
-        );
+        static TopicView ViewOf(string topic, ShardState state) => state.Topics.GetValueOrDefault(topic) ?? TopicView.Empty(topic);
+    }
 
     private protected override ShardState After(ShardState before, ShardDiff diff)
     {

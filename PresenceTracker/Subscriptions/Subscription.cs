@@ -34,8 +34,6 @@ public sealed class Subscription : Subscription<TopicView, TopicDiff>
     /// <summary>Requests the snapshot from the shard, so that it is ordered with the shard's diffs.</summary>
     internal override void Request() => _shard.Tell(new SubscribeCall(this), ActorRefs.NoSender);
 
-    private protected override void Unsubscribe() => Publisher.Tell(new PublisherMessages.Unsubscribe(this), ActorRefs.NoSender);
-
     private protected override TopicDiff Between(TopicView before, TopicView after) => TopicDiff.Between(before, after);
 
     private protected override TopicView After(TopicView before, TopicDiff diff) => diff.After;

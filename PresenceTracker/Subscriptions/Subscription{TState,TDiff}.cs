@@ -11,7 +11,7 @@ namespace PresenceTracker.Subscriptions;
 /// If a slow reader's queue overflows, the diffs that it missed are replaced by one diff to the current state. Applying the diffs still
 /// yields the correct state.
 /// </remarks>
-public abstract class Subscription<TState, TDiff> : IAsyncDisposable, IReaderQueue
+public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscription
     where TState : class
     where TDiff : class
 {
@@ -23,7 +23,7 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, IReaderQue
     private volatile Func<TDiff, IDisposable[]?>? _reserve;
     private TState? _snapshot;
     private TState? _readerState;
-    private int _isDisposed;
+    private volatile bool _isDisposed;
 
     private protected Subscription(SubscriptionSource source)
     {
@@ -42,7 +42,7 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, IReaderQue
         _snapshot ?? throw new InvalidOperationException("The snapshot is no longer available, because TakeSnapshot was called.");
 
     // The overflow marker is not counted.
-    int IReaderQueue.Queued => Math.Min(Queued, _queueDiffsMax);
+    int ISubscription.Queued => Math.Min(Queued, _queueDiffsMax);
 
     internal Task SnapshotReceived => _snapshotReceived.Task;
 
@@ -52,7 +52,7 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, IReaderQue
     /// <summary>The number of queued items, including the overflow marker.</summary>
     internal int Queued => _items.Reader.Count;
 
-    internal bool IsDisposed => Volatile.Read(ref _isDisposed) != 0;
+    internal bool IsDisposed => _isDisposed;
 
     /// <summary>Whether the reader gets a diff after an overflow even if the changes that it missed cancel out.</summary>
     internal bool IncludesEmptyDiffs { get; set; }
@@ -106,10 +106,10 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, IReaderQue
 
     public ValueTask DisposeAsync()
     {
-        Volatile.Write(ref _isDisposed, 1);
+        _isDisposed = true;
         _stopRegistration.Dispose();
         if (!_hasStopped())
-            Unsubscribe();
+            Publisher.Tell(new PublisherMessages.Unsubscribe(this), ActorRefs.NoSender);
         _items.Writer.TryComplete();
         while (_reserve is not null && _items.Reader.TryRead(out var unread))
             unread.Release();
@@ -168,11 +168,7 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, IReaderQue
     /// <summary>Requests a snapshot of the current state, followed by every later diff.</summary>
     internal abstract void Request();
 
-    /// <summary>
-    /// Handles a snapshot request that failed because the shard crashed or is down. A new subscriber gets the error. For an established
-    /// reader, the request is retried if the shard restarts.
-    /// </summary>
-    internal void RequestFailed(Exception cause)
+    void ISubscription.RequestFailed(Exception cause)
     {
         if (cause is ShardUnavailableException { IsForGood: false } && SnapshotReceived.IsCompletedSuccessfully)
         {
@@ -194,7 +190,7 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, IReaderQue
         _ = _snapshotReceived.Task.Exception;
     }
 
-    private protected abstract void Unsubscribe();
+    void ISubscription.Fail(Exception cause) => Fail(cause);
 
     /// <summary>The diff that takes a reader from one state to a later one.</summary>
     private protected abstract TDiff Between(TState before, TState after);
@@ -216,11 +212,19 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, IReaderQue
     }
 }
 
-/// <summary>Exposes the length of a subscription's queue to the metrics.</summary>
-internal interface IReaderQueue
+/// <summary>A subscription to a topic, a shard or keys, without the types of its state and diffs.</summary>
+internal interface ISubscription
 {
     /// <summary>How many diffs wait to be read.</summary>
     int Queued { get; }
+
+    /// <summary>
+    /// Handles a snapshot request that failed because the shard crashed or is down. A new subscriber gets the error. For an established
+    /// reader, the request is retried if the shard restarts.
+    /// </summary>
+    void RequestFailed(Exception cause);
+
+    void Fail(Exception cause);
 }
 
 /// <summary>The source of subscriptions: a node or, in a program outside the cluster, the actor that follows topics remotely.</summary>

@@ -13,15 +13,15 @@ namespace PresenceTracker.Wire;
 /// are equal.
 /// </summary>
 /// <remarks>
-/// Dead letters are suppressed because lost nodes are contacted repeatedly. Akka need not verify serialization, because envelopes are known
-/// to be serializable.
+/// <c>From</c> is the sender in its current incarnation. Dead letters are suppressed because lost nodes are contacted repeatedly.
+/// Akka need not verify serialization, because envelopes are known to be serializable.
 /// </remarks>
 internal abstract record Envelope : IDeadLetterSuppression, INoSerializationVerificationNeeded
 {
     /// <summary>
     /// The receiver's traffic counters. They travel with the envelope, because only the serializer knows the encoded length.
     /// </summary>
-    internal PeerTraffic? Traffic { get; init; }
+    internal PeerTraffic? Traffic { get; set; }
 
     /// <summary>The encoded length of a received envelope.</summary>
     internal int Bytes { get; init; }
@@ -49,32 +49,22 @@ internal abstract record Envelope : IDeadLetterSuppression, INoSerializationVeri
 }
 
 /// <summary>A presence replication message.</summary>
-/// <param name="From">The sender, in its current incarnation.</param>
 internal sealed record GossipEnvelope(NodeId From, GossipMessage Message) : Envelope;
 
 /// <summary>A handshake or failure detection message.</summary>
 /// <param name="FromAddress">The address that the sender advertises, and to which answers go.</param>
-internal sealed record MembershipEnvelope(string FromAddress, MembershipMessage Message) : Envelope
-{
-    /// <summary>Wraps a message. An ack also reports the memory usage of this process.</summary>
-    public static MembershipEnvelope Of(string fromAddress, MembershipMessage message) =>
-        new(fromAddress, message) { MemoryMib = message is MembershipMessage.Ack ? (int)(Environment.WorkingSet >> 20) : 0 };
-}
+internal sealed record MembershipEnvelope(string FromAddress, MembershipMessage Message) : Envelope;
 
 /// <summary>A message that maintains the overlay network (HyParView).</summary>
-/// <param name="From">The sender, in its current incarnation.</param>
 internal sealed record OverlayEnvelope(NodeId From, OverlayMessage Message) : Envelope;
 
 /// <summary>A broadcast message between overlay neighbors (Plumtree).</summary>
-/// <param name="From">The sender, in its current incarnation.</param>
 internal sealed record BroadcastEnvelope(NodeId From, BroadcastMessage Message) : Envelope;
 
 /// <summary>A request to the node that holds a presence, or its response.</summary>
-/// <param name="From">The sender, in its current incarnation.</param>
 internal sealed record LeaseEnvelope(NodeId From, LeaseMessage Message) : Envelope;
 
 /// <summary>A frame of application messages, or a control message for their delivery.</summary>
-/// <param name="From">The sender, in its current incarnation.</param>
 internal sealed record DeliveryEnvelope(NodeId From, DeliveryMessage Message) : Envelope;
 
 /// <summary>A message between the copies of a replicated table on two nodes.</summary>

@@ -10,10 +10,7 @@ namespace PresenceTracker.Tests.Library.Actors;
 public sealed class TrackerProbeTests() : VirtualClockTest()
 {
     // Stands for the handshake request. The probe does not look at its content.
-    private static readonly MembershipEnvelope PendingHello = MembershipEnvelope.Of(
-        "new:1",
-        new MembershipMessage.Refused("shards", "8", "4")
-    );
+    private static readonly MembershipEnvelope PendingHello = new("new:1", new MembershipMessage.Refused("shards", "8", "4"));
 
     [Fact]
     public void The_handshake_is_held_back_until_the_member_has_a_tracker()
