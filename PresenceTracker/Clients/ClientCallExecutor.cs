@@ -23,7 +23,7 @@ internal sealed class ClientCallExecutor(Tracker tracker)
                 var request = _check.ValidateAndApplyDefaults(RequestOf(call));
                 if (!call.IsEnd && tracker.FindBan(request.Topic, request.Key) is { } ban)
                 {
-                    results[index] = new ClientResult(new TrackResult(TrackStatus.NotTracked, null), $"{ban}");
+                    results[index] = Rejected($"{ban}");
                     continue;
                 }
 
@@ -32,31 +32,25 @@ internal sealed class ClientCallExecutor(Tracker tracker)
             catch (LimitExceededException rejected)
             {
                 // A rejected call does not fail the rest of the batch.
-                results[index] = new ClientResult(new TrackResult(TrackStatus.NotTracked, null), rejected.Message);
+                results[index] = Rejected(rejected.Message);
             }
         }
 
         var renewed = RenewAsync([.. renewals.Select(renewal => renewal.Request)]);
         var ended = tracker.UntrackManyAsync([.. ends.Select(end => (end.Request.Topic, end.Request.Key, end.Request.Owner))]);
         await Task.WhenAll(renewed, ended).ConfigureAwait(false);
-        foreach (
-            var ((index, _), result) in renewals
-                .Zip(await renewed.ConfigureAwait(false))
-                .Concat(ends.Zip((await ended.ConfigureAwait(false)).Select(end => new ClientResult(end))))
-        )
-        {
-            results[index] = result;
-        }
+        foreach (var (renewal, result) in renewals.Zip(await renewed.ConfigureAwait(false)))
+            results[renewal.Index] = result;
+        foreach (var (end, result) in ends.Zip(await ended.ConfigureAwait(false)))
+            results[end.Index] = new ClientResult(result);
 
-        await ExpireOrphanedAsync([
-                .. ends.Zip(await ended.ConfigureAwait(false))
-                    .Where(end => end.Second.Status == TrackStatus.Unanswered)
-                    .Select(end => end.First.Request),
-            ])
-            .ConfigureAwait(false);
+        var unanswered = ends.Where(end => results[end.Index].Result.Status == TrackStatus.Unanswered);
+        await ExpireOrphanedAsync(unanswered.Select(end => end.Request)).ConfigureAwait(false);
         ClientResult.ShortenRefusals(results);
         return new ClientMessage.ClientResults(calls.Token, [.. results], [.. calls.Topics.Select(tracker.Count)]);
     }
+
+    private static ClientResult Rejected(string reason) => new(new TrackResult(TrackStatus.NotTracked, null), reason);
 
     private async Task<IEnumerable<ClientResult>> RenewAsync(IReadOnlyCollection<TrackRequest> requests)
     {
@@ -67,7 +61,7 @@ internal sealed class ClientCallExecutor(Tracker tracker)
         catch (LimitExceededException full) when (full.Limit == "presences")
         {
             if (requests.Count == 1)
-                return [new ClientResult(new TrackResult(TrackStatus.NotTracked, null), full.Message)];
+                return [Rejected(full.Message)];
 
             // The node is at its presence limit. Retry one by one, so that renewals succeed and only new presences are rejected.
             List<ClientResult> results = [];
@@ -81,7 +75,7 @@ internal sealed class ClientCallExecutor(Tracker tracker)
     /// Ends leases that are held by a node that did not respond. This node takes them over with the minimum lease duration, so that they
     /// expire soon instead of staying listed for their full duration.
     /// </summary>
-    private Task ExpireOrphanedAsync(IReadOnlyCollection<TrackRequest> ends) =>
+    private Task ExpireOrphanedAsync(IEnumerable<TrackRequest> ends) =>
         tracker.TrackOrUpdateManyAsync([
             .. from end in ends
             from presence in tracker.GetAllByKey(end.Topic, end.Key)

@@ -37,14 +37,8 @@ internal sealed class ClientSessionActor : ReceiveActor
         Receive<ClientMessage.Heard>(OnAcknowledged);
         Receive<PendingChunk>(next =>
         {
-            if (_sent - _acknowledged < Window)
-            {
-                Send(next);
-            }
-            else
-            {
-                _waiting.Enqueue(next);
-            }
+            _waiting.Enqueue(next);
+            SendWaiting();
         });
 
         // The tracker or a shard has stopped. The client starts a new session, possibly on another node.
@@ -107,10 +101,7 @@ internal sealed class ClientSessionActor : ReceiveActor
     {
         _acknowledged = Math.Clamp(ack.Number, _acknowledged, _sent);
         var before = _sent;
-        while (_sent - _acknowledged < Window && _waiting.TryDequeue(out var next))
-        {
-            Send(next);
-        }
+        SendWaiting();
 
         // There is nothing to send, so reply with an empty message as a heartbeat.
         if (_sent == before && _sent == _acknowledged)
@@ -119,12 +110,15 @@ internal sealed class ClientSessionActor : ReceiveActor
         }
     }
 
-    private void Send(PendingChunk next)
+    private void SendWaiting()
     {
-        if (_subscriptions.ContainsKey(next.SubscriptionId))
+        while (_sent - _acknowledged < Window && _waiting.TryDequeue(out var next))
         {
-            Tell(next.SubscriptionId, next.Kind, next.Events);
-            next.Sent.SetResult();
+            if (_subscriptions.ContainsKey(next.SubscriptionId))
+            {
+                Tell(next.SubscriptionId, next.Kind, next.Events);
+                next.Sent.SetResult();
+            }
         }
     }
 

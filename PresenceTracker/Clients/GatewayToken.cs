@@ -16,21 +16,15 @@ internal static class GatewayToken
     /// <summary>Returns a response that rejects every part of the request, or null if the message expects no response.</summary>
     public static ClientMessage? Reject(ClientMessage request)
     {
+        var reason = RefusedByClusterException.TokenRequired;
         switch (request)
         {
             case ClientMessage.ClientCalls calls:
-                var results = calls.Leases.Select(_ => new ClientResult(default, RefusedByClusterException.TokenRequired)).ToArray();
+                var results = calls.Leases.Select(_ => new ClientResult(default, reason)).ToArray();
                 ClientResult.ShortenRefusals(results);
                 return new ClientMessage.ClientResults(calls.Token, [.. results], Topics: []);
             case ClientMessage.Follow follow:
-                return new ClientMessage.News(
-                    follow.Session,
-                    Number: 1,
-                    follow.SubscriptionId,
-                    NewsKind.Change,
-                    [],
-                    RefusedByClusterException.TokenRequired
-                );
+                return new ClientMessage.News(follow.Session, Number: 1, follow.SubscriptionId, NewsKind.Change, [], reason);
             default:
                 return null;
         }

@@ -3,8 +3,7 @@ using PresenceTracker.Protocol.Leases;
 namespace PresenceTracker.Clients;
 
 /// <summary>The leases that a <see cref="PresenceClient"/> keeps alive, ordered by their next renewal.</summary>
-/// <param name="duration">The duration of each lease.</param>
-internal sealed class KeptLeases(TimeSpan duration)
+internal sealed class KeptLeases(TimeSpan leaseDuration)
 {
     // Renewing three times per lease duration tolerates missed renewals.
     private const int RenewalsPerLease = 3;
@@ -24,7 +23,7 @@ internal sealed class KeptLeases(TimeSpan duration)
     /// <summary>Records a renewal. The next one is due after a third of the duration, or after a minute if that is sooner.</summary>
     public KeptLease Keep(PresenceId id, Meta meta, TimeSpan now)
     {
-        var interval = duration / RenewalsPerLease;
+        var interval = leaseDuration / RenewalsPerLease;
         var renewAt = now + (interval < RenewalIntervalMax ? interval : RenewalIntervalMax);
         if (_leases.TryGetValue(id, out var lease))
         {
@@ -90,7 +89,7 @@ internal sealed class KeptLeases(TimeSpan duration)
         {
             if (IsKept(lease) && lease.RenewAt <= now)
             {
-                return LeaseCall.Renewal(lease.Id, duration, lease.Meta);
+                return LeaseCall.Renewal(lease.Id, leaseDuration, lease.Meta);
             }
 
             _renewals.Dequeue();

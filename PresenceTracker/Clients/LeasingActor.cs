@@ -27,38 +27,24 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
     private readonly KeptLeases _leases;
     private readonly Queue<ClientCall> _waiting = [];
     private readonly List<ClientCall> _inFlight = [];
-    private readonly IActorRef _cluster;
+    private readonly IActorRef _clusterClient;
     private readonly SharedToken? _clusterToken;
     private ClientMessage.ClientCalls? _sentBatch;
     private TimeSpan _sentAt;
     private bool _isEnding;
     private ulong _lastBatchId = (ulong)Random.Shared.NextInt64();
 
-    /// <param name="cluster">The cluster client.</param>
-    /// <param name="duration">The duration of each lease.</param>
-    public LeasingActor(IActorRef cluster, TimeSpan duration, SharedToken? token)
+    public LeasingActor(IActorRef clusterClient, TimeSpan leaseDuration, SharedToken? token)
     {
-        (_cluster, _clusterToken) = (cluster, token);
-        _leases = new KeptLeases(duration);
+        (_clusterClient, _clusterToken) = (clusterClient, token);
+        _leases = new KeptLeases(leaseDuration);
         Receive<ClientCall>(OnCall);
         Receive<Abandon>(abandoned =>
         {
             abandoned.Call.Abandon();
             EndIfUnwanted(abandoned.Call);
         });
-        Receive<EndAll>(_ =>
-        {
-            _isEnding = true;
-            _leases.Ids.Select(id => new ClientCall.WriteLease(LeaseCall.End(id))).ToList().ForEach(Enqueue);
-
-            // Also wait for the untrack calls that were already pending.
-            var ends = _inFlight
-                .Concat(_waiting)
-                .OfType<ClientCall.WriteLease>()
-                .Where(call => call.Call.IsEnd)
-                .Select(end => end.Completion.Task);
-            Task.WhenAll(ends).PipeTo(Sender, success: _ => Done.Instance);
-        });
+        Receive<EndAll>(_ => EndAllLeases());
         Receive<ClientEnvelope>(envelope => OnResults((ClientMessage.ClientResults)envelope.Message));
         Receive<Tick>(_ =>
         {
@@ -112,6 +98,17 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
             SendNextBatch();
     }
 
+    private void EndAllLeases()
+    {
+        _isEnding = true;
+        foreach (var id in _leases.Ids.ToList())
+            Enqueue(new ClientCall.WriteLease(LeaseCall.End(id)));
+
+        // Also wait for the untrack calls that were already pending.
+        var ends = _inFlight.Concat(_waiting).OfType<ClientCall.WriteLease>().Where(call => call.Call.IsEnd);
+        Task.WhenAll(ends.Select(end => end.Completion.Task)).PipeTo(Sender, success: _ => Done.Instance);
+    }
+
     private void EndIfUnwanted(ClientCall.WriteLease call)
     {
         if (call.Lease is { } lease && _leases.EndIfUnwanted(lease) is { } end)
@@ -123,17 +120,7 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
         // At most one call per presence in a batch, because the gateway does not keep the order within a batch.
         HashSet<PresenceId> ids = [];
         var bytes = 0;
-        while (
-            _waiting.TryPeek(out var call)
-            && (
-                call.IsAbandoned
-                || (
-                    bytes + call.Bytes <= CallBytesMax
-                    && _inFlight.Count < WireLimits.LeaseCallsMax / 2
-                    && (call is not ClientCall.WriteLease { Call.Id: var id } || ids.Add(id))
-                )
-            )
-        )
+        while (_waiting.TryPeek(out var call) && (call.IsAbandoned || TryReserve(call)))
         {
             _waiting.Dequeue();
             if (call.IsAbandoned)
@@ -157,24 +144,26 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
             }
         }
 
-        if (_inFlight.Count > 0)
-        {
-            foreach (var call in _inFlight.OfType<ClientCall.WriteLease>())
-                call.Lease?.IsInFlight = true;
-            Send(
-                _sentBatch = new ClientMessage.ClientCalls(
-                    ++_lastBatchId,
-                    [.. _inFlight.OfType<ClientCall.WriteLease>().Select(call => call.Call)],
-                    [.. _inFlight.OfType<ClientCall.CountTopic>().Select(call => call.Topic)]
-                )
-            );
-        }
+        if (_inFlight.Count == 0)
+            return;
+
+        var writes = _inFlight.OfType<ClientCall.WriteLease>();
+        foreach (var write in writes)
+            write.Lease?.IsInFlight = true;
+        var topics = _inFlight.OfType<ClientCall.CountTopic>().Select(count => count.Topic);
+        _sentBatch = new ClientMessage.ClientCalls(++_lastBatchId, [.. writes.Select(write => write.Call)], [.. topics]);
+        Send(_sentBatch);
+
+        bool TryReserve(ClientCall call) =>
+            bytes + call.Bytes <= CallBytesMax
+            && _inFlight.Count < WireLimits.LeaseCallsMax / 2
+            && (call is not ClientCall.WriteLease write || ids.Add(write.Call.Id));
     }
 
     private void Send(ClientMessage.ClientCalls calls)
     {
         _sentAt = Now();
-        _cluster.Tell(ClientGatewayActor.Wrap(calls, _clusterToken));
+        _clusterClient.Tell(ClientGatewayActor.Wrap(calls, _clusterToken));
     }
 
     private void OnResults(ClientMessage.ClientResults results)

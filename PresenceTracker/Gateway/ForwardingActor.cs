@@ -1,5 +1,3 @@
-using System.Runtime.CompilerServices;
-
 namespace PresenceTracker.Gateway;
 
 /// <summary>
@@ -59,47 +57,35 @@ internal sealed class ForwardingActor : ReceiveActor
     {
         try
         {
-            await foreach (
-                var item in (
-                    _request is TrackerMessage.SubscribeMessages messages
-                        ? MessagesAsync(messages, cancellationToken)
-                        : ChangesAsync(((TrackerMessage.Subscribe)_request).Topic, cancellationToken)
-                ).ConfigureAwait(false)
-            )
+            if (_request is TrackerMessage.SubscribeMessages(var topic))
             {
-                var forwarded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-                self.Tell(new Next(item, forwarded), ActorRefs.NoSender);
-                await forwarded.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
+                var messages = await _tracker.SubscribeMessagesAsync(topic, cancellationToken).ConfigureAwait(false);
+                await using var lifetime = messages.ConfigureAwait(false);
+                await SendAsync(_request).ConfigureAwait(false);
+                await foreach (var message in messages.Messages(cancellationToken).ConfigureAwait(false))
+                    await SendAsync(message).ConfigureAwait(false);
+            }
+            else
+            {
+                var changes = await _tracker
+                    .SubscribeAsync(((TrackerMessage.Subscribe)_request).Topic, cancellationToken)
+                    .ConfigureAwait(false);
+                await using var lifetime = changes.ConfigureAwait(false);
+                await SendAsync(changes.TakeSnapshot()).ConfigureAwait(false);
+                await foreach (var diff in changes.Diffs(cancellationToken).ConfigureAwait(false))
+                    await SendAsync(diff).ConfigureAwait(false);
             }
         }
         catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
         {
             // The subscriber has stopped or unsubscribed.
         }
-    }
 
-    private async IAsyncEnumerable<object> ChangesAsync(string topic, [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        var subscription = await _tracker.SubscribeAsync(topic, cancellationToken).ConfigureAwait(false);
-        await using var subscriptionLifetime = subscription.ConfigureAwait(false);
-        yield return subscription.TakeSnapshot();
-        await foreach (var diff in subscription.Diffs(cancellationToken).ConfigureAwait(false))
+        Task SendAsync(object item)
         {
-            yield return diff;
-        }
-    }
-
-    private async IAsyncEnumerable<object> MessagesAsync(
-        TrackerMessage.SubscribeMessages request,
-        [EnumeratorCancellation] CancellationToken cancellationToken
-    )
-    {
-        var subscription = await _tracker.SubscribeMessagesAsync(request.Topic, cancellationToken).ConfigureAwait(false);
-        await using var subscriptionLifetime = subscription.ConfigureAwait(false);
-        yield return request;
-        await foreach (var message in subscription.Messages(cancellationToken).ConfigureAwait(false))
-        {
-            yield return message;
+            var forwarded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            self.Tell(new Next(item, forwarded), ActorRefs.NoSender);
+            return forwarded.Task.WaitAsync(cancellationToken);
         }
     }
 

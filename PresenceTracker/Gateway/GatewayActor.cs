@@ -36,23 +36,12 @@ internal sealed class GatewayActor : ReceiveActor
     // A failed subscription is not restarted.
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ => Directive.Stop);
 
-    private void Reply<TResult>(Func<IActorRef, Task<TResult>> call)
-    {
-        Task<TResult> result;
-        try
-        {
-            result = call(Sender);
-        }
-        catch (Exception exception)
-        {
-            Sender.Tell(new Status.Failure(exception));
-            return;
-        }
+    private void Reply<TResult>(Func<IActorRef, Task<TResult>> call) => CallAsync(call, Sender).PipeTo(Sender, Self);
 
-        result.PipeTo(Sender, Self);
-    }
+    // This and PublishAsync are async, so that a synchronous exception also reaches the sender.
+    private static async Task<TResult> CallAsync<TResult>(Func<IActorRef, Task<TResult>> call, IActorRef sender) =>
+        await call(sender).ConfigureAwait(false);
 
-    // Async, so that a synchronous exception also reaches the sender.
     private async Task PublishAsync(TrackerMessage.Publish m) =>
         await _tracker.PublishAsync(m.Topic, m.Name, m.Payload, m.Sender).ConfigureAwait(false);
 

@@ -21,14 +21,8 @@ internal sealed class HandlerCalls(IPresenceHandler handler, TimeProvider time, 
         {
             // A database outage fails thousands of events. Each is logged, but only a few with a stack trace.
             var trace = _traces.ShouldLog($"{error.GetType()}") ? error : null;
-            HandlerLog.EventFailed(
-                logger,
-                trace,
-                Name,
-                next.Change.Kind,
-                LogText.Escape($"{next.Change.Presence}"),
-                LogText.Escape(error.Message)
-            );
+            var presence = LogText.Escape($"{next.Change.Presence}");
+            HandlerLog.EventFailed(logger, trace, Name, next.Change.Kind, presence, LogText.Escape(error.Message));
         }
     }
 

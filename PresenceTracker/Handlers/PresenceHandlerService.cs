@@ -20,17 +20,7 @@ internal sealed class PresenceHandlerService(
     /// </summary>
     public Task StartingAsync(CancellationToken cancellationToken)
     {
-        _reporters =
-        [
-            .. handlers
-                .Where(handler => handler.Scope == PresenceHandlerScope.OneNode)
-                .Select(handler => new EventReporter(
-                    tracker,
-                    handler.GetType().ToString(),
-                    new HandlerCalls(handler, tracker.SystemClock, logger),
-                    logger
-                )),
-        ];
+        _reporters = [.. handlers.Where(handler => handler.Scope == PresenceHandlerScope.OneNode).Select(ReporterFor)];
         var subscriptions = (
             from handler in handlers
             where handler.Scope != PresenceHandlerScope.OneNode
@@ -42,11 +32,8 @@ internal sealed class PresenceHandlerService(
             subscriptions.Select(each => HandleWithRestartsAsync(each.Scope, each.Calls, each.Shard, each.Subscribed))
         );
 
-        var started = Task.WhenAll([
-            .. subscriptions.Select(each => each.Subscribed),
-            .. _reporters.Select(reporter => reporter.StartAsync()),
-        ]);
-        return tracker.DelayReadyAsync(started, cancellationToken);
+        Task[] starting = [.. subscriptions.Select(each => each.Subscribed), .. _reporters.Select(reporter => reporter.StartAsync())];
+        return tracker.DelayReadyAsync(Task.WhenAll(starting), cancellationToken);
     }
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -81,6 +68,9 @@ internal sealed class PresenceHandlerService(
         foreach (var reporter in _reporters)
             reporter.Dispose();
     }
+
+    private EventReporter ReporterFor(IPresenceHandler handler) =>
+        new(tracker, handler.GetType().ToString(), new HandlerCalls(handler, tracker.SystemClock, logger), logger);
 
     private async Task<ShardSubscription> SubscribeAsync(PresenceHandlerScope scope, int shard)
     {

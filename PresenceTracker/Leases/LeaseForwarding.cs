@@ -1,4 +1,3 @@
-using System.Globalization;
 using PresenceTracker.Actors;
 using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Protocol.Node;
@@ -44,13 +43,8 @@ internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
         );
     }
 
-    public static LimitExceededException TooManyPendingRequests(int waitingMax) =>
-        new(
-            "lease-requests",
-            $"more than {waitingMax.ToString(CultureInfo.InvariantCulture)} at one time",
-            $"at most {waitingMax.ToString(CultureInfo.InvariantCulture)} waiting for other nodes",
-            option: LimitExceededException.CallLater
-        )
+    private static LimitExceededException TooManyPendingRequests(int max) =>
+        new("lease-requests", $"more than {max} at one time", $"at most {max} waiting for other nodes", LimitExceededException.CallLater)
         {
             IsTemporary = true,
         };

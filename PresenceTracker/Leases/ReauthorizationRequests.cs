@@ -30,16 +30,16 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
         foreach (var node in nodesByIsDown[true])
             KeepForRetry(node.Address, request);
 
-        // The request travels as a disconnect of a placeholder presence. The receiver recognizes it by its owner.
         var nodes = nodesByIsDown[false].Append(runtime.Directory.Self);
-        var requests = nodes.SelectMany(request.To);
-        var result = await forwarding
-            .SendToHoldersAsync(HolderAction.Disconnect, requests, text: "", CancellationToken.None)
-            .ConfigureAwait(false);
+        var result = await SendAsync(nodes.SelectMany(request.To)).ConfigureAwait(false);
         foreach (var node in result.Unanswered)
             KeepForRetry(node.Address, request);
         return result;
     }
+
+    // A request travels as a disconnect of a placeholder presence. The receiver recognizes it by its owner.
+    private Task<HoldersResult> SendAsync(IEnumerable<Presence> placeholders) =>
+        forwarding.SendToHoldersAsync(HolderAction.Disconnect, placeholders, text: "", CancellationToken.None);
 
     private void KeepForRetry(string address, Request request)
     {
@@ -105,11 +105,7 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
     {
         try
         {
-            var requests = batch.SelectMany(request => request.To(node));
-            return await forwarding
-                .SendToHoldersAsync(HolderAction.Disconnect, requests, text: "", CancellationToken.None)
-                .ConfigureAwait(false)
-                is { Unanswered: [] };
+            return await SendAsync(batch.SelectMany(request => request.To(node))).ConfigureAwait(false) is { Unanswered: [] };
         }
         catch (PresenceException)
         {

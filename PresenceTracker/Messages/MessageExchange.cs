@@ -18,7 +18,6 @@ internal sealed class MessageExchange
     private volatile bool _hasPublished;
     private volatile bool _isDraining;
     private volatile bool _hasDrained;
-    private volatile bool _hasJoined;
     private volatile IReadOnlyList<NodeId> _brokenLinks = [];
 
     public MessageExchange(INodeContext node, PresenceMetrics metrics)
@@ -47,8 +46,8 @@ internal sealed class MessageExchange
     /// <summary>Whether the node knows its peers. Until then, senders wait.</summary>
     public bool HasJoined
     {
-        get => _hasJoined;
-        set => _hasJoined = value;
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
     }
 
     /// <inheritdoc cref="DeliveryCore.BrokenLinks"/>

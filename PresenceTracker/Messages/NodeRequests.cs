@@ -27,13 +27,8 @@ internal sealed class NodeRequests<TReply>(TimeProvider time)
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, expiry.Token);
         try
         {
-            return await AskAsync(
-                    () => Task.FromResult<ImmutableArray<NodeId>>([node]),
-                    number => send(number, deadline.Token),
-                    remind: null,
-                    deadline.Token
-                )
-                .ConfigureAwait(false);
+            var nodes = Task.FromResult<ImmutableArray<NodeId>>([node]);
+            return await AskAsync(() => nodes, number => send(number, deadline.Token), remind: null, deadline.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (deadline.IsCancellationRequested && !cancellationToken.IsCancellationRequested)
         {
@@ -75,12 +70,7 @@ internal sealed class NodeRequests<TReply>(TimeProvider time)
                 if (await Task.WhenAny(sending, request.Result).ConfigureAwait(false) == sending)
                     await sending.ConfigureAwait(false);
                 else
-                    _ = sending.ContinueWith(
-                        static late => late.Exception,
-                        CancellationToken.None,
-                        TaskContinuationOptions.OnlyOnFaulted,
-                        TaskScheduler.Default
-                    );
+                    _ = IgnoreFailureAsync(sending);
             }
 
             while (remind is not null && !await IsAnsweredSoonAsync(request, cancellationToken).ConfigureAwait(false))
@@ -134,6 +124,8 @@ internal sealed class NodeRequests<TReply>(TimeProvider time)
                 request.End();
         }
     }
+
+    private static async Task IgnoreFailureAsync(Task task) => await task.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     private async Task<bool> IsAnsweredSoonAsync(Request request, CancellationToken cancellationToken)
     {

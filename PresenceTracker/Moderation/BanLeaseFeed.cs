@@ -13,33 +13,27 @@ internal sealed class BanLeaseFeed(Tracker tracker, NodeRuntime runtime)
 
     public async Task RunAsync()
     {
-        try
+        while (true)
         {
-            while (true)
+            try
             {
-                await FollowAsync().ConfigureAwait(false);
-                await Task.Delay(RetryAfter, runtime.SystemClock).ConfigureAwait(false);
+                var leases = await tracker.SubscribeAsync(Tracker.BansTopic).ConfigureAwait(false);
+                await using var leasesLifetime = leases.ConfigureAwait(false);
+                Pass(TopicDiff.Between(_view, leases.Snapshot));
+                await foreach (var diff in leases.Diffs().ConfigureAwait(false))
+                    Pass(diff);
             }
-        }
-        catch (PresenceException)
-        {
-            // The node has stopped, or the shard stays down. The ban table works without the topic.
-        }
-    }
+            catch (ShardUnavailableException crashed) when (!crashed.IsForGood)
+            {
+                // Subscribe again after the shard has restarted.
+            }
+            catch (PresenceException)
+            {
+                // The node has stopped, or the shard stays down. The ban table works without the topic.
+                return;
+            }
 
-    private async Task FollowAsync()
-    {
-        try
-        {
-            var leases = await tracker.SubscribeAsync(Tracker.BansTopic).ConfigureAwait(false);
-            await using var leasesLifetime = leases.ConfigureAwait(false);
-            Pass(TopicDiff.Between(_view, leases.Snapshot));
-            await foreach (var diff in leases.Diffs().ConfigureAwait(false))
-                Pass(diff);
-        }
-        catch (ShardUnavailableException crashed) when (!crashed.IsForGood)
-        {
-            // The caller subscribes again after the shard has restarted.
+            await Task.Delay(RetryAfter, runtime.SystemClock).ConfigureAwait(false);
         }
     }
 

@@ -13,13 +13,12 @@ internal sealed class BanView
     // _queued keeps a key from being queued twice, so the queue is never longer than the table.
     private readonly Channel<BanKey> _changes = Channel.CreateUnbounded<BanKey>(new UnboundedChannelOptions { SingleReader = true });
     private readonly ConcurrentDictionary<BanKey, bool> _queued = new();
-    private long _bytes;
 
     /// <summary>The estimated memory of the table.</summary>
     public long Bytes
     {
-        get => Volatile.Read(ref _bytes);
-        set => Volatile.Write(ref _bytes, value);
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
     }
 
     /// <summary>Completes when a starting node has the bans of its store and its peers.</summary>

@@ -15,19 +15,11 @@ internal sealed class ChangeCounts
 
     public void Count(PresenceEvent change)
     {
-        ref var count = ref _joined;
-        switch (change.Kind)
-        {
-            case PresenceEventKind.Updated:
-                count = ref _updated;
-                break;
-            case PresenceEventKind.Left:
-                count = ref _left[(int)change.Reason];
-                break;
-            default:
-                break;
-        }
-
-        Volatile.Write(ref count, count + 1);
+        if (change.Kind == PresenceEventKind.Left)
+            Increment(ref _left[(int)change.Reason]);
+        else
+            Increment(ref change.Kind == PresenceEventKind.Updated ? ref _updated : ref _joined);
     }
+
+    private static void Increment(ref long count) => Volatile.Write(ref count, count + 1);
 }

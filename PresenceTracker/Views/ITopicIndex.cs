@@ -9,4 +9,7 @@ internal interface ITopicIndex<out TSelf>
 
     /// <summary>Returns the index of a later or earlier state of the topic. O(log n) for each changed key.</summary>
     TSelf At(TopicView other, IEnumerable<string> changedKeys);
+
+    /// <summary>Returns an index of only these keys, which must be distinct. Absent keys are left out.</summary>
+    TSelf Subset(IEnumerable<string> keys);
 }

@@ -34,13 +34,8 @@ internal sealed class MergedViewChanges
 
         foreach (var count in change.Counts)
         {
-            var merged = _counts.Remove(count.Topic, out var earlier)
-                ? count with
-                {
-                    Before = earlier.Before,
-                    PreviewBefore = earlier.PreviewBefore,
-                }
-                : count;
+            var earlier = _counts.Remove(count.Topic, out var unread) ? unread : count;
+            var merged = count with { Before = earlier.Before, PreviewBefore = earlier.PreviewBefore };
             if (!merged.IsEmpty)
                 _counts[count.Topic] = merged;
         }

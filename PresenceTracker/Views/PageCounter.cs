@@ -11,7 +11,7 @@ internal sealed class PageCounter(ViewSource source)
     // Indexing fewer keys again is cheaper than comparing two states of a busy topic.
     public const int UpdatedKeysMin = 100;
 
-    private readonly Dictionary<HiddenKeys, SortIndex> _hiddenIndexes = [];
+    private readonly HiddenIndexes<SortIndex> _hiddenIndexes = new();
     private readonly Dictionary<HiddenKeys, (TopicView State, TopicCount Count)> _topicCounts = [];
 
     public PageTotals Count(SortIndex index, PageFilter filter, HiddenKeys hidden)
@@ -19,7 +19,7 @@ internal sealed class PageCounter(ViewSource source)
         if (filter == default && index.Groups is null)
             return new(CountTopic(index.State, hidden), Groups: null);
 
-        var hiddenIndex = hidden.IsEmpty ? null : _hiddenIndexes[hidden] = IndexOf(hidden, index);
+        var hiddenIndex = hidden.IsEmpty ? null : _hiddenIndexes.Get(hidden, index);
         if (index.Groups is not { } all)
             return new(CountVisible(filter), Groups: null);
 
@@ -37,8 +37,7 @@ internal sealed class PageCounter(ViewSource source)
     /// <summary>Discards the indexes and counts of all other hidden keys.</summary>
     public void KeepOnly(IEnumerable<HiddenKeys> used)
     {
-        foreach (var unused in _hiddenIndexes.Keys.Except(used))
-            _hiddenIndexes.Remove(unused);
+        _hiddenIndexes.KeepOnly(used);
         foreach (var unused in _topicCounts.Keys.Except(used))
             _topicCounts.Remove(unused);
     }
@@ -53,17 +52,6 @@ internal sealed class PageCounter(ViewSource source)
         _topicCounts[hidden] = (state, count);
         return count.Keys;
     }
-
-    private SortIndex IndexOf(HiddenKeys hidden, SortIndex all) =>
-        _hiddenIndexes.GetValueOrDefault(hidden) switch
-        {
-            { } known when known.State == all.State => known,
-            { } known when hidden.Count >= UpdatedKeysMin => known.At(
-                all.State,
-                all.State.KeysChangedSince(known.State).Where(hidden.Contains)
-            ),
-            _ => all.Subset(hidden.PresentIn(all.State)),
-        };
 }
 
 /// <param name="Groups">Null if the page has no group field.</param>

@@ -6,7 +6,7 @@ internal sealed class SearchViewerIndex(ViewSource source, IndexDefinition defin
     private readonly Dictionary<(PageFilter Filter, HiddenKeys Hidden), SharedSearch> _searches = [];
     private readonly Dictionary<Viewer, SharedSearch> _searchOfViewer = [];
     private readonly Dictionary<Viewer, (PageContent Page, PageTotals Totals)> _shown = [];
-    private readonly HiddenWordIndexes _hiddenIndexes = new();
+    private readonly HiddenIndexes<WordIndex> _hiddenIndexes = new();
     private WordIndex? _index;
 
     public async ValueTask RefreshAsync(Viewer[] viewers, TopicView before, TopicView after, ViewDeliveries deliveries)
@@ -24,7 +24,7 @@ internal sealed class SearchViewerIndex(ViewSource source, IndexDefinition defin
         }
 
         deliveries.ExaminedRows += searcher.ExaminedRows;
-        _hiddenIndexes.KeepOnly(_searches.Keys.Select(key => key.Hidden), oldest: before);
+        _hiddenIndexes.KeepOnly(_searches.Keys.Select(key => key.Hidden), oldestVersion: before.Version);
     }
 
     public async ValueTask AdvanceAsync(TopicView before, TopicView after, ViewDeliveries deliveries)

@@ -3,34 +3,29 @@ using System.Runtime.InteropServices;
 namespace PresenceTracker.Views;
 
 /// <summary>The keys of one state of a topic in the order of pages: all together, and for each group. Immutable.</summary>
-internal sealed class SortIndex : ITopicIndex<SortIndex>
+/// <param name="allRows">Null for a whole topic that is sorted by key, because its state already has that order.</param>
+internal sealed class SortIndex(
+    TopicView state,
+    IndexDefinition definition,
+    SortedRows<IndexRow>? allRows,
+    ImmutableSortedDictionary<string, SortedRows<IndexRow>> rowsByGroup
+) : ITopicIndex<SortIndex>
 {
     // The values of this many rows share one array, so that the garbage collector has few objects to move after the first sort.
     private const int RowsPerBlock = 256;
 
-    private readonly IndexDefinition _definition;
+    private readonly IndexDefinition _definition = definition;
 
-    // Null for a whole topic that is sorted by key, because its state already has that order.
-    private readonly SortedRows<IndexRow>? _rows;
-    private readonly ImmutableSortedDictionary<string, SortedRows<IndexRow>> _groups;
-
-    private SortIndex(
-        TopicView state,
-        IndexDefinition definition,
-        SortedRows<IndexRow>? rows,
-        ImmutableSortedDictionary<string, SortedRows<IndexRow>> groups
-    ) => (State, _definition, _rows, _groups) = (state, definition, rows, groups);
-
-    public TopicView State { get; }
+    public TopicView State { get; } = state;
 
     /// <summary>The groups that have keys, in ordinal order. Null if the index has no group field.</summary>
-    public IEnumerable<string>? Groups => _definition.GroupBy is null ? null : _groups.Keys;
+    public IEnumerable<string>? Groups => _definition.GroupBy is null ? null : rowsByGroup.Keys;
 
     /// <summary>Sorts all keys. O(n log n), or O(1) if the definition names no field.</summary>
     public static SortIndex Of(TopicView state, IndexDefinition definition)
     {
         if (!definition.ReadsMetas)
-            return new(state, definition, rows: null, ImmutableSortedDictionary<string, SortedRows<IndexRow>>.Empty);
+            return new(state, definition, allRows: null, ImmutableSortedDictionary<string, SortedRows<IndexRow>>.Empty);
 
         var (rows, count) = (new IndexRow[state.KeyCount], 0);
         foreach (var presence in state)
@@ -50,15 +45,13 @@ internal sealed class SortIndex : ITopicIndex<SortIndex>
         return Build(state, definition, rows, listsAllRows: definition.SortBy is not null);
     }
 
-    /// <summary>Returns an index of those of some distinct keys that are present.</summary>
     public SortIndex Subset(IEnumerable<string> keys) =>
         Build(State, _definition, [.. keys.Select(RowOf).Where(row => row is not null).Select(row => row!.Value)], listsAllRows: true);
 
-    /// <summary>Returns the index of a later or earlier state of the topic. O(log n) for each changed key.</summary>
     /// <param name="changedKeys">The keys that differ between the states. For a subset, only its own keys.</param>
     public SortIndex At(TopicView other, IEnumerable<string> changedKeys)
     {
-        var (rows, groups) = (_rows, _groups.ToBuilder());
+        var (rows, groups) = (allRows, rowsByGroup.ToBuilder());
         foreach (var key in changedKeys)
         {
             var (before, after) = (RowOf(key), _definition.RowOf(other.GetByKey(key)));
@@ -91,7 +84,7 @@ internal sealed class SortIndex : ITopicIndex<SortIndex>
     /// <summary>Returns the keys that match. O(log n).</summary>
     public KeyOrder Select(PageFilter filter)
     {
-        if ((filter.Group is null ? _rows : _groups.GetValueOrDefault(filter.Group, SortedRows<IndexRow>.Empty)) is not { } rows)
+        if ((filter.Group is null ? allRows : rowsByGroup.GetValueOrDefault(filter.Group, SortedRows<IndexRow>.Empty)) is not { } rows)
             return new KeyOrder(State);
 
         return new Matches(this, rows, filter.Prefixes?.Select(prefix => RangeOf(prefix, rows)).ToArray() ?? [new(0, rows.Count)]);

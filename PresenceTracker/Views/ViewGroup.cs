@@ -10,17 +10,21 @@ namespace PresenceTracker.Views;
 /// A new or refreshed viewer gets the newest state, which the others may not have received yet. It is then ahead
 /// (<c>Viewer.StateAhead</c>), and gets no changes until the group has reached that state.
 /// </remarks>
-internal sealed class ViewGroup : ITopicObserver
+internal sealed class ViewGroup(ViewGroupKey key, ViewSource source) : ITopicObserver
 {
     // About the resolution of the system timer.
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(2);
 
-    private readonly ViewSource _source;
     private readonly TaskCompletionSource _subscribed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Channel<bool> _signals = Channel.CreateBounded<bool>(1);
 
     // Used only by the loop.
-    private readonly IViewerIndex _index;
+    private readonly IViewerIndex _index = key switch
+    {
+        { Kind: ViewKind.Keys } => new KeysViewerIndex(),
+        { IsSearch: true } => new SearchViewerIndex(source, key.Index),
+        _ => new PageViewerIndex(source, key.Index),
+    };
     private readonly HashSet<Viewer> _viewersAhead = [];
     private TopicView? _deliveredState;
     private TopicView? _newestState;
@@ -34,18 +38,7 @@ internal sealed class ViewGroup : ITopicObserver
     private volatile bool _areTotalsStale;
     private bool _isRecountDue;
 
-    private ViewGroup(ViewGroupKey key, ViewSource source)
-    {
-        (Key, _source) = (key, source);
-        _index = key switch
-        {
-            { Kind: ViewKind.Keys } => new KeysViewerIndex(),
-            { IsSearch: true } => new SearchViewerIndex(source, key.Index),
-            _ => new PageViewerIndex(source, key.Index),
-        };
-    }
-
-    public ViewGroupKey Key { get; }
+    public ViewGroupKey Key { get; } = key;
 
     /// <summary>Counted by <see cref="ViewEngine"/>, under its lock.</summary>
     public int References { get; set; }
@@ -110,11 +103,11 @@ internal sealed class ViewGroup : ITopicObserver
     {
         try
         {
-            await using var subscription = (await _source.FollowAsync(Key.Topic, this).ConfigureAwait(false)).ConfigureAwait(false);
+            await using var subscription = (await source.FollowAsync(Key.Topic, this).ConfigureAwait(false)).ConfigureAwait(false);
             using var retained = Key.IsSearch
-                ? _source.WordIndexes.Retain(Key.Topic, Key.Index)
-                : _source.SortIndexes.Retain(Key.Topic, Key.Index);
-            using var countTimer = _index is PageViewerIndex ? _source.StartCountTimer(OnCountTimer) : null;
+                ? source.WordIndexes.Retain(Key.Topic, Key.Index)
+                : source.SortIndexes.Retain(Key.Topic, Key.Index);
+            using var countTimer = _index is PageViewerIndex ? source.StartCountTimer(OnCountTimer) : null;
             _subscribed.TrySetResult();
             await foreach (var _ in _signals.Reader.ReadAllAsync().ConfigureAwait(false))
                 await StepAsync().ConfigureAwait(false);
@@ -179,7 +172,7 @@ internal sealed class ViewGroup : ITopicObserver
             return;
 
         // Prefer the tracker's list, so that a client that has just joined sees itself. An empty list has no reliable version.
-        if (_source.List(Key.Topic) is { MetaCount: > 0 } listed)
+        if (source.List(Key.Topic) is { MetaCount: > 0 } listed)
             _newestState = Newer(_newestState, listed);
 
         var deliveries = new ViewDeliveries();
@@ -204,22 +197,22 @@ internal sealed class ViewGroup : ITopicObserver
         Array.ForEach(caughtUp, viewer => viewer.StateAhead = null);
         _deliveredState = state;
 
-        if (_source.PauseAfter(deliveries.Cost) is var pause && pause >= PauseMin)
-            _source.Background.Observe(nameof(ViewGroup), PauseAsync(pause));
+        if (source.PauseAfter(deliveries.Cost) is var pause && pause >= PauseMin)
+            source.Background.Observe(nameof(ViewGroup), PauseAsync(pause));
         await DeliverAsync(deliveries).ConfigureAwait(false);
     }
 
     private async Task PauseAsync(TimeSpan duration)
     {
         _isPaused = true;
-        await Task.Delay(duration, _source.Time).ConfigureAwait(false);
+        await Task.Delay(duration, source.Time).ConfigureAwait(false);
         _isPaused = false;
         Signal();
     }
 
     private async Task DeliverAsync(ViewDeliveries deliveries)
     {
-        if (_source.EnrichAsync is { } enrich)
+        if (source.EnrichAsync is { } enrich)
             deliveries.SetFields(await enrich(Key.Topic, deliveries.DeliveredKeys).ConfigureAwait(false));
         deliveries.Enqueue();
         deliveries.Notify();

@@ -1,7 +1,7 @@
 namespace PresenceTracker.Views;
 
 /// <summary>Searches one state of a topic, exactly as if a viewer's hidden keys were offline. Not thread-safe.</summary>
-internal sealed class WordSearcher(WordIndex index, HiddenWordIndexes hiddenIndexes)
+internal sealed class WordSearcher(WordIndex index, HiddenIndexes<WordIndex> hiddenIndexes)
 {
     public const int MatchesMax = 100;
     public const int CandidatesMax = 50_000;

@@ -1,11 +1,12 @@
 namespace PresenceTracker.Views;
 
-/// <summary>Keeps a small index of each viewer's hidden keys from one search of a topic to the next. Not thread-safe.</summary>
-internal sealed class HiddenWordIndexes
+/// <summary>Keeps a small index of each viewer's hidden keys from one state of a topic to the next. Not thread-safe.</summary>
+internal sealed class HiddenIndexes<TIndex>
+    where TIndex : class, ITopicIndex<TIndex>
 {
-    private readonly Dictionary<HiddenKeys, WordIndex> _indexes = [];
+    private readonly Dictionary<HiddenKeys, TIndex> _indexes = [];
 
-    public WordIndex Get(HiddenKeys hidden, WordIndex all) =>
+    public TIndex Get(HiddenKeys hidden, TIndex all) =>
         _indexes[hidden] = _indexes.GetValueOrDefault(hidden) switch
         {
             { } known when known.State == all.State => known,
@@ -17,12 +18,12 @@ internal sealed class HiddenWordIndexes
         };
 
     /// <summary>Discards the indexes of all other hidden keys, and those that would keep an older state in memory.</summary>
-    public void KeepOnly(IEnumerable<HiddenKeys> used, TopicView oldest)
+    public void KeepOnly(IEnumerable<HiddenKeys> used, ulong oldestVersion = 0)
     {
         if (_indexes.Count == 0)
             return;
 
-        var kept = used.Where(hidden => _indexes.GetValueOrDefault(hidden)?.State.Version >= oldest.Version);
+        var kept = used.Where(hidden => _indexes.GetValueOrDefault(hidden)?.State.Version >= oldestVersion);
         foreach (var unused in _indexes.Keys.Except(kept))
             _indexes.Remove(unused);
     }
