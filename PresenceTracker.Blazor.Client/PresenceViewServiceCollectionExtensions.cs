@@ -36,19 +36,16 @@ public static partial class PresenceViewServiceCollectionExtensions
         {
             var url = provider.GetRequiredService<NavigationManager>().ToAbsoluteUri(hubUrl);
             var logger = provider.GetService<ILogger<PresenceHubClient>>();
-            var client = PresenceHubClient.Create(Build, provider.GetService<IOptions<PresenceHubClientOptions>>()?.Value, logger);
+            var client = PresenceHubClient.Create(CreateBuilder, provider.GetService<IOptions<PresenceHubClientOptions>>()?.Value, logger);
             if (logger is not null)
                 client.HandlerFailed += error => LogClientFailed(logger, error);
             return client;
 
-            HubConnection Build() =>
-                new HubConnectionBuilder()
-                    .WithUrl(url, HttpTransportType.WebSockets, options =>
-                    {
-                        options.SkipNegotiation = true;
-                        configure?.Invoke(provider, options);
-                    })
-                    .Build();
+            IHubConnectionBuilder CreateBuilder() => new HubConnectionBuilder().WithUrl(url, HttpTransportType.WebSockets, options =>
+                {
+                    options.SkipNegotiation = true;
+                    configure?.Invoke(provider, options);
+                });
         }
     }
 

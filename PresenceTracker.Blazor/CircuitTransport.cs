@@ -22,14 +22,6 @@ internal sealed class CircuitTransport(CircuitPresence page, TopicFeeds feeds, I
     private CancellationTokenSource? _disconnect;
     private Task<Exception?>? _closed;
 
-    public event Action? Reconnected
-    {
-        add { }
-        remove { }
-    }
-
-    public JsonSerializerOptions? JsonOptions => null;
-
     public Func<Task<string?>>? TokenProvider { get; set; }
 
     public void On(string name, int argumentCount, Action<JsonElement[]> handler) => _handlers.Add(name, handler);

@@ -30,7 +30,7 @@ public sealed class PresenceHubClient : IAsyncDisposable
     /// </param>
     /// <exception cref="ArgumentException"><paramref name="url"/> is not an absolute HTTP or WebSocket URL.</exception>
     public PresenceHubClient(string url, Func<Task<string?>>? accessTokenProvider = null, PresenceHubClientOptions? options = null)
-        : this(new SignalRTransport(() => BuildConnection(url, accessTokenProvider), SystemClock), options, SystemClock, new Random()) { }
+        : this(new SignalRTransport(() => CreateBuilder(url, accessTokenProvider), SystemClock), options, SystemClock, new Random()) { }
 
     /// <inheritdoc cref="PresenceHubClient(HubConnection, PresenceHubClientOptions)"/>
     public PresenceHubClient(HubConnection connection)
@@ -77,6 +77,8 @@ public sealed class PresenceHubClient : IAsyncDisposable
             events.Log(logger => logger.Disconnected(reason));
         };
         Reconciler.Tokens.Failed += error => events.Log(logger => logger.RenewalFailed(error));
+        if (transport is SignalRTransport { MissingFields: { Count: > 0 } fields })
+            events.Log(logger => logger.FieldsMissing(string.Join(", ", fields)));
 
         void Raise(string name, Action raise) => events.Enqueue(raise, mergeKey: name);
     }
@@ -211,8 +213,11 @@ public sealed class PresenceHubClient : IAsyncDisposable
     internal TimeProvider Time { get; }
 
     /// <summary>Creates a client that owns its connections, and so can move.</summary>
-    internal static PresenceHubClient Create(Func<HubConnection> build, PresenceHubClientOptions? options, ILogger? defaultLogger) =>
-        new(new SignalRTransport(build, SystemClock), options, SystemClock, new Random(), defaultLogger);
+    internal static PresenceHubClient Create(
+        Func<IHubConnectionBuilder> createBuilder,
+        PresenceHubClientOptions? options,
+        ILogger? defaultLogger
+    ) => new(new SignalRTransport(createBuilder, SystemClock), options, SystemClock, new Random(), defaultLogger);
 
     /// <summary>Leaves the rooms in one change, so that a presence that they share is not updated between the leaves.</summary>
     internal Task LeaveTogether(PresenceRoom[] rooms) => _loop.Run(() => Task.WhenAll(rooms.Select(room => room.LeaveAsync())));
@@ -220,15 +225,13 @@ public sealed class PresenceHubClient : IAsyncDisposable
     /// <summary>Ends the topic's backoffs, because the user has joined it in another way and may now have more rights.</summary>
     internal void RetryNow(string topic) => _loop.Post(() => Reconciler.Topics.GetValueOrDefault(topic)?.RetryNow());
 
-    private static HubConnection BuildConnection(string url, Func<Task<string?>>? accessTokenProvider)
+    private static IHubConnectionBuilder CreateBuilder(string url, Func<Task<string?>>? accessTokenProvider)
     {
         if (!Uri.TryCreate(url, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https" or "ws" or "wss"))
             throw new ArgumentException($"Invalid hub URL '{url}'. Expected a URL such as https://example.com/hubs/presence.", nameof(url));
 
-        return new HubConnectionBuilder()
-            .WithUrl(uri, HttpTransportType.WebSockets, http =>
-                (http.SkipNegotiation, http.AccessTokenProvider) = (true, accessTokenProvider)
-            )
-            .Build();
+        return new HubConnectionBuilder().WithUrl(uri, HttpTransportType.WebSockets, http =>
+            (http.SkipNegotiation, http.AccessTokenProvider) = (true, accessTokenProvider)
+        );
     }
 }

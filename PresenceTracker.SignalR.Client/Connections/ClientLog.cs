@@ -28,4 +28,11 @@ internal static partial class ClientLog
 
     [LoggerMessage(3447, LogLevel.Error, "An event handler of the presence client failed")]
     public static partial void HandlerFailed(this ILogger logger, Exception error);
+
+    [LoggerMessage(
+        3448,
+        LogLevel.Warning,
+        "This version of SignalR lacks the HubConnection fields {Fields}. Pass the client a URL instead"
+    )]
+    public static partial void FieldsMissing(this ILogger logger, string fields);
 }

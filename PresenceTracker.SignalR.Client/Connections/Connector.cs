@@ -45,7 +45,7 @@ internal sealed class Connector
                 loop.Post(() => OnClosingNotice(each, HubExceptionExtensions.FromNotice(arguments[0])))
             );
         });
-        transport.Reconnected += () => loop.Post(SkipBackoff);
+        transport.OnReconnected(() => loop.Post(SkipBackoff));
     }
 
     public event Action? AttemptStarting;

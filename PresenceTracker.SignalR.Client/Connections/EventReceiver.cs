@@ -1,11 +1,9 @@
 using System.Buffers;
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
-using System.Reflection;
 using System.Runtime.CompilerServices;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.SignalR;
-using Microsoft.AspNetCore.SignalR.Client;
 using Microsoft.AspNetCore.SignalR.Protocol;
 
 namespace PresenceTracker.SignalR.Client.Connections;
@@ -29,18 +27,6 @@ internal sealed class EventReceiver(IHubProtocol inner) : IHubProtocol
     public int Version => inner.Version;
 
     public TransferFormat TransferFormat => inner.TransferFormat;
-
-    /// <returns>Null if SignalR has renamed its field. Events then wait in SignalR's queue.</returns>
-    public static EventReceiver? TryInstall(HubConnection connection)
-    {
-        var field = typeof(HubConnection).GetField("_protocol", BindingFlags.Instance | BindingFlags.NonPublic);
-        if (field?.GetValue(connection) is not IHubProtocol protocol)
-            return null;
-
-        var receiver = new EventReceiver(protocol);
-        field.SetValue(connection, receiver);
-        return receiver;
-    }
 
     public void On(string name, Action<object?[]> handler) => _handlers[name] = handler;
 

@@ -5,14 +5,11 @@ namespace PresenceTracker.SignalR.Client.Connections;
 /// <summary>What the client needs from SignalR. No member blocks, because the client calls them under its lock.</summary>
 internal interface IHubTransport : IAsyncDisposable
 {
-    /// <summary>Raised when SignalR's automatic reconnect has opened a connection.</summary>
-    event Action? Reconnected;
-
     /// <summary>Whether the application can use the connection for its own calls and events.</summary>
     bool IsShared => false;
 
     /// <summary>The options of the connection's JSON protocol, if they are known.</summary>
-    JsonSerializerOptions? JsonOptions { get; }
+    JsonSerializerOptions? JsonOptions => null;
 
     /// <summary>The callback that supplies the token for each connection attempt; null if there is none.</summary>
     Func<Task<string?>>? TokenProvider { get; set; }
@@ -22,6 +19,9 @@ internal interface IHubTransport : IAsyncDisposable
 
     /// <summary>Makes every later connection carry the client's ID.</summary>
     void Identify(ClientIdentity identity) { }
+
+    /// <summary>Calls the handler whenever SignalR's automatic reconnect has opened a connection.</summary>
+    void OnReconnected(Action handler) { }
 
     /// <summary>Handles a server event. Events arrive in order, but replies and the close of the connection can overtake them.</summary>
     void On(string name, int argumentCount, Action<JsonElement[]> handler);

@@ -1,4 +1,3 @@
-using System.Reflection;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http.Connections.Client;
 using Microsoft.AspNetCore.SignalR;
@@ -17,10 +16,10 @@ internal sealed class SignalRTransport : IHubTransport
     private readonly HubConnection _connection;
     private readonly TimeProvider _time;
     private readonly HttpConnectionOptions? _http;
+    private readonly IdentifyingConnectionFactory? _factory;
     private readonly EventReceiver? _events;
     private readonly bool _usesMessagePack;
     private ClientIdentity? _identity;
-    private IdentifyingConnectionFactory? _factory;
     private volatile TaskCompletionSource<Exception?>? _closed;
 
     // Null while connecting, and always with SkipNegotiation.
@@ -28,15 +27,17 @@ internal sealed class SignalRTransport : IHubTransport
     private volatile Task _stopped = Task.CompletedTask;
 
     /// <summary>Creates a transport that owns its connections.</summary>
-    public SignalRTransport(Func<HubConnection> build, TimeProvider time)
-        : this(build(), time, isShared: false) => CreateNext = () => new SignalRTransport(build, time);
+    public SignalRTransport(Func<IHubConnectionBuilder> createBuilder, TimeProvider time)
+        : this(ConnectionParts.Build(createBuilder()), time) => CreateNext = () => new SignalRTransport(createBuilder, time);
 
-    public SignalRTransport(HubConnection connection, TimeProvider time, bool isShared = true)
+    /// <summary>Creates a transport that shares the application's connection.</summary>
+    public SignalRTransport(HubConnection connection, TimeProvider time)
+        : this(HubConnectionInternals.PartsOf(connection), time) { }
+
+    public SignalRTransport(ConnectionParts parts, TimeProvider time)
     {
         _time = time;
-        _connection = connection ?? throw new ArgumentNullException(nameof(connection));
-        (IsShared, _events) = (isShared, isShared ? EventReceiver.TryInstall(connection) : null);
-        var services = ServicesOf(connection);
+        (_connection, var services, _factory, _events, MissingFields) = parts;
         _usesMessagePack = services?.GetService<IHubProtocol>()?.Name == "messagepack";
         _http = services?.GetService<IOptions<HttpConnectionOptions>>()?.Value;
 
@@ -48,18 +49,14 @@ internal sealed class SignalRTransport : IHubTransport
         )
             JsonOptions.TypeInfoResolverChain.Add(WireJsonContext.Default);
 
-        connection.Closed += OnClosed;
-        connection.Reconnecting += OnClosed;
-        connection.Reconnected += _ =>
-        {
-            Reconnected?.Invoke();
-            return Task.CompletedTask;
-        };
+        _connection.Closed += OnClosed;
+        _connection.Reconnecting += OnClosed;
     }
 
-    public event Action? Reconnected;
+    public bool IsShared => CreateNext is null;
 
-    public bool IsShared { get; }
+    /// <inheritdoc cref="ConnectionParts.MissingFields"/>
+    public IReadOnlyList<string> MissingFields { get; }
 
     public Func<IHubTransport>? CreateNext { get; }
 
@@ -74,11 +71,23 @@ internal sealed class SignalRTransport : IHubTransport
 
     private Type ReceivedType => _usesMessagePack ? typeof(object) : typeof(JsonElement);
 
-    public void Identify(ClientIdentity identity) =>
-        (_identity, _factory) = (
-            identity,
-            IdentifyingConnectionFactory.TryInstall(_connection, _http, identity, canMove: CreateNext is not null)
-        );
+    public void Identify(ClientIdentity identity)
+    {
+        _identity = identity;
+        if (_factory is null || _http is null)
+            return;
+
+        // SignalR's factory rejects an endpoint that differs from this URL.
+        _http.Url = null;
+        _factory.Identity = identity;
+    }
+
+    public void OnReconnected(Action handler) =>
+        _connection.Reconnected += _ =>
+        {
+            handler();
+            return Task.CompletedTask;
+        };
 
     public void On(string name, int argumentCount, Action<JsonElement[]> handler)
     {
@@ -109,12 +118,6 @@ internal sealed class SignalRTransport : IHubTransport
     public Task SendAsync(string method) => _connection.SendAsync(method);
 
     public ValueTask DisposeAsync() => new(Task.Run(() => _connection.DisposeAsync().AsTask()));
-
-    // HubConnection exposes neither its protocol nor its options, and a token callback that hangs blocks it permanently. If SignalR ever
-    // renames this field, the client still works over JSON, but cannot renew tokens or time out the callback.
-    private static IServiceProvider? ServicesOf(HubConnection connection) =>
-        typeof(HubConnection).GetField("_serviceProvider", BindingFlags.Instance | BindingFlags.NonPublic)?.GetValue(connection)
-        as IServiceProvider;
 
     private async Task<Task<Exception?>> OpenAsync(CancellationToken cancellationToken)
     {

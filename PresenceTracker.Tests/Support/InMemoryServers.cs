@@ -51,7 +51,7 @@ internal static class InMemoryServers
     /// <summary>Creates a client that builds its own connections, like one that is given a URL.</summary>
     public static PresenceHubClient NewClient(string url) =>
         PresenceHubClient.Create(
-            () => ConnectionBuilder().WithUrl(url, HttpTransportType.WebSockets, http => http.SkipNegotiation = true).Build(),
+            () => ConnectionBuilder().WithUrl(url, HttpTransportType.WebSockets, http => http.SkipNegotiation = true),
             options: null,
             defaultLogger: null
         );

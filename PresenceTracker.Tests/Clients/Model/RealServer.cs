@@ -32,14 +32,14 @@ internal sealed class RealServer : ModelServer, IHubFilter, IPresenceAuthorizer,
     public override PresenceHubClient CreateClient()
     {
         return new PresenceHubClient(
-            new SignalRTransport(Build, TimeProvider.System),
+            new SignalRTransport(CreateBuilder, TimeProvider.System),
             options: null,
             TimeProvider.System,
             new ShortBackoff()
         );
 
-        HubConnection Build() =>
-            new HubConnectionBuilder().WithUrl(new Uri(_app.Hub, "?user=me"), http => http.AccessTokenProvider = Token).Build();
+        IHubConnectionBuilder CreateBuilder() =>
+            new HubConnectionBuilder().WithUrl(new Uri(_app.Hub, "?user=me"), http => http.AccessTokenProvider = Token);
 
         // A callback that hangs would take 15 s of real time.
         Task<string?> Token() => TokenFaults.TryDequeue(out var fault) && fault.IsFaulted ? fault : Task.FromResult<string?>(null);

@@ -10,14 +10,6 @@ internal sealed class SimulatedTransport(SimulatedServer server) : IHubTransport
     private ClientIdentity? _identity;
     private Task _connecting = Task.CompletedTask;
 
-    public event Action? Reconnected
-    {
-        add { }
-        remove { }
-    }
-
-    public JsonSerializerOptions? JsonOptions => null;
-
     public Func<Task<string?>>? TokenProvider { get; set; }
 
     public Func<IHubTransport>? CreateNext => () => new SimulatedTransport(server);
