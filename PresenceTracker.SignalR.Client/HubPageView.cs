@@ -82,10 +82,7 @@ public sealed class HubPageView : HubView
             Groups = data?.Groups ?? ListedPage.NoGroups,
             HasMore = data?.HasMore ?? false,
         };
-        if (
-            (latest.Offset, latest.Total, latest.Groups, latest.HasMore) == (_page.Offset, _page.Total, _page.Groups, _page.HasMore)
-            && latest.Users.SequenceEqual(_page.Users)
-        )
+        if (latest with { Users = _page.Users } == _page && latest.Users.SequenceEqual(_page.Users))
             return false;
 
         _page = latest;

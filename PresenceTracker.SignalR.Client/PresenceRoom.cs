@@ -77,10 +77,7 @@ public sealed partial class PresenceRoom
     /// The call was cancelled, the room was left or the client was disposed before the server responded.
     /// </exception>
     public Task JoinAsync(string? key = null, object? meta = null, bool countOnly = false, CancellationToken cancellationToken = default) =>
-        SubscribeAsync(
-            () => CreateRequest(key, Json.WriteMeta(meta), countOnly ? Feed.Count : Feed.List, isFromComponent: false),
-            cancellationToken
-        );
+        SubscribeAsync(() => new(_reconciler, this, countOnly ? Feed.Count : Feed.List, key, Json.WriteMeta(meta)), cancellationToken);
 
     /// <summary>
     /// Joins the topic without receiving its list, so <see cref="Keys"/> and <see cref="Count"/> stay empty. Updates, messages and
@@ -89,15 +86,12 @@ public sealed partial class PresenceRoom
     /// </summary>
     /// <inheritdoc cref="JoinAsync"/>
     public Task TrackAsync(string? key = null, object? meta = null, CancellationToken cancellationToken = default) =>
-        SubscribeAsync(() => CreateRequest(key, Json.WriteMeta(meta), Feed.None, isFromComponent: false), cancellationToken);
+        SubscribeAsync(() => new(_reconciler, this, Feed.None, key, Json.WriteMeta(meta)), cancellationToken);
 
     /// <summary>Subscribes to the topic's list of users without appearing in it. Otherwise the same as <see cref="JoinAsync"/>.</summary>
     /// <inheritdoc cref="JoinAsync"/>
     public Task WatchAsync(bool countOnly = false, CancellationToken cancellationToken = default) =>
-        SubscribeAsync(
-            () => CreateRequest(key: null, meta: null, countOnly ? Feed.Count : Feed.List, isFromComponent: false),
-            cancellationToken
-        );
+        SubscribeAsync(() => new(_reconciler, this, countOnly ? Feed.Count : Feed.List), cancellationToken);
 
     /// <summary>
     /// Replaces this client's meta. If the client is disconnected, waits and rejoins with the new meta. Of several updates made while one
@@ -146,8 +140,7 @@ public sealed partial class PresenceRoom
     }
 
     /// <summary>Raises <see cref="Said"/> for a UI component that wants neither a presence nor the list. Errors are retried.</summary>
-    internal void ListenWithoutJoining() =>
-        Loop.Post(() => AddRequest(CreateRequest(key: null, meta: null, Feed.None, isFromComponent: true)));
+    internal void ListenWithoutJoining() => Loop.Post(() => AddRequest(new(_reconciler, this, Feed.None) { IsFromComponent = true }));
 
     /// <summary>
     /// Sets what a UI component wants from the topic, and can be called on every render. Several components can share a presence. Errors
@@ -158,15 +151,11 @@ public sealed partial class PresenceRoom
         JsonElement? json = watchOnly ? null : Json.WriteMeta(meta);
         Loop.Post(() =>
         {
-            if (
-                (_request ?? _removed) is not { } request
-                || request.Key != key
-                || request.Feed != feed
-                || request.Meta is null != watchOnly
-            )
+            var request = _request ?? _removed;
+            if (request is null || (request.Key, request.Feed, request.Meta is null) != (key, feed, watchOnly))
             {
                 Leave(_request);
-                AddRequest(CreateRequest(key, json, feed, isFromComponent: true));
+                AddRequest(new(_reconciler, this, feed, key, json) { IsFromComponent = true });
             }
             else if (json is { } latest && !JsonElement.DeepEquals(latest, request.Meta!.Latest.Json))
             {
@@ -175,15 +164,6 @@ public sealed partial class PresenceRoom
             }
         });
     }
-
-    private RoomRequest CreateRequest(string? key, JsonElement? meta, Feed feed, bool isFromComponent) =>
-        new(_reconciler, this)
-        {
-            Feed = feed,
-            Key = key,
-            Meta = meta is { } json ? new DesiredMeta(json) : null,
-            IsFromComponent = isFromComponent,
-        };
 
     private async Task SubscribeAsync(Func<RoomRequest> createRequest, CancellationToken cancellationToken)
     {

@@ -31,6 +31,7 @@ internal sealed class TokenRenewal
 
     // The token of the latest connection attempt.
     private string? _attempted;
+    private int _attempts;
 
     // A new token that could not be used on the open connection. It saves the next connection attempt a call of the callback.
     private string? _prefetched;
@@ -42,35 +43,32 @@ internal sealed class TokenRenewal
     // Incremented to discard the results of the renewal in progress.
     private int _generation;
     private bool _isRenewing;
-    private Urgency _urgency;
+
+    // A required renewal sends the token even if it has not changed, and reconnects if the connection cannot renew it.
+    private bool _isRequired;
     private TaskCompletionSource? _result;
     private IDisposable? _resultDeadline;
     private int _disconnectsSinceRequest;
     private (TimeSpan At, int PauseIndex)? _lastRecovery;
 
-    public TokenRenewal(ClientLoop loop, Connector connector, IHubTransport transport)
+    public TokenRenewal(ClientLoop loop, Connector connector)
     {
         (_loop, _connector) = (loop, connector);
-        if (transport.TokenProvider is { } provider)
+        if (connector.Transport.TokenProvider is { } provider)
         {
             _source = new TokenSource(loop, provider);
             connector.ForEachTransport(each => each.TokenProvider = () => loop.Run(() => TokenFor(each)));
             connector.StoppedByServer += _ => _source.DiscardLateTokens();
         }
 
-        var attempts = 0;
         connector.AttemptStarting += () =>
         {
             // A failed attempt may have been rejected for the prefetched token.
-            if (attempts++ > 0)
+            if (_attempts++ > 0)
                 _prefetched = null;
-            _urgency = Urgency.Routine;
+            _isRequired = false;
         };
-        connector.SessionStarted += () =>
-        {
-            attempts = 0;
-            OnConnected();
-        };
+        connector.SessionStarted += OnConnected;
         connector.SessionEnded += () =>
         {
             CancelRenewal();
@@ -89,15 +87,6 @@ internal sealed class TokenRenewal
 
     public event Action<Exception>? Failed;
 
-    private enum Urgency
-    {
-        /// <summary>Send the token if it has changed.</summary>
-        Routine,
-
-        /// <summary>Send the token even if it has not changed, and reconnect if the connection cannot renew it.</summary>
-        Required,
-    }
-
     /// <summary>Whether the token of the latest connection attempt is older than one that was requested or accepted since.</summary>
     public bool IsAttemptOutdated { get; private set; }
 
@@ -105,7 +94,7 @@ internal sealed class TokenRenewal
     /// <returns>Completes when a connection has the token and is usable, or when the attempt to get one has failed.</returns>
     public Task RenewNow()
     {
-        (_urgency, _prefetched, _disconnectsSinceRequest) = (Urgency.Required, null, 0);
+        (_isRequired, _prefetched, _disconnectsSinceRequest) = (true, null, 0);
         IsAttemptOutdated = _source is not null;
         _source?.DiscardLateTokens();
         var result = _result ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -123,7 +112,7 @@ internal sealed class TokenRenewal
     /// <param name="isRestored">Whether the server has answered every join and watch that is due.</param>
     public void CompleteIfUsable(bool isRestored)
     {
-        var isUsable = _connector.Session is not null && isRestored && _urgency == Urgency.Routine;
+        var isUsable = _connector.Session is not null && isRestored && !_isRequired;
         if (isUsable || _connector.Status == PresenceConnectionStatus.Stopped)
             Complete();
     }
@@ -145,8 +134,7 @@ internal sealed class TokenRenewal
         }
 
         _lastRecovery = (_loop.Now, pauseIndex);
-        if (mayReconnect)
-            _urgency = Urgency.Required;
+        _isRequired |= mayReconnect;
 
         // Posted, because a reconnect resets the subscription that is calling.
         _loop.Post(Renew);
@@ -170,9 +158,9 @@ internal sealed class TokenRenewal
 
     private void OnConnected()
     {
-        _current = _attempted;
+        (_current, _attempts) = (_attempted, 0);
         (_isSupported, _prefetched, _expiresAt, _failures) = (_source is not null, null, null, 0);
-        if (_urgency == Urgency.Required)
+        if (_isRequired)
             _loop.Post(Renew);
         else if (_isSupported)
             Send(token: null);
@@ -196,9 +184,9 @@ internal sealed class TokenRenewal
 
     private void OnFetched(string? token)
     {
-        if (!string.IsNullOrEmpty(token) && (token != _current || _urgency == Urgency.Required))
+        if (!string.IsNullOrEmpty(token) && (token != _current || _isRequired))
             Send(token);
-        else if (_urgency == Urgency.Required)
+        else if (_isRequired)
             _connector.Reconnect(cause: null);
         else
             Send(token: null);
@@ -225,7 +213,7 @@ internal sealed class TokenRenewal
         if (token is null)
             return;
 
-        (_current, _urgency, _failures, IsAttemptOutdated) = (token, Urgency.Routine, 0, true);
+        (_current, _isRequired, _failures, IsAttemptOutdated) = (token, false, 0, true);
         Complete();
         Renewed?.Invoke();
     }
@@ -241,7 +229,7 @@ internal sealed class TokenRenewal
             case Recovery.NewCredentials when token is not null && _expiresAt is null:
                 // Retry only if the connection expires. The callback may return something that is never accepted here, such as an API key.
                 Report(error);
-                _urgency = Urgency.Routine;
+                _isRequired = false;
                 Send(token: null);
                 break;
             default:
@@ -254,7 +242,7 @@ internal sealed class TokenRenewal
     // expiry.
     private void ReconnectIfRequired()
     {
-        if (_urgency == Urgency.Required)
+        if (_isRequired)
             _connector.Reconnect(cause: null);
     }
 
@@ -268,7 +256,7 @@ internal sealed class TokenRenewal
     private void Report(Exception error)
     {
         // After a reconnect, the connection already has the new token.
-        if (_urgency == Urgency.Required)
+        if (_isRequired)
             Complete(error);
         Failed?.Invoke(error);
     }

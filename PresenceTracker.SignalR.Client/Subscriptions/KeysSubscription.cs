@@ -83,15 +83,13 @@ internal sealed class KeysSubscription : Subscription
 
         var isActive = isConfirmed || (_shownAsActive == _desired && _retry.Error is null && _reconciler.KeepActive());
         _shownAsActive = isActive ? _desired : null;
+        var withoutError = isActive ? PresenceSubscriptionStatus.Active : PresenceSubscriptionStatus.Pending;
         if (_reconciler.Connector.IsDisposed)
             Friends.SetStatus(PresenceSubscriptionStatus.Ended, error: null);
         else if (_desired.IsEmpty)
             Friends.SetStatus(PresenceSubscriptionStatus.Idle, error: null);
         else
-            Friends.SetStatus(
-                _retry.Status ?? (isActive ? PresenceSubscriptionStatus.Active : PresenceSubscriptionStatus.Pending),
-                _retry.ReportedError
-            );
+            Friends.SetStatus(_retry.Status ?? withoutError, _retry.ReportedError);
     }
 
     public override void Reset()

@@ -32,13 +32,12 @@ internal sealed class MessageInbox(Func<TimeSpan> now, Action<string, JsonElemen
         if (_overlap is not { } overlap)
         {
             DeliverOnce(topic, message);
+            return;
         }
-        else
-        {
-            overlap.Held.Add((topic, message));
-            if (overlap.Held.Count == HeldMax)
-                EndOverlap(isFlushed: false);
-        }
+
+        overlap.Held.Add((topic, message));
+        if (overlap.Held.Count == HeldMax)
+            EndOverlap(isFlushed: false);
     }
 
     public void ReceiveFromPrevious(string topic, JsonElement message)
@@ -65,13 +64,11 @@ internal sealed class MessageInbox(Func<TimeSpan> now, Action<string, JsonElemen
             missed(null);
     }
 
-    private static string? IdOf(JsonElement message) => message.TryGetProperty("id", out var id) ? id.GetString() : null;
-
     /// <summary>A duplicate is also possible after an ordinary reconnect, if the message reaches the new node late.</summary>
     /// <param name="gaps">Collects the gaps that are reported later.</param>
     private void DeliverOnce(string topic, JsonElement message, HashSet<string>? gaps = null)
     {
-        var id = IdOf(message);
+        var id = message.TryGetProperty("id", out var member) ? member.GetString() : null;
         if (id is not null && (_olderIds.Contains(id) || !_recentIds.Add(id)))
             return;
 

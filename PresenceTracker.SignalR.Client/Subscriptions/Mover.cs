@@ -77,7 +77,7 @@ internal sealed class Mover
             MoveStage.Pausing when _reconciler.Tokens.IsAttemptOutdated => AttemptAgain,
             MoveStage.Pausing when Connector.Session!.IsIdle => Switch,
             MoveStage.Restoring when isRestored => Flush,
-            MoveStage.Flushing when _isFlushed && Previous!.IsIdle => Complete,
+            MoveStage.Flushing when _isFlushed && Previous!.IsIdle => () => Finish(isFlushed: true),
             _ => null,
         };
         if (step is null)
@@ -174,8 +174,6 @@ internal sealed class Mover
     }
 
     private void AttemptAgain() => Fail(error: null);
-
-    private void Complete() => Finish(isFlushed: true);
 
     private void Fail(Exception? error)
     {

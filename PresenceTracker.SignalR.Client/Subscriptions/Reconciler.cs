@@ -25,7 +25,7 @@ internal sealed class Reconciler
             OnMessagesMissed
         );
         Mover = new Mover(this);
-        Tokens = new TokenRenewal(loop, Connector, transport);
+        Tokens = new TokenRenewal(loop, Connector);
         Keys = new KeysSubscription(this);
         LastSeen = new LastSeenTimes(this);
         _subscriptions.AddRange([Keys, LastSeen]);

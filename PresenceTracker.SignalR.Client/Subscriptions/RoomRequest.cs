@@ -1,10 +1,11 @@
+using System.Text.Json;
 using Microsoft.AspNetCore.SignalR;
 using PresenceTracker.SignalR.Client.Connections;
 
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>What one room wants from its topic, from a join or watch until the leave, across any number of connections.</summary>
-internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room)
+internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room, Feed feed, string? key = null, JsonElement? meta = null)
 {
     // A node that is starting sends the list only when it is ready, and a custom hub may send none.
     private static readonly TimeSpan FirstSnapshotTimeout = TimeSpan.FromSeconds(5);
@@ -18,13 +19,13 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room)
     public PresenceRoom Room => room;
 
     /// <summary>Whether the room wants the topic's list, only its count, or neither.</summary>
-    public required Feed Feed { get; init; }
+    public Feed Feed => feed;
 
     /// <summary>Null for the id of the authenticated user.</summary>
-    public string? Key { get; init; }
+    public string? Key => key;
 
     /// <summary>Null if the room only watches.</summary>
-    public DesiredMeta? Meta { get; init; }
+    public DesiredMeta? Meta { get; } = meta is { } json ? new(json) : null;
 
     /// <summary>
     /// True for a UI component. It has no caller to report a rejection to, so its request is retried, and is never ended or rolled back.

@@ -42,15 +42,8 @@ internal sealed record RoomState(ImmutableSortedDictionary<string, ListedKey> Ke
                 continue;
             foreach (var meta in user.Metas.Where(meta => FindConnection(after, meta) is null))
             {
-                changes.Add(
-                    new RoomChange(
-                        RoomChangeKind.Left,
-                        after ?? user with { Metas = [] },
-                        meta,
-                        Previous: null,
-                        after is null && meta == user.Metas[^1]
-                    )
-                );
+                var isLast = after is null && meta == user.Metas[^1];
+                changes.Add(new RoomChange(RoomChangeKind.Left, after ?? user with { Metas = [] }, meta, Previous: null, isLast));
             }
         }
 
@@ -68,14 +61,7 @@ internal sealed record RoomState(ImmutableSortedDictionary<string, ListedKey> Ke
     /// Replaces all members. Even unchanged metas are not reused, because each would keep the whole message that it came from in memory.
     /// </summary>
     public RoomState Replace(JsonElement state, JsonSerializerOptions options) =>
-        new(
-            Read(state, options)
-                .ToImmutableSortedDictionary(
-                    user => user.Key,
-                    user => user with { Metas = MatchConnections(Keys.GetValueOrDefault(user.Key)?.Metas ?? [], user.Metas) },
-                    StringComparer.Ordinal
-                )
-        );
+        new(Read(state, options).ToImmutableSortedDictionary(user => user.Key, MatchConnections, StringComparer.Ordinal));
 
     public RoomState Apply(JsonElement diff, JsonSerializerOptions options)
     {
@@ -114,9 +100,10 @@ internal sealed record RoomState(ImmutableSortedDictionary<string, ListedKey> Ke
     /// connection of the same client. Each connection is therefore matched by ref, then by content, then to any remaining one, so that a
     /// user who is still present is not reported as having left.
     /// </summary>
-    private static ImmutableArray<ListedMeta> MatchConnections(ImmutableArray<ListedMeta> before, ImmutableArray<ListedMeta> now)
+    private ListedKey MatchConnections(ListedKey user)
     {
-        var metas = now.ToArray();
+        var before = Keys.GetValueOrDefault(user.Key)?.Metas ?? [];
+        var metas = user.Metas.ToArray();
         var isMatched = new bool[metas.Length];
         foreach (var identify in new Func<ListedMeta, string>[] { meta => meta.Ref, ContentOf, _ => "" })
         {
@@ -134,7 +121,10 @@ internal sealed record RoomState(ImmutableSortedDictionary<string, ListedKey> Ke
             before = [.. known.Values.SelectMany(left => left)];
         }
 
-        return Sorted([.. metas]);
+        return user with
+        {
+            Metas = Sorted([.. metas]),
+        };
     }
 
     // The order of arrival differs between viewers, but the order of refs does not.

@@ -19,8 +19,6 @@ internal sealed class SharedView(ViewRegistry registry, string? topic, int previ
     private readonly Dictionary<string, (Part Part, int ViewCount)> _uses = new(StringComparer.Ordinal);
     private readonly List<Part> _parts = [];
 
-    public bool IsUnused => _namesByView.Count == 0;
-
     public HubViewSubscription SubscriptionOf(string name) => _uses[name].Part.Subscription;
 
     public void SetNames(HubView view, ImmutableSortedSet<string> names)
@@ -39,6 +37,8 @@ internal sealed class SharedView(ViewRegistry registry, string? topic, int previ
         foreach (var part in _parts)
             part.Subscription.SetQuery(part.Names.IsEmpty ? null : new HubViewQuery(topic, part.Names, Preview: preview));
         _parts.RemoveAll(part => part.Names.IsEmpty);
+        if (_namesByView.Count == 0)
+            registry.RemoveShared(topic, preview);
     }
 
     // Includes the comma that follows the name in a JSON array.

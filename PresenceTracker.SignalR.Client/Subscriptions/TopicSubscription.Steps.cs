@@ -66,9 +66,8 @@ internal sealed partial class TopicSubscription
         {
             // Watch would remove the presence. Join selects the list only after TrackPresence has dropped the count.
             var requests = ActiveRequests.Where(request => request.Feed == Feed.List).ToList();
-            return SelectFeedKeepingPresence(StepKind.Addition, _feed == Feed.None ? Feed.List : Feed.None, error =>
-                Reject(requests, error)
-            );
+            var next = _feed == Feed.None ? Feed.List : Feed.None;
+            return SelectFeedKeepingPresence(StepKind.Addition, next, error => Reject(requests, error));
         }
 
         var joinSelectsFeed = presence is not null && feed == Feed.List && _feed == Feed.None;
@@ -120,10 +119,8 @@ internal sealed partial class TopicSubscription
         {
             reconciler.Connector.OnJoined();
             _presence = presence;
-            _feed =
-                !hasFeed ? Feed.None
-                : _feed == Feed.Count ? Feed.Count
-                : Feed.List;
+            var selected = _feed == Feed.Count ? Feed.Count : Feed.List;
+            _feed = hasFeed ? selected : Feed.None;
             Members.ExpectSnapshotAfter(snapshotCount);
             accepted();
         }

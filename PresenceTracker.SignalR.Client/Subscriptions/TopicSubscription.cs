@@ -37,10 +37,8 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
 
     public void Add(RoomRequest request)
     {
-        if (
-            request.Meta is not null
-            && _requests.Exists(other => other.Meta is not null && !(other.IsFromComponent && request.IsFromComponent))
-        )
+        var hasOtherJoin = _requests.Exists(other => other.Meta is not null && !(other.IsFromComponent && request.IsFromComponent));
+        if (request.Meta is not null && hasOtherJoin)
             throw new InvalidOperationException(
                 $"Another room of this client has joined {topic}. Leave it first, or only watch the topic."
             );
@@ -62,30 +60,19 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
         return (_left ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
     }
 
-    public void RemoveAll()
-    {
-        _requests.ForEach(request => request.End(error: null));
-        _requests.Clear();
-    }
+    public void RemoveAll() => EndRequests(_ => true, request => request.End(error: null));
 
     /// <summary>Ends all requests except those of UI components, which resume when the client is started again.</summary>
-    public void EndNonComponentRequests(HubException error)
-    {
-        _requests.FindAll(request => !request.IsFromComponent).ForEach(request => request.End(error));
-        _requests.RemoveAll(request => !request.IsFromComponent);
-    }
+    public void EndNonComponentRequests(HubException error) =>
+        EndRequests(request => !request.IsFromComponent, request => request.End(error));
 
     /// <summary>The desired key or meta has changed, so a request that had failed permanently may now succeed.</summary>
     public void OnPresenceChanged()
     {
-        if (!ErrorIsTransient(_updateRetry))
+        if (_updateRetry.Error is not { } error || !ErrorPolicy.IsTransient(error))
             _updateRetry.Unblock();
-        foreach (
-            var request in _requests.Where(request => request.WantsPresence && request.Retry.Status == PresenceSubscriptionStatus.Failed)
-        )
-            request.Retry.Unblock();
-
-        static bool ErrorIsTransient(Retry retry) => retry.Error is { } error && ErrorPolicy.IsTransient(error);
+        foreach (var join in _requests.Where(request => request.WantsPresence && request.Retry.Status == PresenceSubscriptionStatus.Failed))
+            join.Retry.Unblock();
     }
 
     /// <summary>Sends a message after any join that is in progress, because only members may send by default.</summary>
@@ -173,10 +160,8 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
     public override void RetryNow()
     {
         _canTrack = true;
-        foreach (
-            var retry in _requests.Select(request => request.Retry).Concat([_updateRetry, _listenRetry, _reduceFeedRetry, _removalRetry])
-        )
-            retry.Restart();
+        _requests.ForEach(request => request.Retry.Restart());
+        Array.ForEach([_updateRetry, _listenRetry, _reduceFeedRetry, _removalRetry], retry => retry.Restart());
     }
 
     public void OnMessage(JsonElement json)
@@ -202,11 +187,7 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
     public void OnMessagesMissed() => _requests.ForEach(request => request.HasMessageGap = true);
 
     /// <summary>The server has rejected an update after its reply. The meta is sent again, and that call gets the verdict.</summary>
-    public void OnUpdateRejected()
-    {
-        if (DesiredPresence()?.Owner.Meta is { } meta)
-            meta.Resend();
-    }
+    public void OnUpdateRejected() => DesiredPresence()?.Owner.Meta?.Resend();
 
     /// <summary>The server has ended the presence, the watch or the messages of this topic.</summary>
     public void OnEnded(HubException error)
@@ -227,10 +208,12 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
     }
 
     // An operator has removed the presence, and a rejoin would undo that.
-    private void EndByRemoval(HubException error)
+    private void EndByRemoval(HubException error) => EndRequests(request => request.WantsPresence, request => request.EndByRemoval(error));
+
+    private void EndRequests(Predicate<RoomRequest> matches, Action<RoomRequest> end)
     {
-        _requests.FindAll(request => request.WantsPresence).ForEach(request => request.EndByRemoval(error));
-        _requests.RemoveAll(request => request.WantsPresence);
+        _requests.FindAll(matches).ForEach(end);
+        _requests.RemoveAll(matches);
     }
 
     // A presence that ends during a move may never reach the new connection, so the old one sends its last messages and leaves.

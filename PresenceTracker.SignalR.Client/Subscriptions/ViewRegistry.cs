@@ -1,5 +1,3 @@
-using System.Collections.Immutable;
-
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>The application's open views, and the server views that supply them. Used only under the client's lock.</summary>
@@ -25,22 +23,13 @@ internal sealed class ViewRegistry(Reconciler reconciler, Action<Subscription> a
 
     public void Remove(HubViewSubscription subscription) => _subscriptionsById.Remove(subscription.Id);
 
-    /// <summary>Sets the keys that a view shows of a topic or, if the topic is null, the topics that it counts.</summary>
-    /// <returns>The subscription that supplies each name.</returns>
-    public (string Name, HubViewSubscription Subscription)[] SetNames(
-        HubView view,
-        string? topic,
-        int preview,
-        ImmutableSortedSet<string> names
-    )
+    /// <summary>Returns what serves the keys views of a topic or, if the topic is null, the counts views.</summary>
+    public SharedView GetOrAddShared(string? topic, int preview)
     {
-        var key = (topic, preview);
-        if (!_sharedByTopic.TryGetValue(key, out var shared))
-            _sharedByTopic[key] = shared = new SharedView(this, topic, preview);
-
-        shared.SetNames(view, names);
-        if (shared.IsUnused)
-            _sharedByTopic.Remove(key);
-        return [.. names.Select(name => (name, shared.SubscriptionOf(name)))];
+        if (!_sharedByTopic.TryGetValue((topic, preview), out var shared))
+            _sharedByTopic[(topic, preview)] = shared = new SharedView(this, topic, preview);
+        return shared;
     }
+
+    public void RemoveShared(string? topic, int preview) => _sharedByTopic.Remove((topic, preview));
 }

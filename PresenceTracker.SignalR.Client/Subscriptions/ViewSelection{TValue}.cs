@@ -24,7 +24,9 @@ internal sealed class ViewSelection<TValue>(
 
     public void SetNames(HubView view, ImmutableSortedSet<string> names)
     {
-        _sources = registry.SetNames(view, topic, preview, names);
+        var shared = registry.GetOrAddShared(topic, preview);
+        shared.SetNames(view, names);
+        _sources = [.. names.Select(name => (name, shared.SubscriptionOf(name)))];
         var kept = Values.RemoveRange(Values.Keys.Where(name => !names.Contains(name)));
         _hasRemovedValues |= kept.Count < Values.Count;
         Values = kept;
@@ -38,8 +40,7 @@ internal sealed class ViewSelection<TValue>(
         foreach (var (name, subscription) in _sources)
         {
             var latest = subscription.Data is { } data ? valuesOf(data).GetValueOrDefault(name) : null;
-            Values.TryGetValue(name, out var shown);
-            if (Equals(latest, shown))
+            if (Equals(latest, Values.GetValueOrDefault(name)))
                 continue;
 
             Values = latest is null ? Values.Remove(name) : Values.SetItem(name, latest);
