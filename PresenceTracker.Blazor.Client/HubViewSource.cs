@@ -22,15 +22,13 @@ internal sealed class HubViewSource(PageConnection connection) : PresenceViewSou
         if (_room is null || _room.Topic != View.Topic)
         {
             CloseRoom();
-            _room = OpenRoom();
+            _room = connection.OpenRoom(View.Topic);
+            _room.Changed += _ => Refresh();
+            _room.StatusChanged += _ => Refresh();
         }
 
-        _room.SetDesiredState(
-            string.IsNullOrEmpty(View.Key) ? null : View.Key,
-            View.Meta,
-            View.WatchOnly,
-            View.Render is null ? Feed.None : Feed.List
-        );
+        var key = string.IsNullOrEmpty(View.Key) ? null : View.Key;
+        _room.SetDesiredState(key, View.Meta, View.WatchOnly, View.Render is null ? Feed.None : Feed.List);
         ReadUsers();
     }
 
@@ -39,14 +37,6 @@ internal sealed class HubViewSource(PageConnection connection) : PresenceViewSou
         builder.AddContent(0, ComponentErrors.Alert(_room?.Error?.Message));
         if (_users is not null)
             builder.AddContent(1, View.Render, _users);
-    }
-
-    private PresenceRoom OpenRoom()
-    {
-        var room = connection.OpenRoom(View.Topic);
-        room.Changed += _ => Refresh();
-        room.StatusChanged += _ => Refresh();
-        return room;
     }
 
     private void Refresh() =>

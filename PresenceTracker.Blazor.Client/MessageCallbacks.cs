@@ -22,17 +22,11 @@ internal sealed partial class MessageCallbacks(
     private const int OverheadBytes = 256;
 
     private readonly Lock _gate = new();
-
-    // Null stands for a gap.
     private readonly Queue<RoomMessage?> _waiting = [];
     private long _bytes;
     private bool _isRunning;
     private bool _isDisposed;
     private bool _hasOverflowed;
-
-    public void Add(RoomMessage message) => Enqueue(message);
-
-    public void AddGap() => Enqueue(null);
 
     /// <summary>Discards what is waiting. It does not wait for a callback that is running.</summary>
     public void Dispose()
@@ -44,10 +38,8 @@ internal sealed partial class MessageCallbacks(
         }
     }
 
-    private static int BytesOf(RoomMessage? message) =>
-        OverheadBytes + (message is null ? 0 : JsonMarshal.GetRawUtf8Value(message.Payload).Length);
-
-    private void Enqueue(RoomMessage? message)
+    /// <param name="message">Null for a gap.</param>
+    public void Enqueue(RoomMessage? message)
     {
         bool wasRunning;
         bool isFirstOverflow;
@@ -74,6 +66,9 @@ internal sealed partial class MessageCallbacks(
         if (!wasRunning)
             _ = dispatch(RunAsync);
     }
+
+    private static int BytesOf(RoomMessage? message) =>
+        OverheadBytes + (message is null ? 0 : JsonMarshal.GetRawUtf8Value(message.Payload).Length);
 
     private bool TryDequeue(out RoomMessage? message)
     {

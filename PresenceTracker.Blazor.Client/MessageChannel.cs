@@ -41,9 +41,9 @@ internal sealed class MessageChannel : IDisposable
         _room.Said += message =>
         {
             if (name is null || message.Name == name)
-                callbacks.Add(message);
+                callbacks.Enqueue(message);
         };
-        _room.MessagesMissed += _ => callbacks.AddGap();
+        _room.MessagesMissed += _ => callbacks.Enqueue(message: null);
         _room.StatusChanged += _ => _dispatch(ReadListenError);
         _room.ListenWithoutJoining();
     }

@@ -15,9 +15,6 @@ namespace PresenceTracker;
 /// </remarks>
 public sealed class PresenceView : ComponentBase
 {
-    // The default list shows at most this many keys. To show more, the application supplies ChildContent.
-    private const int NamesMax = 100;
-
     /// <summary>The topic, such as <c>room:1</c>.</summary>
     [Parameter]
     [EditorRequired]
@@ -49,27 +46,5 @@ public sealed class PresenceView : ComponentBase
         builder.AddContent(0, PresenceViewSource.For(this, Services, RendererInfo, new(Topic, Key, Meta, WatchOnly, Render)));
 
     private RenderFragment Render(IReadOnlyCollection<ListedKey> users) =>
-        ChildContent?.Invoke(users) ?? (builder => BuildNames(builder, users));
-
-    private static void BuildNames(RenderTreeBuilder builder, IReadOnlyCollection<ListedKey> users)
-    {
-        builder.OpenElement(0, "ul");
-        builder.AddAttribute(1, "class", "presence-list");
-        foreach (var user in users.Take(NamesMax))
-        {
-            builder.OpenElement(2, "li");
-            builder.SetKey(user.Key);
-            builder.AddContent(3, user.Key);
-            builder.CloseElement();
-        }
-
-        if (users.Count > NamesMax)
-        {
-            builder.OpenElement(4, "li");
-            builder.AddContent(5, $"and {users.Count - NamesMax} more");
-            builder.CloseElement();
-        }
-
-        builder.CloseElement();
-    }
+        ChildContent?.Invoke(users) ?? DefaultList.Of(users.Select(user => user.Key), users.Count);
 }

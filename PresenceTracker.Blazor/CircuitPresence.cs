@@ -84,8 +84,7 @@ public sealed partial class CircuitPresence
     /// <summary>Leaves the topic immediately, unless a <see cref="PresenceList"/> component on the same page has also joined it.</summary>
     public Task LeaveAsync(string topic) => RemoveHolderAsync(this, topic);
 
-    /// <param name="holder">The component that keeps the page in the topic, or this object for a call from application code.</param>
-    /// <param name="requestedMeta">Null keeps the meta that another holder has set, or uses an empty meta if there is none.</param>
+    /// <inheritdoc cref="CircuitTopic.AddHolder"/>
     internal Task AddHolderAsync(object holder, string topic, string? key, Meta? requestedMeta)
     {
         ArgumentNullException.ThrowIfNull(topic);
@@ -112,19 +111,8 @@ public sealed partial class CircuitPresence
                 joined = null;
             }
 
-            var keepsOtherHoldersMeta =
-                requestedMeta is null && joined?.MetaSetBy is { } setter && setter != holder && joined.Holders.Contains(setter);
-            var meta = keepsOtherHoldersMeta ? joined!.Meta : requestedMeta ?? Meta.Empty;
             joined ??= _topics[topic] = new CircuitTopic(this, topic, key);
-
-            // Only an explicit JoinAsync rejoins after a removal. Components call this whenever their parameters are set.
-            if (holder == this)
-                joined.Rejoin();
-            joined.Holders.Add(holder);
-            joined.IsPending |= !joined.Meta.StructurallyEquals(meta);
-            joined.Meta = meta;
-            if (!keepsOtherHoldersMeta)
-                joined.MetaSetBy = requestedMeta is null ? null : holder;
+            joined.AddHolder(holder, requestedMeta);
             await joined.TrackIfPendingAsync().ConfigureAwait(false);
         });
     }

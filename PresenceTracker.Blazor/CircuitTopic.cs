@@ -26,22 +26,21 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
 
     // Each topic has its own owner, so that it can be kicked, or left with the leave grace, alone.
     private Owner.ConnectionOwner? _owner;
+    private Meta _meta = Meta.Empty;
+
+    // The holder that set the meta; null if none has.
+    private object? _metaSetBy;
+
+    // Whether the session has yet to accept the current meta.
+    private bool _isPending = true;
     private bool _isRemoved;
     private bool _isRetryScheduled;
     private int _rejections;
 
     public string Key => key;
 
-    public Meta Meta { get; set; } = Meta.Empty;
-
-    /// <summary>The member of <see cref="Holders"/> that set the meta; null if none has.</summary>
-    public object? MetaSetBy { get; set; }
-
     /// <summary>The components and application code that have joined the topic. The presence ends when the last of them leaves.</summary>
     public HashSet<object> Holders { get; } = new(ReferenceEqualityComparer.Instance);
-
-    /// <summary>Whether the session has yet to accept the current meta.</summary>
-    public bool IsPending { get; set; } = true;
 
     /// <summary>The removal that was last reported to the page; null once the page is listed again.</summary>
     public Refusal? Removal { get; private set; }
@@ -55,23 +54,36 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
 
     /// <summary>Whether a join adds a holder, has another meta, or lets the page in again.</summary>
     public bool IsChangedBy(object holder, Meta? meta) =>
-        !Holders.Contains(holder) || (meta is null ? MetaSetBy == holder : !meta.StructurallyEquals(Meta)) || (holder == page && !IsListed);
+        !Holders.Contains(holder)
+        || (meta is null ? _metaSetBy == holder : !meta.StructurallyEquals(_meta))
+        || (holder == page && !IsListed);
 
-    /// <summary>Lets the page in again if it is not listed. A late kick of the previous owner does not affect the new one.</summary>
-    public void Rejoin()
+    /// <param name="holder">The component that keeps the page in the topic, or the page itself for a call from application code.</param>
+    /// <param name="requestedMeta">Null keeps the meta that another holder has set, or uses an empty meta if there is none.</param>
+    public void AddHolder(object holder, Meta? requestedMeta)
     {
-        if (IsListed)
+        // Only an explicit JoinAsync rejoins after a removal. Components call this whenever their parameters are set.
+        if (holder == page && !IsListed)
+        {
+            // A late kick of the previous owner does not affect the new one.
+            (_session, _owner, _userId) = (_isRemoved ? null : _session, null, page.Client.Caller.UserId);
+            (_isRemoved, _isPending) = (false, true);
+        }
+
+        Holders.Add(holder);
+        if (requestedMeta is null && _metaSetBy is { } setter && setter != holder && Holders.Contains(setter))
             return;
 
-        (_session, _owner, _userId) = (_isRemoved ? null : _session, null, page.Client.Caller.UserId);
-        (_isRemoved, IsPending) = (false, true);
+        var meta = requestedMeta ?? Meta.Empty;
+        _isPending |= !_meta.StructurallyEquals(meta);
+        (_meta, _metaSetBy) = (meta, requestedMeta is null ? null : holder);
     }
 
     public async Task TrackIfPendingAsync()
     {
         if (_isRemoved && ShouldRetry)
             ScheduleRetry();
-        if (!IsPending || _isRemoved || page.Client is not { IsConnected: true, IsDisposed: false })
+        if (!_isPending || _isRemoved || page.Client is not { IsConnected: true, IsDisposed: false })
             return;
 
         _session ??= page.Client.GetOrStartSession();
@@ -80,7 +92,7 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
         {
             Key = key,
             Owner = owner,
-            Meta = Meta,
+            Meta = _meta,
             HasClientJoined = true,
             ReportEnded = reason => OnRevoked(owner, reason),
         };
@@ -88,7 +100,7 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
         {
             var wasListed = IsListed;
             await _session.CallAsync(SlotId.OfTopic(topic), page.Client.NewSubscribeCall(spec, _userId)).ConfigureAwait(false);
-            (IsPending, _rejections) = (false, 0);
+            (_isPending, _rejections) = (false, 0);
             page.OnListed(topic, key);
             SetRemoval(null);
             if (!wasListed)
@@ -139,7 +151,7 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
         await LeaveAsync(withGrace: false).ConfigureAwait(false);
 
         // While the authorizer fails, the page stays unlisted, because the user may have become invisible or lost access.
-        (_isRemoved, IsPending) = (reason.Code != PresenceErrorCode.Unavailable, true);
+        (_isRemoved, _isPending) = (reason.Code != PresenceErrorCode.Unavailable, true);
         if (_isRemoved)
             SetRemoval(reason);
         if (!_isRemoved || ShouldRetry)

@@ -18,8 +18,7 @@ internal sealed class PresenceCircuitHandler(CircuitPresence presence) : Circuit
 
     public override Task OnConnectionDownAsync(Circuit circuit, CancellationToken cancellationToken)
     {
-        var silence = ClientActivity.Current?.Silence ?? TimeSpan.Zero;
-        presence.Client.OnDisconnected(silence);
+        presence.Client.OnDisconnected(ClientActivity.Current?.Silence ?? TimeSpan.Zero);
         return Task.CompletedTask;
     }
 

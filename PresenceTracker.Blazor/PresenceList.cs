@@ -20,9 +20,6 @@ namespace PresenceTracker.Blazor;
 /// </remarks>
 public sealed class PresenceList : ComponentBase, IAsyncDisposable
 {
-    // The default list shows at most this many keys. To show more, the application supplies ChildContent.
-    private const int DisplayedKeysMax = 100;
-
     // Cached, because all pages on a server show the same list, and sorting a large one takes milliseconds.
     private static readonly ConditionalWeakTable<TopicView, string[]> DisplayedKeys = [];
 
@@ -93,13 +90,9 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     {
         builder.AddContent(0, ComponentErrors.Alert(Presence.RemovalReason ?? _listRefusal));
         if (_room is not null && ChildContent is not null)
-        {
-            builder.AddContent(4, ChildContent, _room);
-        }
+            builder.AddContent(1, ChildContent, _room);
         else if (_room is not null)
-        {
-            BuildDefaultList(builder, _room);
-        }
+            builder.AddContent(2, DefaultList.Of(DisplayedKeys.GetValue(_room, FirstKeysOf), _room.KeyCount));
     }
 
     private async Task WatchAndJoinAsync()
@@ -185,37 +178,12 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
 
     private void Observe(Task task) => Circuit.Background.Observe(nameof(PresenceList), task);
 
-    private static void BuildDefaultList(RenderTreeBuilder builder, TopicView room)
-    {
-        builder.OpenElement(5, "ul");
-        builder.AddAttribute(6, "class", "presence-list");
-        var keys = DisplayedKeys.GetValue(room, all => [.. all.Keys.Order(StringComparer.OrdinalIgnoreCase).Take(DisplayedKeysMax)]);
-        foreach (var key in keys)
-        {
-            builder.OpenElement(7, "li");
-            builder.SetKey(key);
-            builder.AddContent(8, key);
-            builder.CloseElement();
-        }
-
-        if (room.KeyCount > DisplayedKeysMax)
-        {
-            builder.OpenElement(9, "li");
-            builder.AddContent(10, $"and {room.KeyCount - DisplayedKeysMax} more");
-            builder.CloseElement();
-        }
-
-        builder.CloseElement();
-    }
+    private static string[] FirstKeysOf(TopicView room) => [.. room.Keys.Order(StringComparer.OrdinalIgnoreCase).Take(DefaultList.KeysMax)];
 
     private void CheckParameters()
     {
         if (string.IsNullOrEmpty(Topic))
-        {
-            throw new InvalidOperationException(
-                $"{nameof(PresenceList)} requires a {nameof(Topic)}, as in <{nameof(PresenceList)} {nameof(Topic)}=\"room:1\" />"
-            );
-        }
+            throw new InvalidOperationException("PresenceList requires a Topic, as in <PresenceList Topic=\"room:1\" />");
 
         if (EnclosingPresenceView is null && AssignedRenderMode is InteractiveWebAssemblyRenderMode or InteractiveAutoRenderMode)
         {

@@ -39,16 +39,7 @@ public static class PresenceServerSideBlazorBuilderExtensions
 
         SessionRegistry.AddTo(builder.Services);
         HubAdmission.AddTo(builder.Services);
-        builder.Services.TryAddSingleton(services => new CircuitPolicy(
-            new(
-                services.GetRequiredService<Tracker>(),
-                services.GetRequiredService<IPresenceAuthorizer>(),
-                services.GetRequiredService<IOptions<PresenceHubOptions>>()
-            )
-            {
-                TrustsTopics = true,
-            }
-        ));
+        builder.Services.TryAddSingleton(CreateDefaultPolicy);
         builder.Services.TryAddScoped<CircuitClient>();
         builder.Services.Replace(ServiceDescriptor.Singleton(new PresenceViewSource.Registration(typeof(CircuitViewSource))));
         builder.Services.Replace(
@@ -78,6 +69,12 @@ public static class PresenceServerSideBlazorBuilderExtensions
     {
         builder.Services.AddSingleton(services => new CircuitPolicy(services.GetRequiredService<AccessPolicy>()));
         return builder;
+    }
+
+    private static CircuitPolicy CreateDefaultPolicy(IServiceProvider services)
+    {
+        var (tracker, authorizer) = (services.GetRequiredService<Tracker>(), services.GetRequiredService<IPresenceAuthorizer>());
+        return new(new(tracker, authorizer, services.GetRequiredService<IOptions<PresenceHubOptions>>()) { TrustsTopics = true });
     }
 
     private static PresenceHubClient CreateClient(IServiceProvider services)
