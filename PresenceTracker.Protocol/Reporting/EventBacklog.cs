@@ -50,8 +50,9 @@ internal sealed class EventBacklog(Func<KeyEvent, KeyEvent> withUniqueId, Unstab
     /// <summary>
     /// Merges the diff into its topic's net change. Until that net change is sent, every later diff of the topic must be merged too.
     /// </summary>
-    public void Coalesce(TopicDiff diff, long at, MonotonicTime now)
+    public void Coalesce(TopicDiff diff, KeyEvent[] events, long at, MonotonicTime now)
     {
+        Array.ForEach(events, unstable.Add);
         if (!_coalescing.TryGet(diff.Topic, out var node))
             _coalescing[diff.Topic] = node = Add(new NetChange(diff.Before) { Since = now });
 

@@ -35,6 +35,8 @@ internal sealed class FollowedKeys(
 
     public MonotonicTime? LastChangedAt => _byAge.Last?.Value.ChangedAt;
 
+    public MonotonicTime? LastEvictedAt { get; private set; }
+
     public bool HasCorrections => _toCorrect.Count > 0;
 
     /// <summary>The last key change of each followed key.</summary>
@@ -235,6 +237,7 @@ internal sealed class FollowedKeys(
         while (Bytes + key.Last.Bytes > bytesMax && _byAge.First?.Value is { } oldest)
         {
             Remove(oldest);
+            LastEvictedAt = clock.Now;
             evicted(oldest.Last.Presence.Topic, oldest.NeedsCorrection, oldest.IsDisputed);
             oldest.NeedsCorrection = false;
         }

@@ -14,6 +14,9 @@ internal sealed class RecoveryWindows(ReportingOptions options, ReportingClock c
     /// <summary>The earliest time at which the latest repair can end; null if there has been none.</summary>
     public MonotonicTime? RepairEndsAt { get; private set; }
 
+    /// <summary>When this node last reported every key that it lists.</summary>
+    public MonotonicTime ReportedAllKeysAt { get; private set; }
+
     /// <summary>Whether another reporter may be reporting the same topics while it sees different presences.</summary>
     public bool MayViewsDiffer => clock.Now < _viewsMayDifferUntil;
 
@@ -40,6 +43,12 @@ internal sealed class RecoveryWindows(ReportingOptions options, ReportingClock c
     }
 
     public void FollowAllKeys(TimeSpan duration)
+    {
+        KeepFollowingAllKeys(duration);
+        ReportedAllKeysAt = clock.Now;
+    }
+
+    public void KeepFollowingAllKeys(TimeSpan duration)
     {
         if (!(_followsAllKeysUntil > clock.Now + duration))
             _followsAllKeysUntil = clock.Now + duration;

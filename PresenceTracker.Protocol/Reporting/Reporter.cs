@@ -8,10 +8,10 @@ internal sealed class Reporter(NodeId node, long startedAt, ReporterStatus statu
     /// <summary>When the reporter started, in Unix milliseconds.</summary>
     public long StartedAt { get; } = startedAt;
 
-    public ReporterStatus Status { get; set; } = status;
+    public ReporterStatus Status { get; private set; } = status;
 
     /// <summary>The presence in which it publishes its <see cref="Status"/>; null for a node that failed before that arrived.</summary>
-    public Presence? Registration { get; set; }
+    public Presence? Registration { get; private set; }
 
     public ReporterState State { get; set; }
 
@@ -25,19 +25,40 @@ internal sealed class Reporter(NodeId node, long startedAt, ReporterStatus statu
     public MonotonicTime? CaughtUpSince { get; set; }
 
     /// <summary>The earliest time from which it may have undelivered events; null if it keeps up.</summary>
-    public MonotonicTime? BacklogSince { get; set; }
+    public MonotonicTime? BacklogSince { get; private set; }
 
     /// <summary>
     /// When this node learned that the reporter is stopping, and the time up to which all reporters had then seen every change. The
     /// reporter may leave later events unsent.
     /// </summary>
-    public (MonotonicTime Since, MonotonicTime? StableTime)? Stopping { get; set; }
+    public (MonotonicTime Since, MonotonicTime? StableTime)? Stopping { get; private set; }
 
     /// <summary>Since when it has been suspected or missing.</summary>
     public MonotonicTime? SuspectedSince { get; set; }
 
     /// <summary>Whether its port is closed or it is no longer a member.</summary>
     public bool HasExited { get; set; }
+
+    /// <param name="activeSince">The value for <see cref="ActiveSince"/>, if that has none yet.</param>
+    public void Update(Presence registration, ReporterStatus next, MonotonicTime activeSince, MonotonicTime now, MonotonicTime? stableTime)
+    {
+        if (next.BehindSeconds is not { } behind || behind <= 0)
+        {
+            BacklogSince = null;
+        }
+        else if (BacklogSince is null || behind < Status.BehindSeconds)
+        {
+            BacklogSince = now + TimeSpan.FromSeconds(-behind);
+        }
+
+        (Registration, Status) = (registration, next);
+        if (next.IsStopping)
+            Stopping ??= (now, stableTime);
+
+        // A node of release 0.2.0 is assigned topics only once it has announced the age of its backlog.
+        if (next.StartedAt is not null || next.BehindSeconds is not null)
+            ActiveSince ??= activeSince;
+    }
 
     /// <summary>Whether the reporter may have seen the event. It cannot have seen the leaves that the end of its own node causes.</summary>
     public bool MayHaveSeen(KeyEvent seen) =>

@@ -2,7 +2,7 @@ namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>Tracks a reset that this node must send, from planning it until the joins that follow it are delivered.</summary>
 /// <remarks>A reset tells the webhook or handler to discard earlier reports. A join for every current presence follows it.</remarks>
-internal sealed class ResetPlan
+internal sealed class ResetPlan(ReportingClock clock)
 {
     private (MonotonicTime Due, ResetCause Cause, bool IsRetry)? _planned;
     private MonotonicTime? _joinsQueuedAt;
@@ -18,9 +18,17 @@ internal sealed class ResetPlan
     /// <summary>The time of the latest reset that this node has sent or seen announced, in Unix milliseconds.</summary>
     public long? Latest { get; private set; }
 
-    /// <param name="isRetry">A retry keeps its time, so that a node that cannot deliver does not cancel the resets of the others.</param>
-    public void Plan(ResetCause cause, MonotonicTime due, long unixNow, bool isRetry = false) =>
-        (_planned, PendingSince, WasEverPlanned) = ((due, cause, isRetry), (isRetry ? PendingSince : null) ?? unixNow, true);
+    public void Plan(ResetCause cause) => Plan(cause, ReportingOptions.ResetDelay, clock.UnixNow, isRetry: false);
+
+    /// <summary>A retry keeps its time, so that a node that cannot deliver does not cancel the resets of the others.</summary>
+    public void PlanRetry(ResetCause cause) => Plan(cause, ReportingOptions.RetryInterval, PendingSince ?? clock.UnixNow, isRetry: true);
+
+    /// <summary>Returns the reset that the first reporter of a cluster sends without a delay.</summary>
+    public ReportingEffect.SendReset TakeFirst()
+    {
+        Plan(ResetCause.FirstReporter, TimeSpan.Zero, clock.UnixNow - 1, isRetry: false);
+        return TakeDue()!;
+    }
 
     /// <summary>
     /// Cancels the planned reset if another node plans a later one. If that node ends first, its status makes this node plan again.
@@ -37,16 +45,24 @@ internal sealed class ResetPlan
     }
 
     /// <returns>Null unless a reset is due.</returns>
-    public ReportingEffect.SendReset? TakeDue(MonotonicTime now, long before)
+    public ReportingEffect.SendReset? TakeDue()
     {
-        if (InFlight is not null || _planned is not var (due, cause, isRetry) || due > now)
+        if (InFlight is not null || _planned is not var (due, cause, isRetry) || due > clock.Now)
             return null;
 
+        // The joins that follow must be later than the reset, also in milliseconds.
+        var before = clock.UnixNow - 1;
         (_planned, Latest) = (null, before);
         return InFlight = new ReportingEffect.SendReset(before, cause, isRetry);
     }
 
-    public void Complete(MonotonicTime now) => (InFlight, _joinsQueuedAt) = (null, now);
+    /// <returns>The reset that was in flight.</returns>
+    public ReportingEffect.SendReset Complete()
+    {
+        var reset = InFlight ?? throw new InvariantViolationException("No reset is in flight.");
+        (InFlight, _joinsQueuedAt) = (null, clock.Now);
+        return reset;
+    }
 
     /// <param name="oldestUndelivered">When the oldest undelivered event happened.</param>
     public void ClearIfDelivered(MonotonicTime? oldestUndelivered)
@@ -54,4 +70,7 @@ internal sealed class ResetPlan
         if (_planned is null && InFlight is null && !(oldestUndelivered <= _joinsQueuedAt))
             (PendingSince, _joinsQueuedAt) = (null, null);
     }
+
+    private void Plan(ResetCause cause, TimeSpan delay, long pendingSince, bool isRetry) =>
+        (_planned, PendingSince, WasEverPlanned) = ((clock.Now + delay, cause, isRetry), pendingSince, true);
 }

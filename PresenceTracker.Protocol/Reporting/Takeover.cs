@@ -8,13 +8,15 @@ internal sealed class Takeover(
     ReportingOptions options,
     ReportingClock clock,
     Stability stability,
-    ReporterTable reporters,
+    ReporterChoice choice,
     StandbyLog standby,
     EventDispatch dispatch,
     FollowedKeys keys
 )
 {
-    /// <inheritdoc cref="IReporterChanges.TakeOver"/>
+    /// <summary>Passes each event of the reporter to the next-ranked reporter of its topic, which may be this node.</summary>
+    /// <param name="isHandedOver">Whether it has stopped gracefully, and has announced that it has no backlog.</param>
+    /// <returns>False if copies of events since <paramref name="undeliveredSince"/> were discarded for lack of memory.</returns>
     public bool TakeOver(Reporter reporter, MonotonicTime undeliveredSince, bool isHandedOver)
     {
         var copies = standby.Take(reporter, out var discardedUpTo);
@@ -26,7 +28,7 @@ internal sealed class Takeover(
         var isBackdated = false;
         foreach (var (copy, seenAt, _) in copies)
         {
-            if (reporters.FirstReporterSureToSee(copy, seenAt) is { } next)
+            if (choice.FirstReporterSureToSee(copy, seenAt) is { } next)
             {
                 standby.Add(next, copy, seenAt, clock.Now);
                 continue;

@@ -1,0 +1,250 @@
+using PresenceTracker.Protocol.Membership;
+using static PresenceTracker.Protocol.Reporting.ReporterTable;
+
+namespace PresenceTracker.Protocol.Reporting;
+
+/// <summary>
+/// Notices when another reporter appears or disappears, and repairs the effect on the receiver. A reporter is a node that sends presence
+/// events to the receiver, a shared webhook or handler. It registers with a presence in the registry topic, whose meta is its status.
+/// </summary>
+/// <remarks>
+/// <para>A reporter is <c>Listed</c> while this node sees its registration. When that disappears, this node resends the events that the
+/// reporter may not have delivered. After a graceful stop, the reporter is then forgotten. Otherwise it is <c>Missing</c>, and becomes
+/// <c>Ended</c> if its process has exited, <c>WrittenOff</c> if it stays away too long, or <c>Listed</c> again if it returns.</para>
+/// <para>There are two repairs. A <em>correction</em> resends the current state of one key. If the affected keys are unknown, a
+/// <em>reset</em> makes the receiver discard its state, and a join for every presence follows.</para>
+/// </remarks>
+internal sealed class ReporterMonitor(
+    ReportingOptions options,
+    NodeDirectory directory,
+    ReportingClock clock,
+    MemberHistory members,
+    Stability stability,
+    ReporterTable reporters,
+    FollowedKeys keys,
+    RecoveryWindows recovery,
+    ResetPlan reset,
+    HandoverCheck handover,
+    Takeover takeover
+)
+{
+    // Smaller jumps of the clock are within the usual difference between the times at which two nodes see a change.
+    private const long HarmlessJumpMilliseconds = 50;
+
+    /// <summary>Whether any reporter has appeared or returned since this node started.</summary>
+    public bool HasMetReporter { get; private set; }
+
+    private MonotonicTime Now => clock.Now;
+
+    /// <summary>Adds the reporters that started before this node.</summary>
+    public void Start(TopicView registry)
+    {
+        reporters.AddFailedMembers();
+        foreach (var (presence, status) in RegistrationsIn(registry))
+        {
+            clock.Observe(status.Clock);
+
+            // These reporters see every change that this node sees from now on.
+            var reporter = reporters.Add(presence, status, joinedAt: null);
+            reporter.Update(presence, status, activeSince: Now + -options.SettleTime, Now, stability.Time);
+            reporter.CaughtUpSince = reporter.ActiveSince;
+        }
+
+        reporters.MarkStarted();
+        reporters.CompareViews();
+        ReadStatuses();
+    }
+
+    public void OnRegistryChanged(TopicDiff diff)
+    {
+        reporters.AddFailedMembers();
+        var registrations = RegistrationsIn(diff.After).ToList();
+        foreach (var (presence, status) in registrations)
+            OnRegistered(presence, status);
+
+        var listed = new SortedSet<ulong>(registrations.Select(registration => ProcessOf(registration.Presence.Node)));
+        var gone = reporters.Listed.Where(reporter => !listed.Contains(ProcessOf(reporter.Node))).ToList();
+        gone.ForEach(reporter => (reporter.State, reporter.ActiveSince, reporter.CaughtUpSince) = (ReporterState.Missing, null, null));
+        gone.ForEach(reporter => OnUnregistered(reporter, HasStoppedGracefully(reporter, diff)));
+        if (gone.Count > 0)
+            CheckMembership(probes: null);
+        else
+            reporters.CompareViews();
+        ReadStatuses();
+    }
+
+    public void OnPortClosed(string address)
+    {
+        foreach (var reporter in reporters.All.Where(reporter => reporter.Node.Address == address && reporter.SuspectedSince is not null))
+            reporter.HasExited = true;
+        CheckMembership(probes: null);
+    }
+
+    /// <summary>Compares the reporters with the cluster's members, to find those that have crashed.</summary>
+    /// <param name="probes">Receives a probe for each reporter that may have crashed; null to send none.</param>
+    public void CheckMembership(List<ReportingEffect>? probes)
+    {
+        reporters.AddFailedMembers();
+        members.Expire(Now);
+        var states = new LookupTable<ulong, MemberState>();
+        foreach (var (record, state) in directory.Nodes)
+            states[ProcessOf(record.Node)] = state;
+        foreach (var reporter in reporters.All.ToList())
+        {
+            var isMember = states.TryGet(ProcessOf(reporter.Node), out var state);
+            var isUp = isMember && state == MemberState.Up;
+            if (isUp && reporter.State == ReporterState.Listed)
+                (reporter.SuspectedSince, reporter.HasExited) = (null, false);
+            else if (isUp && reporter.Registration is null)
+                reporters.Remove(reporter);
+            else
+                Suspect(reporter, isMember, isUp ? null : probes);
+        }
+
+        reporters.CompareViews();
+    }
+
+    /// <summary>Reacts to the resets and repairs that the other reporters announce, and to a missing reporter.</summary>
+    public void ReadStatuses()
+    {
+        if (reporters.IsAnyMissing)
+            recovery.BeginRepair();
+        foreach (var reporter in reporters.Listed)
+        {
+            reset.Observe(reporter, directory.Self);
+
+            // That reporter may have considered this node down and reported its topics, without this node noticing.
+            if (reporter.Status.IsRepairing)
+                recovery.AssumeViewsDiffer(options.ReplicationLagMax);
+        }
+    }
+
+    private void OnRegistered(Presence presence, ReporterStatus status)
+    {
+        var known = reporters.Find(presence.Node) is { Registration: not null } registered ? registered : null;
+        var previous = known?.State;
+
+        // Correct this node's joins around a reset that has ended. If this node's clock is slightly ahead, a join can reach the receiver
+        // before the reset, yet be later than the joins that follow it. The receiver then closes the key's session and never reopens it.
+        var resetAt = known?.Status.ResetBefore + (long)ReportingOptions.ResetDelay.TotalMilliseconds;
+        if (resetAt is not null && status.ResetBefore is null)
+            keys.PlanCorrectionOfJoins(since: resetAt.Value - ReportingClock.ToleranceMilliseconds);
+
+        var reporter = known ?? reporters.Add(presence, status, joinedAt: Now);
+        reporter.Update(presence, status, activeSince: Now, Now, stability.Time);
+        FollowClockOf(reporter);
+        if (previous == ReporterState.Listed)
+            return;
+
+        OnAppeared(reporter, previous);
+        (reporter.State, reporter.SuspectedSince, reporter.HasExited) = (ReporterState.Listed, null, false);
+    }
+
+    private void FollowClockOf(Reporter reporter)
+    {
+        var jump = clock.Observe(reporter.Status.Clock);
+        if (jump > HarmlessJumpMilliseconds)
+            keys.PlanCorrectionOfAll();
+
+        // The clock has jumped forward, so the time of an earlier reset was too early to void all reports, and it must be repeated. That
+        // does not apply if this node is new, has planned no reset, and only adopts the clock of the older reporters.
+        if (jump > ReportingClock.ToleranceMilliseconds && (reporter.JoinedAt is not null || reset.WasEverPlanned))
+            reset.Plan(ResetCause.ClockSkew);
+    }
+
+    /// <summary>Handles a new or returning reporter, which may have reported the same keys as this node.</summary>
+    /// <param name="previous">Null if the reporter was unknown.</param>
+    private void OnAppeared(Reporter reporter, ReporterState? previous)
+    {
+        HasMetReporter = true;
+        keys.Dispute(reporter.StartedAt);
+        if (previous is null)
+            keys.PlanCorrectionOfForgotten(reporter.StartedAt);
+        var partitionedSince = reporter.SuspectedSince + -options.SettleTime;
+
+        // The start time of a new reporter with a slow clock looks older than it is.
+        var isNew =
+            reporter.Status is { Clock: not null, BehindSeconds: null }
+            && members.HasConnectedSince(reporter.Node, Now + -options.ReplicationLagMax);
+        if (previous is not null || (!isNew && clock.Age(reporter.StartedAt) > options.SettleTime))
+            recovery.BeginRepair();
+
+        // A reset makes the receiver drop the users on both sides of a partition, but the joins that follow it restore only the users on
+        // the sender's side.
+        var missedReset = previous is null ? reporter.StartedAt < reset.Latest : clock.Age(reset.Latest) < Now - reporter.SuspectedSince;
+        if (missedReset || previous is ReporterState.WrittenOff or ReporterState.Ended)
+            reset.Plan(ResetCause.ClustersMerged);
+        else if (keys.LastEvictedAt >= partitionedSince)
+            reset.Plan(ResetCause.TooManyKeys);
+
+        // The joins after a reset just before the partition lack only the keys that had not replicated yet. Those arrive now, so it is
+        // enough to report all key changes for a while.
+        if (clock.Age(reset.Latest) < Now - partitionedSince)
+            recovery.FollowAllKeys(options.StabilityWait);
+    }
+
+    private void OnUnregistered(Reporter reporter, bool isGraceful)
+    {
+        var suspectedSince = reporter.SuspectedSince ??= Now;
+        var isHandedOver = isGraceful && reporter.Status is { IsStopping: true, BehindSeconds: 0 };
+        handover.Begin(reporter, deadline: Now + options.ReplicationLagMax, reporters.HasOlderReporter);
+        var hasAllCopies = takeover.TakeOver(reporter, reporter.BacklogSince ?? suspectedSince + -options.ReplicationLagMax, isHandedOver);
+        reporters.MarkVanished(reporter);
+        if (!isGraceful)
+            return;
+
+        // The older reporters may have known a failed node that this one has never met, and whose users no node has reported as gone. This
+        // node cannot report those leaves, so the receiver needs a reset.
+        var isLastOlder = reporter.JoinedAt is null && !reporters.Listed.Any(other => other.JoinedAt is null);
+        var hasUncopiedEvents =
+            (isLastOlder && !reporters.HasAgreedWithOlder) || !hasAllCopies || reporter.BacklogSince < reporters.StartedAt;
+        if (hasUncopiedEvents || reporter.Status.IsRepairing || reporter.Status.ResetBefore is not null)
+            reset.Plan(ResetCause.BacklogLost);
+
+        // Since release 0.4.0, a reporter waits for its stop notice to arrive. If that was lost, so were its last changes.
+        if (reporter.Status is { Clock: not null, IsStopping: false })
+            reset.Plan(ResetCause.ReporterLost);
+        reporters.Remove(reporter);
+    }
+
+    /// <summary>Handles a reporter whose node is not up, or whose registration is gone.</summary>
+    private void Suspect(Reporter reporter, bool isMember, List<ReportingEffect>? probes)
+    {
+        reporter.SuspectedSince ??= Now;
+        reporter.HasExited |= !isMember;
+        if (!reporter.HasExited)
+            probes?.Add(new ReportingEffect.Probe(reporter.Node.Address));
+
+        if (reporter is { HasExited: true, State: ReporterState.Missing or ReporterState.WrittenOff })
+        {
+            // It may have reported a change just before the crash, without replicating it.
+            reporter.State = ReporterState.Ended;
+            reset.Plan(ResetCause.ReporterLost);
+        }
+        else if (reporter.State == ReporterState.Missing && Now - reporter.SuspectedSince > options.WriteOffAfter)
+        {
+            reporter.State = ReporterState.WrittenOff;
+            reset.Plan(ResetCause.ReporterLost);
+        }
+
+        if (!isMember && reporter.State == ReporterState.Ended)
+            reporters.Remove(reporter);
+    }
+
+    private bool HasStoppedGracefully(Reporter reporter, TopicDiff diff) =>
+        diff.Leaves.Any(leave =>
+            IsRegistration(leave.Presence)
+            && ProcessOf(leave.Presence.Node) == ProcessOf(reporter.Node)
+            && leave.Reason is not (LeaveReason.NodeDown or LeaveReason.Unobserved)
+        );
+
+    private IEnumerable<(Presence Presence, ReporterStatus Status)> RegistrationsIn(TopicView registry) =>
+        from presence in registry.GetByKey(options.Name)
+        where IsRegistration(presence) && ProcessOf(presence.Node) != ProcessOf(directory.Self)
+        let known = reporters.Find(presence.Node)
+        let status = known?.Registration == presence ? known.Status : ReporterStatus.Read(presence.Meta)
+        where status is not null
+        select (presence, status!);
+
+    private bool IsRegistration(Presence presence) => presence.Key == options.Name && presence.IsOwnedBy(options.Owner);
+}
