@@ -101,12 +101,8 @@ public sealed record BanLease(Presence Presence, BanKey Key, BanValue Value)
         // An unban ends the lease, so a lease that began before the unban is the ban that it was meant to lift.
         var isLifted =
             known is { Until: 0, UnstampedUntil: 0 } && Presence.SinceUnixSeconds > 0 && known.Stamp > since + TimeSpan.TicksPerSecond;
-        var value = isLifted
-            ? known with
-            {
-                KeepUntil = Math.Max(known.KeepUntil, Value.Until),
-            }
-            : known.Next(since, Value.Until, Value.Reason);
+        var keepUntil = Math.Max(known.KeepUntil, Value.Until);
+        var value = isLifted ? known with { KeepUntil = keepUntil } : known.Next(since, Value.Until, Value.Reason);
         return value with { UnstampedUntil = Value.Until };
     }
 

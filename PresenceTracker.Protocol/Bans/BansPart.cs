@@ -66,7 +66,7 @@ public sealed class BansPart
         }
 
         // Until this node has received its peers' presences, a missing lease may simply not have arrived yet.
-        if (_isSynced && _listing.Differs)
+        if (_isSynced && _listing.Differing.Count > 0)
             Schedule(ref _isRepairScheduled, new RepairDue(), RepairAfter, context);
         if (_table.Bytes > 0)
             Schedule(ref _isSweepScheduled, new SweepDue(), SweepInterval, context);
@@ -105,20 +105,10 @@ public sealed class BansPart
 
                 break;
             case TableMessageReceived(var from, TableMessage.BanPage(var page)) when _sync.Accept(from, page, context):
-                foreach (var (key, value) in page.Rows)
-                {
-                    _table.Merge(key, value, from.Incarnation.ProcessId, now, context);
-                    _listing.OnChanged(key, now, context);
-                }
-
+                Merge(page.Rows, from.Incarnation.ProcessId, now, context);
                 break;
             case BanStoreInput.Read(var rows):
-                foreach (var (key, value) in rows)
-                {
-                    _table.Merge(key, value, source: 0, now, context);
-                    _listing.OnChanged(key, now, context);
-                }
-
+                Merge(rows, source: 0, now, context);
                 break;
             case BanStoreInput.Unavailable or BanLoading.TransferOverdue or BanLoading.ListingOverdue:
                 break;
@@ -139,6 +129,15 @@ public sealed class BansPart
             default:
                 _sync.Receive(message, context);
                 break;
+        }
+    }
+
+    private void Merge(ImmutableArray<KeyValuePair<BanKey, BanValue>> rows, ulong source, long now, IPartContext context)
+    {
+        foreach (var (key, value) in rows)
+        {
+            _table.Merge(key, value, source, now, context);
+            _listing.OnChanged(key, now, context);
         }
     }
 
