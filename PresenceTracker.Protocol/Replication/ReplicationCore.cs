@@ -26,12 +26,11 @@ public sealed class ReplicationCore
     private readonly ReturningNodes _returning;
     private readonly OwnLeases _leases;
     private readonly InvisibleRepublisher _republisher;
+    private readonly PausedLeaveGraces _pausedGraces;
     private readonly SilentOwners _silentOwners = new();
     private ulong? _visibilityTimer;
     private ulong? _queuedWritesTimer;
     private ulong? _rebuildTimer;
-    private GossipEffect.EndLeaveGraces? _pause;
-    private bool _hasSkippedGrace;
     private (MonotonicTime Due, ulong Token)? _delayedLeaveTimer;
 
     /// <param name="self">Identifies the replica: the data that this shard writes in this epoch.</param>
@@ -48,6 +47,7 @@ public sealed class ReplicationCore
         _set = new PresenceSet(self, options.Set, self.Epoch == 0 ? before.Version : before.Version + 1) { FlushedTo = 0 };
         _leases = new OwnLeases(_set, options);
         _republisher = new InvisibleRepublisher(_set, _tokens);
+        _pausedGraces = new PausedLeaveGraces(_set);
         _returning = new ReturningNodes(_set, options.ShowReturnedAfter, _tokens);
         _publication = new ReaderPublication(before);
         _reports = new ReplicaReports(_set, _publication);
@@ -164,9 +164,7 @@ public sealed class ReplicationCore
         }
 
         CurrentWrite = null;
-        if (_hasSkippedGrace)
-            effects.Add(new ReplicationEffect.TellGossip(new GossipInput.LostConnectionFound()));
-        _hasSkippedGrace = false;
+        _pausedGraces.ReportProgress(effects);
         CompleteBatch(now, effects, answers);
     }
 
@@ -222,13 +220,7 @@ public sealed class ReplicationCore
     private TrackResult Disconnect(WriteOperation.Disconnect disconnect, MonotonicTime now)
     {
         _silentOwners.Add(disconnect.Id, now + -disconnect.Silence);
-        if (_pause is { } pause && now < pause.Until && _set.GetLocal(disconnect.Id)?.LeaveGrace + disconnect.ExtraGrace <= pause.Duration)
-        {
-            _hasSkippedGrace = true;
-            return _set.Untrack(disconnect.Id, RemovalCause.ConnectionLost);
-        }
-
-        return _set.Disconnect(disconnect.Id, now + disconnect.ExtraGrace);
+        return _pausedGraces.Disconnect(disconnect, now);
     }
 
     private TrackResult Track(WriteOperation.Track track)
@@ -304,8 +296,7 @@ public sealed class ReplicationCore
                 CompleteBatch(now, effects);
                 break;
             case GossipEffect.EndLeaveGraces pause:
-                _pause = pause;
-                _set.EndLeaveGraces(pause.Duration);
+                _pausedGraces.OnResumed(pause);
                 CompleteBatch(now, effects);
                 break;
             default:

@@ -1,0 +1,41 @@
+using PresenceTracker.Protocol.Gossip;
+
+namespace PresenceTracker.Protocol.Replication;
+
+/// <summary>
+/// Ends the leave graces that ran out while this process was paused, for example by a long garbage collection. A connection that is found
+/// lost just after a pause broke during it. If its grace started only then, its user would reappear on the nodes that had marked this one
+/// down.
+/// </summary>
+internal sealed class PausedLeaveGraces(PresenceSet set)
+{
+    private GossipEffect.EndLeaveGraces? _pause;
+    private bool _hasFoundLostConnection;
+
+    /// <summary>Ends the disconnected presences whose whole leave grace is no longer than the pause.</summary>
+    public void OnResumed(GossipEffect.EndLeaveGraces pause)
+    {
+        _pause = pause;
+        set.EndLeaveGraces(pause.Duration);
+    }
+
+    /// <summary>Starts the leave grace of a lost connection, or ends its presence if the pause has used that grace up.</summary>
+    public TrackResult Disconnect(WriteOperation.Disconnect lost, MonotonicTime now)
+    {
+        if (_pause is { } pause && now < pause.Until && set.GetLocal(lost.Id)?.LeaveGrace + lost.ExtraGrace <= pause.Duration)
+        {
+            _hasFoundLostConnection = true;
+            return set.Untrack(lost.Id, RemovalCause.ConnectionLost);
+        }
+
+        return set.Disconnect(lost.Id, now + lost.ExtraGrace);
+    }
+
+    /// <summary>Call this after each batch, because peers must not show this node while it still finds lost connections.</summary>
+    public void ReportProgress(List<ReplicationEffect> effects)
+    {
+        if (_hasFoundLostConnection)
+            effects.Add(new ReplicationEffect.TellGossip(new GossipInput.LostConnectionFound()));
+        _hasFoundLostConnection = false;
+    }
+}
