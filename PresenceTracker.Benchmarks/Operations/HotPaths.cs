@@ -57,7 +57,7 @@ public class HotPaths
     public ChangeBatch Merge()
     {
         var reader = new PresenceSet(ReaderReplica, Options);
-        reader.NodeUp(new NodeRecord(WriterReplica.Node, 0, []));
+        reader.Replicas.NodeUp(new NodeRecord(WriterReplica.Node, 0, []));
         reader.Apply(_delta);
         return reader.CompleteBatch();
     }

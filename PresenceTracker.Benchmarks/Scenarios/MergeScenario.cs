@@ -62,7 +62,7 @@ internal sealed class MergeScenario : Scenario
     {
         var writer = new PresenceSet(Replica, new PresenceSetOptions { ShardCount = 1 });
         var reader = new PresenceSet(new ReplicaId(Self, 0, 0), new PresenceSetOptions { ShardCount = 1 });
-        reader.NodeUp(new NodeRecord(Other, 0, []));
+        reader.Replicas.NodeUp(new NodeRecord(Other, 0, []));
         var presences = Presences.Make(size + (Changes * Rounds), Math.Max(1, size / 100));
         for (var first = 0; first < size; first += Changes)
         {

@@ -11,7 +11,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// An epoch is one run of a shard, until it restarts. A context is the sequence number up to which a node has applied all of a replica's
 /// operations.
 /// </remarks>
-internal sealed class EpochRebuild(PresenceSet set, int operationsWaitingMax)
+internal sealed class EpochRebuild(PresenceSet set, PublishedState before, ReplicationOptions options)
 {
     private readonly SortedDictionary<ReplicaId, ulong> _targets = [];
     private readonly Queue<ReplicationInput.Write> _waiting = [];
@@ -31,9 +31,9 @@ internal sealed class EpochRebuild(PresenceSet set, int operationsWaitingMax)
     public bool HasTimedOut { get; set; }
 
     /// <summary>Whether this epoch has everything that the previous epoch published, or the rebuild has timed out.</summary>
-    public bool IsComplete => !_isFinished && (HasTimedOut || (KnowsLiveNodes && IsReplayed && set.LiveReplicas.All(HasReachedTarget)));
+    public bool IsComplete => !_isFinished && (HasTimedOut || (KnowsLiveNodes && IsReplayed && set.Replicas.LiveIds.All(HasReachedTarget)));
 
-    public void Start(PublishedState before)
+    public void Start()
     {
         _isFinished = false;
         foreach (var (replica, context) in before.Contexts)
@@ -60,7 +60,7 @@ internal sealed class EpochRebuild(PresenceSet set, int operationsWaitingMax)
     {
         if (write.MayBeRejected)
         {
-            if (write.Operations.Length > operationsWaitingMax - _operationsWaiting)
+            if (write.Operations.Length > options.WaitingOperationsMax - _operationsWaiting)
             {
                 return false;
             }
@@ -78,17 +78,21 @@ internal sealed class EpochRebuild(PresenceSet set, int operationsWaitingMax)
         _targets.Clear();
     }
 
-    /// <summary>Dequeues the next waiting write.</summary>
-    public bool TryDequeue(out ReplicationInput.Write write)
+    /// <summary>Dequeues the waiting writes for one batch, so that other inputs do not wait for all of them.</summary>
+    public List<ReplicationInput.Write> TakeNextWrites()
     {
-        if (!_waiting.TryDequeue(out write))
+        List<ReplicationInput.Write> writes = [];
+        var left = options.WaitingOperationsPerBatch;
+        while (left > 0 && _waiting.TryDequeue(out var write))
         {
-            return false;
+            writes.Add(write);
+            left -= Math.Max(1, write.Operations.Length);
+            _operationsWaiting -= write.MayBeRejected ? write.Operations.Length : 0;
         }
 
-        _operationsWaiting -= write.MayBeRejected ? write.Operations.Length : 0;
-        return true;
+        return writes;
     }
 
-    private bool HasReachedTarget(ReplicaId replica) => !_targets.TryGetValue(replica, out var target) || set.HasAllSince(replica, target);
+    private bool HasReachedTarget(ReplicaId replica) =>
+        !_targets.TryGetValue(replica, out var target) || set.Replicas.Get(replica)!.HasAllSince(target);
 }

@@ -34,6 +34,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
     public Arrivals Arrivals { get; } = new();
 
+    /// <summary>When <see cref="CompleteDelayedLeaves"/> is due next; null if no presence is waiting to be unlisted.</summary>
     public MonotonicTime? NextDelayedLeave =>
         _suppressed.NextDeadline is { } deadline && !(_holds.NextDeadline < deadline) ? deadline : _holds.NextDeadline;
 
@@ -231,6 +232,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     /// <returns>Whether it was held.</returns>
     public bool Release(Presence presence) => _holds.Remove(presence, out _);
 
+    /// <summary>Unlists the presences whose leave grace, or wait for a replacement, is over.</summary>
     public void CompleteDelayedLeaves(MonotonicTime now)
     {
         while (_holds.TryTakeExpired(now, EndOfHold, out var presence, out var reason))

@@ -107,7 +107,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
     {
         // The check avoids about 10 ms of JIT compilation for the query when the first peer joins.
         if (!_ended.IsEmpty)
-            ResendEnds(holder, set.PresencesAt(holder.Address, _ended.Ids(now)), now, effects);
+            ResendEnds(holder, set.Replicas.PresencesAt(holder.Address, _ended.Ids(now)), now, effects);
     }
 
     /// <summary>

@@ -1,5 +1,4 @@
 using PresenceTracker.Protocol.Logins;
-using PresenceTracker.Protocol.Membership;
 
 namespace PresenceTracker.Protocol.Replication;
 
@@ -16,8 +15,6 @@ public sealed class PresenceSet
 {
     private readonly PresenceSetOptions _options;
     private readonly ReplicaState _self;
-    private readonly ReplicaTable _replicas;
-    private readonly Listing _listing;
     private readonly LogBudget _budget = new();
     private readonly List<PresenceId> _endedAutomatically = [];
     private readonly SortedSet<ulong> _ownInvisibleDots = [];
@@ -29,13 +26,19 @@ public sealed class PresenceSet
     {
         _options = options;
         Self = self;
-        _listing = new Listing(self, version, EndAutomatically);
+        Listing = new Listing(self, version, EndAutomatically);
         _self = new ReplicaState(self, _budget, isShown: true);
-        _replicas = new ReplicaTable(_self, _listing, _budget);
+        Replicas = new ReplicaTable(_self, Listing, _budget, options);
     }
 
     /// <summary>The replica that this set writes.</summary>
     public ReplicaId Self { get; }
+
+    /// <summary>The stored replicas. Membership changes go here.</summary>
+    internal ReplicaTable Replicas { get; }
+
+    /// <summary>What readers see of the replicas.</summary>
+    internal Listing Listing { get; }
 
     /// <summary>The sequence of the last local operation.</summary>
     public ulong Context => _self.Context;
@@ -43,55 +46,20 @@ public sealed class PresenceSet
     /// <summary>The sequence of the last local operation that was sent to the peers; null for a set that sends nothing.</summary>
     internal ulong? FlushedTo { get; set; }
 
-    /// <summary>When <see cref="CompleteDelayedLeaves"/> is due next; null if no presence is waiting to be unlisted.</summary>
-    public MonotonicTime? NextDelayedLeave => _listing.NextDelayedLeave;
-
-    /// <summary>
-    /// All stored replicas, hidden ones too, sorted by id. Tests have no other way to check that no replica is kept forever.
-    /// </summary>
-    internal IEnumerable<ReplicaId> Replicas => _replicas.Ids;
-
     /// <summary>The bytes that the logs of all replicas take.</summary>
     internal long LogBytes => _budget.Bytes;
-
-    /// <summary>The replicas of nodes that are up, including the local replica, sorted by id. Gossip compares only these.</summary>
-    public IEnumerable<ReplicaId> LiveReplicas => _replicas.LiveIds;
-
-    /// <summary>The version of the readable state after the last batch.</summary>
-    public ulong Version => _listing.Version;
-
-    /// <summary>
-    /// Whether a node's presences are still being added to or removed from what readers see. See <see cref="AdvanceVisibilityChanges"/>.
-    /// </summary>
-    public bool HasVisibilityChanges => _replicas.HasVisibilityChanges;
 
     /// <summary>The local invisible presence that was written longest ago; null if there is none.</summary>
     internal Presence? OldestLocalInvisible => _ownInvisibleDots.Count == 0 ? null : _self.Get(_ownInvisibleDots.Min);
 
-    public bool IsLive(ReplicaId replica) => _replicas.IsLive(replica);
-
-    /// <summary>Removes and returns the replicas that may have entered or left <see cref="LiveReplicas"/> since the last call.</summary>
-    public IReadOnlyList<ReplicaId> TakeChangedReplicas() => _replicas.TakeChanged();
-
     /// <summary>How much of a replica this set has; null if membership has not announced the replica.</summary>
     public PullPosition? PositionOf(ReplicaId replica) =>
-        _replicas.Get(replica) is { } state
+        Replicas.Get(replica) is { } state
             ? new PullPosition(state.Context, state.Known.SnapshotReceivedTo, state.Known.SnapshotVersion)
             : null;
 
-    /// <summary>
-    /// Whether this set has every entry of the replica that was live at that version, or the later update or removal of the entry.
-    /// </summary>
-    public bool HasAllSince(ReplicaId replica, ulong version) => _replicas.Get(replica) is { } state && state.HasAllSince(version);
-
     /// <summary>Returns the local presence with this id, even if it is in its leave grace.</summary>
     public Presence? GetLocal(PresenceId id) => _self.Get(id);
-
-    /// <summary>
-    /// Returns the presences with these ids that the node at this address holds, including hidden ones. All incarnations at the address
-    /// count, because the node may have raised its incarnation while it was unreachable.
-    /// </summary>
-    public IEnumerable<Presence> PresencesAt(string address, IEnumerable<PresenceId> ids) => _replicas.PresencesAt(address, ids);
 
     /// <summary>
     /// Returns the term for a lease that this node takes. It is above every known term of the same topic, key and owner, including hidden
@@ -99,7 +67,7 @@ public sealed class PresenceSet
     /// </summary>
     public int NextTerm(PresenceId id)
     {
-        var highest = Math.Max(_replicas.HighestTermOf(id), _listing.HighestTermOf(id));
+        var highest = Math.Max(Replicas.HighestTermOf(id), Listing.HighestTermOf(id));
 
         // Real takeovers never reach this limit. The check prevents an overflow if a peer sends the maximum term.
         return highest == int.MaxValue ? highest : highest + 1;
@@ -127,7 +95,7 @@ public sealed class PresenceSet
     {
         if (_self.Get(id) is { } existing)
         {
-            _listing.Release(existing);
+            Listing.Release(existing);
             return new TrackResult(TrackStatus.AlreadyTracked, existing.Ref);
         }
 
@@ -138,7 +106,7 @@ public sealed class PresenceSet
             LoginStamp = loginStamp,
             Attempt = attempt,
         };
-        if (_listing.HasLaterAttemptThan(presence))
+        if (Listing.HasLaterAttemptThan(presence))
         {
             _endedAutomatically.Add(id);
             return new TrackResult(TrackStatus.NotTracked, null);
@@ -146,7 +114,7 @@ public sealed class PresenceSet
 
         InsertOwn(presence);
         CompleteOperation(presence.Dot);
-        _listing.Join(presence);
+        Listing.Join(presence);
         return new TrackResult(TrackStatus.Tracked, @ref);
     }
 
@@ -227,15 +195,12 @@ public sealed class PresenceSet
         if (_self.Get(id) is not { } existing)
         {
             if (cause == RemovalCause.Removed)
-                _listing.RemoveHeld(id, text);
+                Listing.RemoveHeld(id, text);
             return new TrackResult(TrackStatus.NotTracked, null);
         }
 
-        var sequence = NextSequence();
-        RemoveOwn(existing);
-        _self.Log.Append(new Removal(sequence, existing.Dot, cause) { Text = text });
-        _listing.Leave(existing, Removal.ReasonOf(cause), text);
-        CompleteOperation(sequence);
+        LogUntrack(existing, cause, text);
+        Listing.Leave(existing, Removal.ReasonOf(cause), text);
         return new TrackResult(TrackStatus.Untracked, null);
     }
 
@@ -255,9 +220,9 @@ public sealed class PresenceSet
             return Untrack(id, RemovalCause.ConnectionLost);
         }
 
-        if (!_listing.IsInLeaveGrace(existing))
+        if (!Listing.IsInLeaveGrace(existing))
         {
-            _listing.Hold(existing, now);
+            Listing.Hold(existing, now);
         }
 
         return new TrackResult(TrackStatus.Tracked, existing.Ref);
@@ -266,17 +231,14 @@ public sealed class PresenceSet
     /// <summary>Ends the disconnected presences of this node whose whole leave grace is at most this long.</summary>
     internal void EndLeaveGraces(TimeSpan graceMax)
     {
-        foreach (var held in _listing.HeldOf(Self.Node).Where(held => held.LeaveGrace <= graceMax && _listing.IsInLeaveGrace(held)))
+        foreach (var held in Listing.HeldOf(Self.Node).Where(held => held.LeaveGrace <= graceMax && Listing.IsInLeaveGrace(held)))
             EndAutomatically(held.Id, RemovalCause.ConnectionLost);
     }
-
-    /// <summary>Unlists the presences whose leave grace, or wait for a replacement, is over.</summary>
-    public void CompleteDelayedLeaves(MonotonicTime now) => _listing.CompleteDelayedLeaves(now);
 
     /// <summary>Applies a message with another node's changes.</summary>
     /// <param name="now">
     /// The current time. A replaced presence stays listed briefly from then on, until its successor arrives or
-    /// <see cref="CompleteDelayedLeaves"/> ends it. With null, it leaves immediately.
+    /// <see cref="Listing.CompleteDelayedLeaves"/> ends it. With null, it leaves immediately.
     /// </param>
     public ApplyVerdict Apply(ReplicaChanges changes, MonotonicTime? now = null)
     {
@@ -287,7 +249,7 @@ public sealed class PresenceSet
 
         // Drop data for a replica that is being hidden. Hiding proceeds in slices, in descending dot order, so a new entry with a low dot
         // would be shown and then hidden again.
-        if (_replicas.Get(changes.Replica) is not { Visibility.Direction: not VisibilityDirection.Hiding } replica)
+        if (Replicas.Get(changes.Replica) is not { Visibility.Direction: not VisibilityDirection.Hiding } replica)
         {
             return ApplyVerdict.UnknownReplica;
         }
@@ -307,9 +269,9 @@ public sealed class PresenceSet
             return ApplyVerdict.TooScattered;
         }
 
-        ChangesMerge.Apply(replica, changes, _listing, now);
-        _replicas.ContextMoved(replica);
-        _replicas.TrimLogs(_options.OperationLogBytesMax, Context - (FlushedTo ?? Context));
+        ChangesMerge.Apply(replica, changes, Listing, now);
+        Replicas.ContextMoved(replica);
+        Replicas.TrimLogs(unflushed: Context - (FlushedTo ?? Context));
         return replica.IsCaughtUp ? ApplyVerdict.Applied : ApplyVerdict.Incomplete;
     }
 
@@ -317,7 +279,7 @@ public sealed class PresenceSet
     /// The messages that a peer at this position lacks, at most <paramref name="partsMax"/>; empty if this set has nothing newer.
     /// </summary>
     public ImmutableArray<ReplicaChanges> Serve(ReplicaId replica, PullPosition position, int partsMax) =>
-        _replicas.Get(replica) is { } state ? ChangesBuilder.Build(state, position, _options.MessageBytesMax, partsMax) : [];
+        Replicas.Get(replica) is { } state ? ChangesBuilder.Build(state, position, _options.MessageBytesMax, partsMax) : [];
 
     /// <summary>
     /// The local operations after <paramref name="from"/>, to be pushed; empty if there are none, or more than the log still holds.
@@ -327,64 +289,10 @@ public sealed class PresenceSet
             ? []
             : ChangesBuilder.Build(_self, new PullPosition(from, 0, 0), _options.MessageBytesMax, partsMax: int.MaxValue);
 
-    /// <summary>Stores and shows the replica of a new node. A node that was removed after a failure counts as returned.</summary>
-    public void NodeUp(NodeRecord node) => _replicas.NodeUp(node);
-
-    /// <summary>Sets the time at which the following changes count as arrivals.</summary>
-    internal void Advance(MonotonicTime now) => _listing.Arrivals.Advance(now);
-
-    /// <inheritdoc cref="Listing.BeginHold"/>
-    internal void BeginHold(DepartureHold hold) => _listing.BeginHold(hold);
-
-    internal void EndHold(ulong process) => _listing.Arrivals.End(process);
-
-    /// <inheritdoc cref="ReplicaTable.NodeTrusted"/>
-    internal void NodeTrusted(NodeId node) => _replicas.NodeTrusted(node);
-
-    /// <summary>Starts hiding the presences of a node that is down. Its replica is kept, in case the node returns.</summary>
-    public void NodeDown(NodeId node, MonotonicTime now) => _replicas.Hide(node, LeaveReason.NodeDown, isPurge: false, now);
-
-    /// <summary>
-    /// Handles a node that was down and is alive again. It stays hidden until <see cref="ShowWhenCaughtUp"/> is called.
-    /// </summary>
-    public void NodeReturned(NodeRecord node) => _replicas.NodeReturned(node);
-
-    /// <summary>Shows the replica of a returned node once it reaches this context, which it reported after its return.</summary>
-    public void ShowWhenCaughtUp(ReplicaId replica, ulong context) => _replicas.ShowWhenCaughtUp(replica, context);
-
-    /// <inheritdoc cref="Visibility.IsStale"/>
-    internal bool IsStale(ReplicaId replica) => _replicas.Get(replica) is { Visibility.IsStale: true };
-
-    /// <inheritdoc cref="ReplicaTable.AwaitingTarget"/>
-    internal ReplicaState? AwaitingTarget(NodeId node) => _replicas.AwaitingTarget(node);
-
-    /// <summary>Shows the known presences of a returned node without catching up, although some of them may have ended.</summary>
-    public void ShowReturned(NodeId node) => _replicas.ShowReturned(node);
-
-    /// <summary>Starts purging the presences of a removed node.</summary>
-    public void NodeRemoved(NodeId node, LeaveReason reason, MonotonicTime now) => _replicas.Hide(node, reason, isPurge: true, now);
-
-    /// <summary>
-    /// Handles a process that raised its own incarnation. Its shard then writes a new replica, and the old one stays visible until the new
-    /// one has caught up.
-    /// </summary>
-    public void NodeRenamed(NodeId old, NodeRecord node) => _replicas.NodeRenamed(old, node);
-
-    /// <summary>A node's shard crashed and came back; the old epoch stays visible until the new one has caught up.</summary>
-    public void EpochRaised(NodeId node, ShardEpoch epoch) => _replicas.EpochRaised(node, epoch);
-
-    /// <summary>Shows, hides or purges the next slice of every node whose visibility is changing.</summary>
-    /// <returns>Whether there is more to do, in another batch.</returns>
-    public bool AdvanceVisibilityChanges(MonotonicTime now)
-    {
-        _replicas.AdvanceVisibilityChanges(_options.VisibilityChangesPerBatch, now);
-        return HasVisibilityChanges;
-    }
-
     /// <summary>Ends the batch and returns what it changed for readers.</summary>
     public ChangeBatch CompleteBatch()
     {
-        var batch = _listing.CompleteBatch();
+        var batch = Listing.CompleteBatch();
         if (_endedAutomatically.Count == 0)
         {
             return batch;
@@ -408,7 +316,7 @@ public sealed class PresenceSet
         InsertOwn(presence);
         _self.Log.Append(new Removal(presence.Dot, existing.Dot, RemovalCause.Updated));
         CompleteOperation(presence.Dot);
-        _listing.Update(existing, presence);
+        Listing.Update(existing, presence);
         return new TrackResult(TrackStatus.Updated, @ref);
     }
 
@@ -418,11 +326,7 @@ public sealed class PresenceSet
     /// </summary>
     private TrackResult ToggleVisibility(Presence existing, string @ref, Meta meta, TimeSpan leaveGrace, long since)
     {
-        var sequence = NextSequence();
-        RemoveOwn(existing);
-        _self.Log.Append(new Removal(sequence, existing.Dot, RemovalCause.Untracked));
-        CompleteOperation(sequence);
-
+        LogUntrack(existing, RemovalCause.Untracked, text: null);
         var toggled = new Presence(Self, NextSequence(), existing.Id, @ref, meta, leaveGrace, existing.Term)
         {
             SinceUnixSeconds = since,
@@ -431,9 +335,17 @@ public sealed class PresenceSet
             Attempt = existing.Attempt,
         };
         InsertOwn(toggled);
-        _listing.Update(existing, toggled);
+        Listing.Update(existing, toggled);
         CompleteOperation(toggled.Dot);
         return new TrackResult(TrackStatus.Updated, @ref);
+    }
+
+    private void LogUntrack(Presence presence, RemovalCause cause, string? text)
+    {
+        var sequence = NextSequence();
+        RemoveOwn(presence);
+        _self.Log.Append(new Removal(sequence, presence.Dot, cause) { Text = text });
+        CompleteOperation(sequence);
     }
 
     private void InsertOwn(Presence presence)
@@ -462,6 +374,6 @@ public sealed class PresenceSet
     {
         _self.Known.MarkKnown(sequence - 1, sequence, sequence, isDelta: true);
         _self.LatestVersion = sequence;
-        _replicas.TrimLogs(_options.OperationLogBytesMax, Context - (FlushedTo ?? Context));
+        Replicas.TrimLogs(unflushed: Context - (FlushedTo ?? Context));
     }
 }

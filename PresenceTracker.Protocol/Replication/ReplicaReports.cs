@@ -7,29 +7,29 @@ namespace PresenceTracker.Protocol.Replication;
 /// A replica is the data that one shard of one node writes in one epoch (until the shard restarts). Its context is the sequence number up
 /// to which this node has applied all of its operations.
 /// </remarks>
-internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publication)
+internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publication, PublishedState before)
 {
     private readonly SortedDictionary<ReplicaId, PullPosition> _reported = [];
 
     /// <summary>Call this after anything that may have added, hidden or removed replicas.</summary>
     public void ReportChanged(List<ReplicationEffect> effects)
     {
-        var changed = set.TakeChangedReplicas();
+        var changed = set.Replicas.TakeChanged();
         if (changed.Count == 0)
         {
             return;
         }
 
-        foreach (var gone in changed.Where(replica => !set.IsLive(replica)))
+        foreach (var gone in changed.Where(replica => !set.Replicas.IsLive(replica)))
         {
             if (_reported.Remove(gone))
             {
-                publication.ForgetProgress(gone, effects);
+                NotifyReaders(new ReplicationEffect.ForgetProgress(gone), effects);
                 NotifyGossip(new GossipInput.ReplicaRemoved(gone), effects);
             }
         }
 
-        foreach (var replica in changed.Where(set.IsLive))
+        foreach (var replica in changed.Where(set.Replicas.IsLive))
         {
             if (_reported.ContainsKey(replica))
             {
@@ -39,7 +39,7 @@ internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publicat
 
             var position = set.PositionOf(replica)!.Value;
             _reported.Add(replica, position);
-            publication.PublishProgress(replica, position.Context, effects);
+            NotifyReaders(new ReplicationEffect.PublishProgress(replica, position.Context), effects);
             NotifyGossip(new GossipInput.ReplicaAdded(replica, position), effects);
         }
     }
@@ -53,9 +53,17 @@ internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publicat
         if (_reported.TryGetValue(replica, out var reported) && set.PositionOf(replica) is { } position && position != reported)
         {
             _reported[replica] = position;
-            publication.PublishProgress(replica, position.Context, effects);
+            NotifyReaders(new ReplicationEffect.PublishProgress(replica, position.Context), effects);
             NotifyGossip(new GossipInput.ContextMoved(replica, position), effects);
         }
+    }
+
+    /// <summary>Replaces the contexts that readers have from the previous epoch, once this epoch has recovered.</summary>
+    public void PublishAll(List<ReplicationEffect> effects)
+    {
+        var gone = before.Contexts.Select(entry => entry.Key).Where(replica => !_reported.ContainsKey(replica));
+        effects.AddRange(gone.Order().Select(replica => new ReplicationEffect.ForgetProgress(replica)));
+        effects.AddRange(_reported.Select(entry => new ReplicationEffect.PublishProgress(entry.Key, entry.Value.Context)));
     }
 
     /// <summary>
@@ -70,6 +78,12 @@ internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publicat
         }
 
         _reported.Clear();
+    }
+
+    private void NotifyReaders(ReplicationEffect progress, List<ReplicationEffect> effects)
+    {
+        if (!publication.IsHeldBack)
+            effects.Add(progress);
     }
 
     private static void NotifyGossip(GossipInput input, List<ReplicationEffect> effects) =>

@@ -10,7 +10,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// A replica is the data that one shard of one node writes in one epoch (until the shard restarts). Its entries are shown to readers, or
 /// hidden from them, over several batches. A context is the sequence number up to which a node has applied all of a replica's operations.
 /// </remarks>
-internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget budget)
+internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget budget, PresenceSetOptions options)
 {
     // As many as the largest supported cluster has nodes.
     private const int PurgedProcessesMax = 1_024;
@@ -32,9 +32,10 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     // The latest processes that were removed after a failure. If one comes back, another node may send an outdated copy of its replica.
     private readonly Queue<ulong> _purgedProcesses = [];
 
+    /// <summary>All stored replicas, hidden ones too, sorted by id.</summary>
     public IEnumerable<ReplicaId> Ids => _replicas.Keys;
 
-    /// <summary>The replicas of nodes that are up or suspect.</summary>
+    /// <summary>The replicas of nodes that are up or suspect, sorted by id. Gossip compares only these.</summary>
     public IEnumerable<ReplicaId> LiveIds => _replicas.Keys.Where(replica => _liveNodes.Contains(replica.Node));
 
     public bool HasVisibilityChanges => _changingVisibility.Count > 0;
@@ -69,14 +70,22 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         return highest;
     }
 
+    /// <summary>Includes hidden presences and all incarnations, because an unreachable node may have raised its incarnation.</summary>
     public IEnumerable<Presence> PresencesAt(string address, IEnumerable<PresenceId> ids)
     {
         var replicas = AtAddress(address);
         return ids.SelectMany(id => replicas.Select(replica => replica.Get(id)).OfType<Presence>());
     }
 
+    /// <summary>Stores and shows the replica of a new node. A node that was removed after a failure counts as returned.</summary>
     public void NodeUp(NodeRecord node) => Reactivate(node, wasDown: _purgedProcesses.Contains(node.Node.Incarnation.ProcessId));
 
+    /// <summary>Starts hiding the node's presences. Its replica is kept, in case the node returns.</summary>
+    public void NodeDown(NodeId node, MonotonicTime now) => Hide(node, LeaveReason.NodeDown, isPurge: false, now);
+
+    public void NodeRemoved(NodeId node, LeaveReason reason, MonotonicTime now) => Hide(node, reason, isPurge: true, now);
+
+    /// <summary>A node that was down stays hidden until <see cref="ShowWhenCaughtUp"/> is called.</summary>
     public void NodeReturned(NodeRecord node) => Reactivate(node, wasDown: true);
 
     /// <summary>Lists the presences that arrivals have replaced during a suspicion. A stale replica does that when it is shown.</summary>
@@ -90,6 +99,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     public ReplicaState? AwaitingTarget(NodeId node) =>
         _liveNodes.Contains(node) && OfNode(node) is [.., { Visibility: { IsStale: true, ShowAt: null } } latest] ? latest : null;
 
+    /// <summary>Shows the replica of a returned node once it reaches this context, which it reported after its return.</summary>
     public void ShowWhenCaughtUp(ReplicaId id, ulong context)
     {
         // The target comes from a gossip message, which may arrive after its node is down or removed. It must not bring the node back.
@@ -100,33 +110,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         }
     }
 
-    public void ShowReturned(NodeId node)
-    {
-        if (OfNode(node) is [.., var latest])
-            ShowWhenCaughtUp(latest.Id, context: 0);
-    }
-
-    public void Hide(NodeId node, LeaveReason reason, bool isPurge, MonotonicTime now)
-    {
-        SetLive(node, isLive: false);
-        if (isPurge && reason == LeaveReason.NodeDown)
-        {
-            if (_purgedProcesses.Count == PurgedProcessesMax)
-                _purgedProcesses.Dequeue();
-            _purgedProcesses.Enqueue(node.Incarnation.ProcessId);
-        }
-
-        foreach (var replica in OfNode(node))
-        {
-            Hide(replica, reason, isPurge, now);
-            if (PredecessorOf(replica) is { } old)
-            {
-                // Also purges the older replica that is still shown in place of this one.
-                Hide(old, reason, isPurge: true, now);
-            }
-        }
-    }
-
+    /// <summary>A process has raised its own incarnation. Its old replica stays visible until the new one has caught up.</summary>
     public void NodeRenamed(NodeId old, NodeRecord node)
     {
         SetLive(old, isLive: false);
@@ -137,6 +121,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         }
     }
 
+    /// <summary>A node's shard crashed and came back. The old epoch stays visible until the new one has caught up.</summary>
     public void EpochRaised(NodeId node, ShardEpoch epoch)
     {
         // An unreachable node reports its epochs when it reconnects.
@@ -167,13 +152,15 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         }
         else if (hasReachedTarget)
         {
-            Show(replica);
+            visibility.StartShowing();
+            TrackVisibilityChange(replica);
         }
     }
 
-    public void AdvanceVisibilityChanges(int entriesMax, MonotonicTime now)
+    /// <summary>Shows, hides or purges the next slice of the replicas whose visibility is changing.</summary>
+    public void AdvanceVisibilityChanges(MonotonicTime now)
     {
-        var left = entriesMax;
+        var left = options.VisibilityChangesPerBatch;
         while (left > 0 && _changingVisibility.Count > 0)
         {
             var replica = _replicas[_changingVisibility.Min!];
@@ -191,9 +178,9 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     /// operations that are not flushed yet, all other logs go first, because the flush builds its deltas from the log.
     /// </summary>
     /// <param name="unflushed">How many of the latest local operations are not sent to the peers yet.</param>
-    public void TrimLogs(int bytesMax, ulong unflushed)
+    public void TrimLogs(ulong unflushed)
     {
-        while (budget.Bytes > bytesMax)
+        while (budget.Bytes > options.OperationLogBytesMax)
         {
             var spared = unflushed > (ulong)self.Log.Count / 2 ? self : null;
             var others = _replicas.Values.Where(replica => replica != spared && replica.Log.Count > 0);
@@ -233,16 +220,31 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         _changed.Add(replica.Id);
     }
 
+    private void Hide(NodeId node, LeaveReason reason, bool isPurge, MonotonicTime now)
+    {
+        SetLive(node, isLive: false);
+        if (isPurge && reason == LeaveReason.NodeDown)
+        {
+            if (_purgedProcesses.Count == PurgedProcessesMax)
+                _purgedProcesses.Dequeue();
+            _purgedProcesses.Enqueue(node.Incarnation.ProcessId);
+        }
+
+        foreach (var replica in OfNode(node))
+        {
+            Hide(replica, reason, isPurge, now);
+            if (PredecessorOf(replica) is { } old)
+            {
+                // Also purges the older replica that is still shown in place of this one.
+                Hide(old, reason, isPurge: true, now);
+            }
+        }
+    }
+
     private void Hide(ReplicaState replica, LeaveReason reason, bool isPurge, MonotonicTime now)
     {
         replica.Visibility.StartHiding(reason, isPurge, replica.HighestDot);
         VisibilityChanges.HideDepartures(replica, listing, now);
-        TrackVisibilityChange(replica);
-    }
-
-    private void Show(ReplicaState replica)
-    {
-        replica.Visibility.StartShowing();
         TrackVisibilityChange(replica);
     }
 
@@ -265,10 +267,8 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         var id = node.ReplicaOf(self.Id.Shard);
 
         // The node may have raised its own incarnation while it was away.
-        if (
-            AtAddress(node.Node.Address).FindLast(replica => replica.Id.Node.Incarnation.ProcessId == node.Node.Incarnation.ProcessId)
-            is not { } latest
-        )
+        var process = node.Node.Incarnation.ProcessId;
+        if (AtAddress(node.Node.Address).FindLast(replica => replica.Id.Node.Incarnation.ProcessId == process) is not { } latest)
         {
             var added = new ReplicaState(id, budget, isShown: !wasDown) { InLeaveGraceAtReturn = listing.HeldOf(node.Node) };
             added.Visibility.CompleteAt = node.EpochOf(id.Shard).CompleteAt;

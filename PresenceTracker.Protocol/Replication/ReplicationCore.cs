@@ -16,8 +16,6 @@ namespace PresenceTracker.Protocol.Replication;
 public sealed class ReplicationCore
 {
     private readonly ReplicationOptions _options;
-    private readonly PublishedState _before;
-    private readonly PresenceSet _set;
     private readonly TokenSource _tokens;
     private readonly ReaderPublication _publication;
     private readonly ReplicaReports _reports;
@@ -38,39 +36,31 @@ public sealed class ReplicationCore
     public ReplicationCore(ReplicationOptions options, ReplicaId self, PublishedState before)
     {
         _options = options;
-        _before = before;
 
         // A timer of an earlier epoch may fire after the crash, so its token must not match a token of this epoch.
         _tokens = new TokenSource((ulong)self.Epoch << 32);
 
         // A later epoch publishes its state under a higher version, even if that state is empty.
-        _set = new PresenceSet(self, options.Set, self.Epoch == 0 ? before.Version : before.Version + 1) { FlushedTo = 0 };
-        _leases = new OwnLeases(_set, options);
-        _republisher = new InvisibleRepublisher(_set, _tokens);
-        _pausedGraces = new PausedLeaveGraces(_set);
-        _returning = new ReturningNodes(_set, options.ShowReturnedAfter, _tokens);
+        Set = new PresenceSet(self, options.Set, self.Epoch == 0 ? before.Version : before.Version + 1) { FlushedTo = 0 };
+        _leases = new OwnLeases(Set, options);
+        _republisher = new InvisibleRepublisher(Set, _tokens);
+        _pausedGraces = new PausedLeaveGraces(Set);
+        _returning = new ReturningNodes(Set, options.ShowReturnedAfter, _tokens);
         _publication = new ReaderPublication(before);
-        _reports = new ReplicaReports(_set, _publication);
-        _flush = new FlushWindow(_set, _reports, options, _tokens);
-        _rebuild = new EpochRebuild(_set, options.WaitingOperationsMax);
+        _reports = new ReplicaReports(Set, _publication, before);
+        _flush = new FlushWindow(Set, _reports, options, _tokens);
+        _rebuild = new EpochRebuild(Set, before, options);
     }
 
     /// <summary>The replica that this epoch writes.</summary>
-    public ReplicaId Self => _set.Self;
+    public ReplicaId Self => Set.Self;
 
     /// <summary>
     /// The token of the write in progress, or null. Code that catches an exception reads it to find the write that caused it.
     /// </summary>
     public ulong? CurrentWrite { get; private set; }
 
-    /// <summary>All stored replicas, hidden ones too. A simulator checks that no replica of a dead node is kept.</summary>
-    internal IEnumerable<ReplicaId> Replicas => _set.Replicas;
-
-    /// <summary>The bytes that the logs of all replicas take. A simulator checks that they are bounded.</summary>
-    internal long LogBytes => _set.LogBytes;
-
-    /// <summary>How much of a replica this core has. A simulator checks that nothing is missing.</summary>
-    internal PullPosition? PositionOf(ReplicaId replica) => _set.PositionOf(replica);
+    internal PresenceSet Set { get; }
 
     /// <inheritdoc cref="SilentOwners.SilenceOf"/>
     internal TimeSpan? SilenceOf(PresenceId id, MonotonicTime now) => _silentOwners.SilenceOf(id, now);
@@ -79,7 +69,7 @@ public sealed class ReplicationCore
     /// <param name="now">Must not be earlier than in a previous call.</param>
     public void Handle(ReplicationInput input, MonotonicTime now, List<ReplicationEffect> effects)
     {
-        _set.Advance(now);
+        Set.Listing.Arrivals.Advance(now);
         switch (input)
         {
             case ReplicationInput.Started:
@@ -103,9 +93,9 @@ public sealed class ReplicationCore
             case ReplicationInput.FromMembership(var effect) change:
                 _republisher.OnMembershipChanged(effect);
                 if (change.Hold is { } hold)
-                    _set.BeginHold(hold);
+                    Set.Listing.BeginHold(hold);
                 else if (DepartureHold.EndedBy(effect) is { } responding)
-                    _set.EndHold(responding);
+                    Set.Listing.Arrivals.End(responding);
                 Handle(effect, now, effects);
                 CompleteBatch(now, effects);
                 _returning.OnMembershipChanged(effect, effects);
@@ -122,7 +112,8 @@ public sealed class ReplicationCore
         {
             // The new state replaces the state that the previous epoch published, and the writes resume.
             _rebuild.Finish();
-            _publication.Release(_set.Version, effects);
+            _publication.Release(Set.Listing.Version, effects);
+            _reports.PublishAll(effects);
             ExecuteQueuedWrites(now, effects);
         }
     }
@@ -131,7 +122,7 @@ public sealed class ReplicationCore
     {
         if (Self.Epoch > 0)
         {
-            _rebuild.Start(_before);
+            _rebuild.Start();
             _publication.HoldBack();
             effects.Add(new ReplicationEffect.RequestLiveNodes());
             effects.Add(new ReplicationEffect.RequestReplay(Self.Epoch));
@@ -184,7 +175,7 @@ public sealed class ReplicationCore
     private WriteResult ResultOf(WriteOperation operation, TrackResult result)
     {
         // A presence that has just ended needs no lookup.
-        if (result.Status == TrackStatus.Untracked || _set.GetLocal(operation.Id) is not { } own)
+        if (result.Status == TrackStatus.Untracked || Set.GetLocal(operation.Id) is not { } own)
         {
             if (operation is WriteOperation.Expire expired && result.Status == TrackStatus.Untracked)
                 _silentOwners.Add(expired.Id, expired.RenewedAt);
@@ -209,10 +200,10 @@ public sealed class ReplicationCore
             WriteOperation.Expire expire => _leases.Expire(expire),
             WriteOperation.EndLease end => _leases.End(end, now),
             WriteOperation.EndLeaseAgain end => _leases.EndAgain(end),
-            WriteOperation.Update update => _set.Update(update.Id, update.Ref, update.Meta, update.ExpectedRef),
-            WriteOperation.SetInvisible change => _set.SetInvisible(change),
-            WriteOperation.Refresh refresh => _set.Refresh(refresh.Id, refresh.Ref, refresh.LeaveGrace),
-            WriteOperation.Untrack untrack => _set.Untrack(untrack.Id, untrack.Cause, untrack.Text),
+            WriteOperation.Update update => Set.Update(update.Id, update.Ref, update.Meta, update.ExpectedRef),
+            WriteOperation.SetInvisible change => Set.SetInvisible(change),
+            WriteOperation.Refresh refresh => Set.Refresh(refresh.Id, refresh.Ref, refresh.LeaveGrace),
+            WriteOperation.Untrack untrack => Set.Untrack(untrack.Id, untrack.Cause, untrack.Text),
             WriteOperation.Disconnect disconnect => Disconnect(disconnect, now),
             _ => throw new InvariantViolationException($"{operation.GetType()} is not a write operation."),
         };
@@ -226,7 +217,7 @@ public sealed class ReplicationCore
     private TrackResult Track(WriteOperation.Track track)
     {
         _silentOwners.OnTracked(track.Id);
-        return _set.Track(track);
+        return Set.Track(track);
     }
 
     /// <summary>Lists presences of the previous epoch again, with the refs (version ids) that they had.</summary>
@@ -240,7 +231,7 @@ public sealed class ReplicationCore
         // Disconnects come last, because tracking a presence would replace a disconnected presence of the same key.
         foreach (var (presence, _, _) in replayed.Presences.Where(one => one.IsDisconnected))
         {
-            if (_set.Disconnect(presence.Id, now).Status != TrackStatus.Tracked)
+            if (Set.Disconnect(presence.Id, now).Status != TrackStatus.Tracked)
             {
                 effects.Add(new ReplicationEffect.EndedAutomatically(presence.Id));
             }
@@ -249,34 +240,25 @@ public sealed class ReplicationCore
         CompleteBatch(now, effects);
         if (replayed.IsLast)
         {
-            effects.Add(new ReplicationEffect.AnnounceEpoch(new ShardEpoch(Self.Shard, Self.Epoch, _set.Context)));
+            effects.Add(new ReplicationEffect.AnnounceEpoch(new ShardEpoch(Self.Shard, Self.Epoch, Set.Context)));
             _rebuild.IsReplayed = true;
-            _rebuildTimer = _tokens.Next();
-            effects.Add(new ReplicationEffect.ScheduleTimer(new ReplicationTimer.RebuildDue(_rebuildTimer.Value), _options.RebuildMax));
+            _rebuildTimer = Schedule(new ReplicationTimer.RebuildDue(_tokens.Next()), _options.RebuildMax, effects);
         }
     }
 
-    /// <summary>
-    /// Executes the next slice of the waiting writes. Each slice has its own batch, so that other inputs do not wait for all of them.
-    /// </summary>
     private void ExecuteQueuedWrites(MonotonicTime now, List<ReplicationEffect> effects)
     {
-        var left = _options.WaitingOperationsPerBatch;
-        var slice = new List<ReplicationInput.Write>();
-        while (left > 0 && _rebuild.TryDequeue(out var write))
-        {
-            slice.Add(write);
-            left -= Math.Max(1, write.Operations.Length);
-        }
-
-        Write(slice, now, effects);
-
+        Write(_rebuild.TakeNextWrites(), now, effects);
         _queuedWritesTimer = null;
         if (_rebuild.MustWait)
-        {
-            _queuedWritesTimer = _tokens.Next();
-            effects.Add(new ReplicationEffect.ScheduleTimer(new ReplicationTimer.QueuedWritesDue(_queuedWritesTimer.Value), TimeSpan.Zero));
-        }
+            _queuedWritesTimer = Schedule(new ReplicationTimer.QueuedWritesDue(_tokens.Next()), TimeSpan.Zero, effects);
+    }
+
+    /// <returns>The timer's token.</returns>
+    private static ulong Schedule(ReplicationTimer timer, TimeSpan after, List<ReplicationEffect> effects)
+    {
+        effects.Add(new ReplicationEffect.ScheduleTimer(timer, after));
+        return timer.Token;
     }
 
     private void Handle(GossipEffect effect, MonotonicTime now, List<ReplicationEffect> effects)
@@ -288,7 +270,8 @@ public sealed class ReplicationCore
                 break;
             case GossipEffect.ServePull(var to, var token, var replica, var position):
                 // A peer that has not seen the node go down would show a stale copy at once.
-                var parts = _set.IsStale(replica) ? [] : _set.Serve(replica, position, _options.PullPartsMax);
+                var isStale = Set.Replicas.Get(replica) is { Visibility.IsStale: true };
+                var parts = isStale ? [] : Set.Serve(replica, position, _options.PullPartsMax);
                 effects.Add(new ReplicationEffect.TellGossip(new GossipInput.PullServed(to, token, replica, parts)));
                 break;
             case GossipEffect.ShowWhenCaughtUp target:
@@ -306,7 +289,7 @@ public sealed class ReplicationCore
 
     private void Apply(GossipEffect.DeliverChanges delivery, MonotonicTime now, List<ReplicationEffect> effects)
     {
-        var verdict = _set.Apply(delivery.Changes, now);
+        var verdict = Set.Apply(delivery.Changes, now);
         CompleteBatch(now, effects);
         if (verdict is ApplyVerdict.Applied or ApplyVerdict.Incomplete)
         {
@@ -325,7 +308,7 @@ public sealed class ReplicationCore
 
         // Report a gap only if operations before this message are missing. Later operations come with the sender's next message, or gossip
         // finds them when the nodes compare their state.
-        if (verdict == ApplyVerdict.Incomplete && _set.PositionOf(delivery.Changes.Replica)?.Context < delivery.Changes.To)
+        if (verdict == ApplyVerdict.Incomplete && Set.PositionOf(delivery.Changes.Replica)?.Context < delivery.Changes.To)
         {
             effects.Add(new ReplicationEffect.TellGossip(new GossipInput.GapFound(delivery.Changes.Replica, delivery.From)));
         }
@@ -339,29 +322,29 @@ public sealed class ReplicationCore
         switch (effect)
         {
             case MembershipEffect.NodeUp(var node):
-                _set.NodeUp(node);
+                Set.Replicas.NodeUp(node);
                 _leases.HolderReturned(node.Node, now, effects);
                 _rebuild.OnNodeUp(node);
                 break;
             case MembershipEffect.NodeTrusted(var node):
-                _set.NodeTrusted(node);
+                Set.Replicas.NodeTrusted(node);
                 break;
             case MembershipEffect.NodeDown(var node):
-                _set.NodeDown(node, now);
+                Set.Replicas.NodeDown(node, now);
                 break;
             case MembershipEffect.NodeReturned(var node):
-                _set.NodeReturned(node);
+                Set.Replicas.NodeReturned(node);
                 _leases.HolderReturned(node.Node, now, effects);
                 break;
             case MembershipEffect.NodeRemoved(var node, var reason):
-                _set.NodeRemoved(node, reason, now);
+                Set.Replicas.NodeRemoved(node, reason, now);
                 break;
             case MembershipEffect.NodeRenamed(var old, var node):
-                _set.NodeRenamed(old, node);
+                Set.Replicas.NodeRenamed(old, node);
                 _leases.HolderReturned(old, now, effects);
                 break;
             case MembershipEffect.EpochRaised(var node, var epoch):
-                _set.EpochRaised(node, epoch);
+                Set.Replicas.EpochRaised(node, epoch);
                 break;
         }
     }
@@ -375,7 +358,7 @@ public sealed class ReplicationCore
                 break;
             case ReplicationTimer.VisibilityChangeDue due when due.Token == _visibilityTimer:
                 _visibilityTimer = null;
-                _set.AdvanceVisibilityChanges(now);
+                Set.Replicas.AdvanceVisibilityChanges(now);
                 CompleteBatch(now, effects);
                 break;
             case ReplicationTimer.QueuedWritesDue due when due.Token == _queuedWritesTimer:
@@ -383,7 +366,7 @@ public sealed class ReplicationCore
                 break;
             case ReplicationTimer.DelayedLeaveDue due when due.Token == _delayedLeaveTimer?.Token:
                 _delayedLeaveTimer = null;
-                _set.CompleteDelayedLeaves(now);
+                Set.Listing.CompleteDelayedLeaves(now);
                 CompleteBatch(now, effects);
                 break;
             case ReplicationTimer.ShowReturnedDue due:
@@ -403,31 +386,22 @@ public sealed class ReplicationCore
     /// <param name="answers">The responses to the callers whose writes ran in this batch.</param>
     private void CompleteBatch(MonotonicTime now, List<ReplicationEffect> effects, ReadOnlySpan<ReplicationEffect> answers = default)
     {
-        var batch = _silentOwners.Annotate(_set.CompleteBatch(), now);
+        var batch = _silentOwners.Annotate(Set.CompleteBatch(), now);
         _publication.Publish(batch, effects);
         _leases.BatchCompleted(batch, now, effects);
 
         _reports.ReportChanged(effects);
         _flush.BatchCompleted(now, effects);
         _republisher.ScheduleIfNeeded(effects);
-        if (_set.HasVisibilityChanges && _visibilityTimer is null)
+        if (Set.Replicas.HasVisibilityChanges && _visibilityTimer is null)
         {
-            _visibilityTimer = _tokens.Next();
-            effects.Add(
-                new ReplicationEffect.ScheduleTimer(new ReplicationTimer.VisibilityChangeDue(_visibilityTimer.Value), TimeSpan.Zero)
-            );
+            _visibilityTimer = Schedule(new ReplicationTimer.VisibilityChangeDue(_tokens.Next()), TimeSpan.Zero, effects);
         }
 
-        if (_set.NextDelayedLeave is { } deadline && (_delayedLeaveTimer is null || deadline < _delayedLeaveTimer.Value.Due))
+        if (Set.Listing.NextDelayedLeave is { } deadline && (_delayedLeaveTimer is null || deadline < _delayedLeaveTimer.Value.Due))
         {
-            _delayedLeaveTimer = (deadline, _tokens.Next());
-            var after = deadline - now;
-            effects.Add(
-                new ReplicationEffect.ScheduleTimer(
-                    new ReplicationTimer.DelayedLeaveDue(_delayedLeaveTimer.Value.Token),
-                    after > TimeSpan.Zero ? after : TimeSpan.Zero
-                )
-            );
+            var after = deadline > now ? deadline - now : TimeSpan.Zero;
+            _delayedLeaveTimer = (deadline, Schedule(new ReplicationTimer.DelayedLeaveDue(_tokens.Next()), after, effects));
         }
 
         effects.AddRange(answers);
@@ -436,7 +410,7 @@ public sealed class ReplicationCore
         // has not ended.
         foreach (var id in batch.EndedAutomatically)
         {
-            if (_set.GetLocal(id) is not null)
+            if (Set.GetLocal(id) is not null)
                 continue;
 
             _leases.Forget(id);

@@ -23,7 +23,7 @@ internal sealed class ReturningNodes(PresenceSet set, TimeSpan retryInterval, To
             MembershipEffect.EpochRaised(var raised, var epoch) when epoch.Shard == set.Self.Shard => raised,
             _ => null,
         };
-        if (node is not null && set.AwaitingTarget(node) is { } replica)
+        if (node is not null && set.Replicas.AwaitingTarget(node) is { } replica)
         {
             _requests[node] = tokens.Next();
             Request(replica.Id, isRetry: false, effects);
@@ -32,14 +32,14 @@ internal sealed class ReturningNodes(PresenceSet set, TimeSpan retryInterval, To
 
     public void OnAnswer(GossipEffect.ShowWhenCaughtUp answer)
     {
-        if (!IsCurrent(answer.Node, answer.Token) || set.AwaitingTarget(answer.Node) is not { } replica)
+        if (!IsCurrent(answer.Node, answer.Token) || set.Replicas.AwaitingTarget(answer.Node) is not { } replica)
             return;
 
         // An answer omits an empty replica. Any other mismatch means that the node's shard has restarted, which the membership will report.
         if (answer.Contexts is [var only] && only.Replica == replica.Id)
-            set.ShowWhenCaughtUp(replica.Id, only.Context);
+            set.Replicas.ShowWhenCaughtUp(replica.Id, only.Context);
         else if (answer.Contexts.IsEmpty && replica.LatestVersion == 0)
-            set.ShowWhenCaughtUp(replica.Id, context: 0);
+            set.Replicas.ShowWhenCaughtUp(replica.Id, context: 0);
     }
 
     public void TimerFired(ReplicationTimer.ShowReturnedDue timer, List<ReplicationEffect> effects)
@@ -47,7 +47,7 @@ internal sealed class ReturningNodes(PresenceSet set, TimeSpan retryInterval, To
         if (!IsCurrent(timer.Node, timer.Token))
             return;
 
-        if (set.AwaitingTarget(timer.Node) is { } replica)
+        if (set.Replicas.AwaitingTarget(timer.Node) is { } replica)
             Request(replica.Id, isRetry: true, effects);
         else
             _requests.Remove(timer.Node);

@@ -80,7 +80,7 @@ internal static class Convergence
         var living = cluster.Running.SelectMany(node => node.Shards).Select(shard => shard.Core.Self).ToList();
         return (
             from node in cluster.Running
-            from replica in living.Except(node.Shards.SelectMany(shard => shard.Core.Replicas))
+            from replica in living.Except(node.Shards.SelectMany(shard => shard.Core.Set.Replicas.Ids))
             select $"{node} does not know the replica {replica}"
         ).FirstOrDefault();
     }

@@ -75,7 +75,7 @@ internal sealed class IdleChecker : Checker
         {
             Require(node, "digests", HeldBy(node), living);
             Require(node, "readers' contexts", node.Shards.SelectMany(shard => shard.View.Contexts.Keys), living);
-            Require(node, "shards", node.Shards.SelectMany(shard => shard.Core.Replicas), living);
+            Require(node, "shards", node.Shards.SelectMany(shard => shard.Core.Set.Replicas.Ids), living);
         }
     }
 

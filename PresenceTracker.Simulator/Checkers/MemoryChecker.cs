@@ -10,9 +10,9 @@ internal sealed class MemoryChecker : Checker
         var max = cluster.Options.Replication.Set.OperationLogBytesMax;
         foreach (var node in cluster.Running)
         {
-            foreach (var shard in node.Shards.Where(shard => shard.Core.LogBytes > max))
+            foreach (var shard in node.Shards.Where(shard => shard.Core.Set.LogBytes > max))
             {
-                throw Violation($"the logs of {shard.Name} of {node} take {shard.Core.LogBytes} bytes; the limit is {max}");
+                throw Violation($"the logs of {shard.Name} of {node} take {shard.Core.Set.LogBytes} bytes; the limit is {max}");
             }
         }
     }

@@ -54,7 +54,7 @@ internal sealed class ReturnChecker : Checker
             {
                 var core = node.Shards[shard].Core;
                 if (process == node.ProcessId && node.Cluster.Truth.Find(presence.Ref) is { HasEnded: true })
-                    _endedAt[presence.Ref] = (core.Self.Epoch, core.PositionOf(core.Self)!.Value.Context);
+                    _endedAt[presence.Ref] = (core.Self.Epoch, core.Set.PositionOf(core.Self)!.Value.Context);
             }
             else
             {

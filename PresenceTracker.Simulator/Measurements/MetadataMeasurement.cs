@@ -33,7 +33,7 @@ internal sealed class MetadataMeasurement()
         progress("a million operations are done");
         var restarted = Restart();
         progress("a thousand restarts are done");
-        var logs = churned.Nodes.Select(node => node.Shards[0].Core.LogBytes).ToList();
+        var logs = churned.Nodes.Select(node => node.Shards[0].Core.Set.LogBytes).ToList();
         return new MeasurementReport([
             new Figure(
                 "G19: context entries / ranges beyond, on either node, after 10⁶ operations with 10,000 live",
@@ -107,7 +107,7 @@ internal sealed class MetadataMeasurement()
             cluster
                 .Nodes.Select(node => node.Shards[0].Core)
                 .Select(core =>
-                    $"{core.Replicas.Count()} / {core.Replicas.Count(replica => core.PositionOf(replica)!.Value.SnapshotReceivedTo != 0)}"
+                    $"{core.Set.Replicas.Ids.Count()} / {core.Set.Replicas.Ids.Count(replica => core.Set.PositionOf(replica)!.Value.SnapshotReceivedTo != 0)}"
                 )
         );
 }

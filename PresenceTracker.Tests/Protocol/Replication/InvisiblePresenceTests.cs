@@ -43,7 +43,7 @@ public sealed class InvisiblePresenceTests
         const int Users = 250;
         var holder = WithPeer();
         var newcomer = new PresenceSet(new ReplicaId(new NodeId("127.0.0.1:3", new Incarnation(1, 3)), 0, 0), new PresenceSetOptions());
-        newcomer.NodeUp(new NodeRecord(Self, 0, []));
+        newcomer.Replicas.NodeUp(new NodeRecord(Self, 0, []));
         var tracked = holder.Write([.. Enumerable.Range(0, Users).Select(user => TrackInvisible(Id($"user{user}")))]);
 
         // The peer runs an earlier release, so it relays the changes without their invisible entries.

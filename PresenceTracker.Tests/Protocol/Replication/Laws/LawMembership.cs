@@ -21,15 +21,15 @@ internal sealed class LawMembership(LawWorld world)
         RecordVisibilityBatchCoverage(node.Reader.ListedOf(record.Node).Count());
         if (isRemoval)
         {
-            node.Set.NodeRemoved(record.Node, (choice & 1) == 0 ? LeaveReason.NodeDown : LeaveReason.NodeLeft, world.Now);
+            node.Set.Replicas.NodeRemoved(record.Node, (choice & 1) == 0 ? LeaveReason.NodeDown : LeaveReason.NodeLeft, world.Now);
             peer.State = LawPeerState.Removed;
             world.RecordCoverage(LawCoverage.Purge);
         }
         else
         {
-            if (node.Set.HasVisibilityChanges)
+            if (node.Set.Replicas.HasVisibilityChanges)
                 world.RecordCoverage(LawCoverage.InterruptedVisibilityChange);
-            node.Set.NodeDown(record.Node, world.Now);
+            node.Set.Replicas.NodeDown(record.Node, world.Now);
             peer.State = LawPeerState.Down;
             world.RecordCoverage(LawCoverage.Hide);
         }
@@ -45,18 +45,18 @@ internal sealed class LawMembership(LawWorld world)
         var known = other.Records[peer.RecordIndex];
         peer.RecordIndex = isLast ? other.Records.Count - 1 : Math.Min(peer.RecordIndex + 1, other.Records.Count - 1);
         var received = other.Records[peer.RecordIndex];
-        if (node.Set.HasVisibilityChanges && peer.State is LawPeerState.Down or LawPeerState.Removed)
+        if (node.Set.Replicas.HasVisibilityChanges && peer.State is LawPeerState.Down or LawPeerState.Removed)
             world.RecordCoverage(LawCoverage.InterruptedVisibilityChange);
         node.CompleteBatch();
         if (known.Node != received.Node && known.Node.Incarnation.ProcessId != received.Node.Incarnation.ProcessId)
         {
-            foreach (var replica in node.Set.Replicas.Where(replica => replica.Node == known.Node))
+            foreach (var replica in node.Set.Replicas.Ids.Where(replica => replica.Node == known.Node))
             {
                 node.Reader.Supersede(replica);
             }
 
-            node.Set.NodeRemoved(known.Node, LeaveReason.NodeDown, world.Now);
-            node.Set.NodeUp(received);
+            node.Set.Replicas.NodeRemoved(known.Node, LeaveReason.NodeDown, world.Now);
+            node.Set.Replicas.NodeUp(received);
             peer.State = LawPeerState.Up;
             world.RecordCoverage(LawCoverage.Restart);
             return;
@@ -65,13 +65,13 @@ internal sealed class LawMembership(LawWorld world)
         switch (peer.State)
         {
             case LawPeerState.Removed:
-                node.Set.NodeUp(received);
+                node.Set.Replicas.NodeUp(received);
                 node.RecordAutomaticRemovals(RemovalCause.Replaced);
-                peer.State = node.Set.AwaitingTarget(received.Node) is null ? LawPeerState.Up : LawPeerState.Returning;
+                peer.State = node.Set.Replicas.AwaitingTarget(received.Node) is null ? LawPeerState.Up : LawPeerState.Returning;
                 return;
             case LawPeerState.Down:
                 ApplyRecordChange(node, known, received);
-                node.Set.NodeReturned(received);
+                node.Set.Replicas.NodeReturned(received);
                 node.RecordAutomaticRemovals(RemovalCause.Replaced);
                 peer.State = LawPeerState.Returning;
                 if (choice % 3 == 0)
@@ -96,11 +96,12 @@ internal sealed class LawMembership(LawWorld world)
         var replica = record.ReplicaOf(LawWorld.Shard);
         if ((choice & 1) == 0)
         {
-            node.Set.ShowWhenCaughtUp(replica, world.HistoryOf(replica).Version);
+            node.Set.Replicas.ShowWhenCaughtUp(replica, world.HistoryOf(replica).Version);
         }
-        else
+        else if (node.Set.Replicas.Ids.LastOrDefault(stored => stored.Node == record.Node) is { } latest)
         {
-            node.Set.ShowReturned(record.Node);
+            // Shows the known presences without catching up, although some of them may have ended.
+            node.Set.Replicas.ShowWhenCaughtUp(latest, context: 0);
         }
 
         node.RecordAutomaticRemovals(RemovalCause.Replaced);
@@ -116,7 +117,7 @@ internal sealed class LawMembership(LawWorld world)
 
     public void AdvanceVisibilityChanges(LawNode node)
     {
-        node.Set.AdvanceVisibilityChanges(world.Now);
+        node.Set.Replicas.AdvanceVisibilityChanges(world.Now);
         node.RecordAutomaticRemovals(RemovalCause.Replaced);
         node.CompleteBatch();
     }
@@ -129,12 +130,12 @@ internal sealed class LawMembership(LawWorld world)
     {
         if (known.Node != received.Node)
         {
-            node.Set.NodeRenamed(known.Node, received);
+            node.Set.Replicas.NodeRenamed(known.Node, received);
             world.RecordCoverage(LawCoverage.RaisedIncarnation);
         }
         else if (known != received)
         {
-            node.Set.EpochRaised(received.Node, received.Epochs[0]);
+            node.Set.Replicas.EpochRaised(received.Node, received.Epochs[0]);
             world.RecordCoverage(LawCoverage.Epoch);
         }
 

@@ -49,7 +49,7 @@ internal sealed class LawNetwork(LawWorld world)
     /// <summary>Pulls every live replica once, and applies the responses immediately.</summary>
     public void Exchange(LawNode node, LawNode from)
     {
-        foreach (var replica in node.Set.LiveReplicas.Where(replica => replica != node.Set.Self).ToList())
+        foreach (var replica in node.Set.Replicas.LiveIds.Where(replica => replica != node.Set.Self).ToList())
         {
             Exchange(node, from, replica);
         }
@@ -118,7 +118,7 @@ internal sealed class LawNetwork(LawWorld world)
 
     private static ReplicaId AnyReplica(LawNode node, int choice)
     {
-        var replicas = node.Set.Replicas.ToList();
+        var replicas = node.Set.Replicas.Ids.ToList();
         return replicas[choice / 8 % replicas.Count];
     }
 

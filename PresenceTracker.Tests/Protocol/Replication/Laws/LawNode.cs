@@ -96,7 +96,7 @@ internal sealed class LawNode
 
     public void CompleteDelayedLeaves()
     {
-        Set.CompleteDelayedLeaves(_world.Now);
+        Set.Listing.CompleteDelayedLeaves(_world.Now);
         RecordAutomaticRemovals(RemovalCause.ConnectionLost);
     }
 
@@ -157,7 +157,7 @@ internal sealed class LawNode
             {
                 case LawPeerState.Up or LawPeerState.Returning:
                     peer.State = LawPeerState.Up;
-                    Set.NodeUp(record);
+                    Set.Replicas.NodeUp(record);
                     break;
                 default:
                     // A node that is down is unknown to the new epoch until it returns.
@@ -185,7 +185,7 @@ internal sealed class LawNode
     public void AddPeer(LawNode other)
     {
         Peers[other.Address] = new LawPeer { RecordIndex = other.Records.Count - 1 };
-        Set.NodeUp(other.Record);
+        Set.Replicas.NodeUp(other.Record);
     }
 
     public void CompleteBatch() => Read(Set.CompleteBatch());
@@ -193,12 +193,12 @@ internal sealed class LawNode
     private void Read(ChangeBatch batch)
     {
         Reader.Read(batch);
-        if (Set.TakeChangedReplicas().Count == 0)
+        if (Set.Replicas.TakeChanged().Count == 0)
         {
             return;
         }
 
-        foreach (var gone in _replicasSeen.Except(Set.Replicas).ToList())
+        foreach (var gone in _replicasSeen.Except(Set.Replicas.Ids).ToList())
         {
             var known = Peers.TryGetValue(gone.Node.Address, out var peer)
                 ? _world.NodeAt(gone.Node.Address).Records[peer.RecordIndex].ReplicaOf(LawWorld.Shard)
@@ -214,7 +214,7 @@ internal sealed class LawNode
         }
 
         _replicasSeen.Clear();
-        _replicasSeen.AddRange(Set.Replicas);
+        _replicasSeen.AddRange(Set.Replicas.Ids);
     }
 
     private void ClearLeaveGrace(Presence existing)

@@ -18,7 +18,7 @@ internal sealed class LawState
         Set = new PresenceSet(new ReplicaId(new NodeId("receiver", new Incarnation(1, 1)), LawWorld.Shard, 0), options);
         foreach (var history in histories)
         {
-            Set.NodeUp(new NodeRecord(history.Replica.Node, 1, []));
+            Set.Replicas.NodeUp(new NodeRecord(history.Replica.Node, 1, []));
         }
 
         _reader = new LawReader(Set, replica => histories.Single(history => history.Replica == replica));

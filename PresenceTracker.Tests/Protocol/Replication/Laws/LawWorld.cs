@@ -109,7 +109,7 @@ internal sealed class LawWorld
 
         foreach (var node in Nodes)
         {
-            for (var slice = 0; node.Set.HasVisibilityChanges; slice++)
+            for (var slice = 0; node.Set.Replicas.HasVisibilityChanges; slice++)
             {
                 Assert.True(slice < 100, "Showing or hiding a node did not complete.");
                 _membership.AdvanceVisibilityChanges(node);
@@ -134,7 +134,7 @@ internal sealed class LawWorld
         foreach (var node in Nodes)
         {
             Assert.Equal(expected, node.Reader.Text);
-            Assert.Equal(replicas, node.Set.Replicas);
+            Assert.Equal(replicas, node.Set.Replicas.Ids);
             Assert.All(replicas, replica => _network.CheckContents(node, replica));
         }
     }
@@ -263,7 +263,7 @@ internal sealed class LawWorld
 
     private void Expire(LawNode node)
     {
-        if (node.Set.NextDelayedLeave is { } deadline)
+        if (node.Set.Listing.NextDelayedLeave is { } deadline)
         {
             Now = deadline > Now ? deadline : Now;
             node.CompleteDelayedLeaves();
