@@ -13,15 +13,8 @@ internal struct SortedTreeEnumerator<TValue>
 
     public SortedTreeEnumerator(SortedTreeNode<TValue>? root)
     {
-        if (root is SortedTreeBranch<TValue>)
-        {
-            _path = new();
-            _leaf = FirstLeafOf(root, _path);
-        }
-        else
-        {
-            _leaf = (SortedTreeLeaf<TValue>?)root;
-        }
+        _path = root is SortedTreeBranch<TValue> ? new() : null;
+        _leaf = _path is null ? (SortedTreeLeaf<TValue>?)root : FirstLeafOf(root!, _path);
     }
 
     public readonly string Key => _leaf![_index].Key;

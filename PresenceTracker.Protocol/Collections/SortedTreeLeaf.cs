@@ -1,5 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
-
 namespace PresenceTracker.Protocol.Collections;
 
 /// <summary>A leaf, which holds keys and their values in key order.</summary>
@@ -29,13 +27,6 @@ internal sealed class SortedTreeLeaf<TValue> : SortedTreeNode<TValue>
     public (string Key, TValue Value) this[int index] => _entries[index];
 
     private Span<byte> Tags => ((Span<byte>)_tags)[..Count];
-
-    public bool TryGetEntry(string key, [MaybeNullWhen(false)] out TValue value)
-    {
-        var index = Find(key);
-        value = index < 0 ? default : _entries[index].Value;
-        return index >= 0;
-    }
 
     /// <summary>Usually reads one key, whereas <see cref="InsertionIndexOf"/> reads one for each step of a binary search.</summary>
     /// <returns>The index of the key; -1 if the leaf does not have it.</returns>

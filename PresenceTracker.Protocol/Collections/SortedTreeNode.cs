@@ -31,8 +31,10 @@ internal abstract class SortedTreeNode<TValue>(object editor)
             root = branch[branch.IndexOf(key)];
         }
 
-        value = default;
-        return root is SortedTreeLeaf<TValue> leaf && leaf.TryGetEntry(key, out value);
+        var leaf = (SortedTreeLeaf<TValue>?)root;
+        var index = leaf?.Find(key) ?? -1;
+        value = index < 0 ? default : leaf![index].Value;
+        return index >= 0;
     }
 
     /// <returns>This node if the given editor made it; otherwise a copy that the editor may change.</returns>

@@ -68,11 +68,7 @@ public readonly record struct KeyPresences : IReadOnlyList<Presence>
             return default;
         }
 
-        if (
-            _presences is ImmutableSortedSet<Presence> many
-            && many.TryGetValue(presence, out var listed)
-            && ReferenceEquals(listed, presence)
-        )
+        if (_presences is ImmutableSortedSet<Presence> many && many.TryGetValue(presence, out var listed) && listed == presence)
         {
             var rest = many.Remove(presence);
             return new(rest.Count > ArrayMax ? rest : (object)rest.ToArray());

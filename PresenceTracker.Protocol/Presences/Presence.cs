@@ -35,17 +35,7 @@ public sealed class Presence
     private JsonSerializerOptions? _jsonOptions;
 
     public Presence(ReplicaId replica, ulong dot, PresenceId id, string @ref, Meta meta, TimeSpan leaveGrace, int term = 0)
-        : this(
-            replica,
-            dot,
-            id.Topic,
-            id.Key,
-            Encoding.UTF8.GetByteCount(@ref),
-            Encoding.UTF8.GetByteCount(id.Owner),
-            meta,
-            leaveGrace,
-            term
-        )
+        : this(replica, dot, id.Topic, id.Key, Utf8Length(@ref), Utf8Length(id.Owner), meta, leaveGrace, term)
     {
         Encoding.UTF8.GetBytes(@ref, _text);
         Encoding.UTF8.GetBytes(id.Owner, _text.AsSpan(RefBytes));
@@ -211,11 +201,7 @@ public sealed class Presence
 
     /// <summary>An upper bound of the bytes that this presence takes in a message.</summary>
     internal int EncodedBytesMax =>
-        EncodedOverheadBytes
-        + Encoding.UTF8.GetByteCount(Topic)
-        + Encoding.UTF8.GetByteCount(Key)
-        + _text.Length
-        - (Has(AttemptFlag) ? 0 : TermBytes);
+        EncodedOverheadBytes + Utf8Length(Topic) + Utf8Length(Key) + _text.Length - (Has(AttemptFlag) ? 0 : TermBytes);
 
     private int RefBytes => _refBytesAndTermFlag < 0 ? ~_refBytesAndTermFlag : _refBytesAndTermFlag;
 
@@ -252,11 +238,12 @@ public sealed class Presence
     internal bool HasSameId(Presence other) =>
         Topic == other.Topic && Key == other.Key && OwnerUtf8.Span.SequenceEqual(other.OwnerUtf8.Span);
 
+    internal bool HasSameRef(Presence other) => RefUtf8.Span.SequenceEqual(other.RefUtf8.Span);
+
     /// <summary>
     /// Whether both presences look the same to readers. A restarted shard renumbers its presences, but changes nothing that a reader sees.
     /// </summary>
-    internal bool LooksSameToReaders(Presence other) =>
-        RefUtf8.Span.SequenceEqual(other.RefUtf8.Span) && HasSameId(other) && Meta.StructurallyEquals(other.Meta);
+    internal bool LooksSameToReaders(Presence other) => HasSameRef(other) && HasSameId(other) && Meta.StructurallyEquals(other.Meta);
 
     /// <summary>
     /// Replaces the topic and key with equal shared strings, so that each topic, and each key in it, is in memory only once.
@@ -266,6 +253,8 @@ public sealed class Presence
         Topic = topic;
         Key = key;
     }
+
+    private static int Utf8Length(string text) => Encoding.UTF8.GetByteCount(text);
 
     private bool Has(int flag) => TermOrMarker is < 0 and var marker && (-marker & flag) != 0;
 

@@ -64,19 +64,13 @@ public readonly record struct PresenceEvent(
 #pragma warning restore IDE0051
     {
         builder.Append(CultureInfo.InvariantCulture, $"{nameof(Kind)} = {Kind}, {nameof(Presence)} = {Presence}");
-        switch (Kind)
+        if (Kind == PresenceEventKind.Left)
         {
-            case PresenceEventKind.Left:
-                builder.Append(
-                    CultureInfo.InvariantCulture,
-                    $", {nameof(Reason)} = {Reason}{(ReasonText is null ? "" : $" ({ReasonText})")}"
-                );
-                break;
-            case PresenceEventKind.Updated:
-                builder.Append(CultureInfo.InvariantCulture, $", {nameof(Previous)} = {Previous}");
-                break;
-            default:
-                break;
+            builder.Append(CultureInfo.InvariantCulture, $", {nameof(Reason)} = {Reason}{(ReasonText is null ? "" : $" ({ReasonText})")}");
+        }
+        else if (Kind == PresenceEventKind.Updated)
+        {
+            builder.Append(CultureInfo.InvariantCulture, $", {nameof(Previous)} = {Previous}");
         }
 
         return true;

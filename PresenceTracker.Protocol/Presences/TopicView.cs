@@ -74,19 +74,16 @@ public sealed class TopicView : IReadOnlyCollection<Presence>
     /// <returns>Null if an event refers to a presence that is not in the view, which means that an earlier event was missed.</returns>
     public TopicView? After(IEnumerable<PresenceEvent> events)
     {
-        var editor = Edit();
+        var editor = new TopicEditor();
+        editor.Begin(this);
         foreach (var change in events)
         {
             if (change.Kind != PresenceEventKind.Joined)
             {
                 // Matches by id and ref, as readers do, because the presence's replica may have another id by now.
                 var gone = change.Previous ?? change.Presence;
-                if (
-                    editor
-                        .GetByKey(gone.Key)
-                        .FirstOrDefault(presence => presence.HasSameId(gone) && presence.RefUtf8.Span.SequenceEqual(gone.RefUtf8.Span))
-                    is not { } listed
-                )
+                var sameKey = editor.GetByKey(gone.Key);
+                if (sameKey.FirstOrDefault(other => other.HasSameId(gone) && other.HasSameRef(gone)) is not { } listed)
                 {
                     return null;
                 }
@@ -108,13 +105,6 @@ public sealed class TopicView : IReadOnlyCollection<Presence>
     IEnumerator<Presence> IEnumerable<Presence>.GetEnumerator() => GetEnumerator();
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
-
-    internal TopicEditor Edit()
-    {
-        var editor = new TopicEditor();
-        editor.Begin(this);
-        return editor;
-    }
 
     /// <summary>Enumerates the presences without allocating an enumerator object.</summary>
     public struct Enumerator : IEnumerator<Presence>

@@ -10,6 +10,9 @@ internal static class ChangesBuilder
     // About the number of entries that fit into one message.
     private const ulong EntriesExpected = 256;
 
+    // Marks a message as a chunk. A delta without removals has an empty array instead.
+    private static readonly ImmutableArray<Removal> NoRemovals = default;
+
     /// <summary>
     /// Builds deltas from the peer's context if the log reaches back that far, and otherwise chunks from where the peer's chunks end. The
     /// messages are always as of this node's own context of the replica.
@@ -157,14 +160,6 @@ internal static class ChangesBuilder
             entries.Add(entry);
         }
 
-        return new ReplicaChanges(
-            replica.Id,
-            from,
-            to,
-            AsOf: replica.Context,
-            replica.LatestVersion,
-            entries.ToImmutable(),
-            Removals: default
-        );
+        return new ReplicaChanges(replica.Id, from, to, AsOf: replica.Context, replica.LatestVersion, entries.ToImmutable(), NoRemovals);
     }
 }

@@ -12,24 +12,25 @@ namespace PresenceTracker.Protocol.Replication;
 /// known. A replica is the data that one shard of one node writes. Its context is the dot up to which this node has applied every
 /// operation.
 /// </remarks>
-internal static class ChangesMerge
+/// <param name="now">With null, a replaced presence leaves without waiting for its successor.</param>
+internal readonly struct ChangesMerge(ReplicaState replica, Listing listing, MonotonicTime? now)
 {
-    public static void Apply(ReplicaState replica, ReplicaChanges changes, Listing listing, MonotonicTime? now)
+    public void Apply(ReplicaChanges changes)
     {
         var outdatedRanges = replica.Known.OlderThan(changes.From, changes.To, changes.AsOf);
         replica.LatestVersion = Math.Max(replica.LatestVersion, Math.Max(changes.LatestVersion, changes.AsOf));
         var contextBefore = replica.Context;
         if (!changes.IsDelta)
         {
-            DropMissing(replica, changes, outdatedRanges);
+            DropMissing(changes, outdatedRanges);
         }
 
-        ApplyInOrder(replica, changes, outdatedRanges, listing, now);
+        ApplyInOrder(changes, outdatedRanges);
         replica.Known.MarkKnown(changes.From, changes.To, changes.AsOf, changes.IsDelta);
-        AdvanceLog(replica, changes, contextBefore);
+        AdvanceLog(changes, contextBefore);
         if (replica.IsSettled)
         {
-            Settle(replica, listing);
+            Settle();
         }
     }
 
@@ -37,13 +38,7 @@ internal static class ChangesMerge
     /// Applies the operations in sequence order. If a presence changed twice, the message lacks the entry in between. The order then lets
     /// us follow the removals from the presence that readers see to its latest state.
     /// </summary>
-    private static void ApplyInOrder(
-        ReplicaState replica,
-        ReplicaChanges changes,
-        List<(ulong From, ulong To)> outdatedRanges,
-        Listing listing,
-        MonotonicTime? now
-    )
+    private void ApplyInOrder(ReplicaChanges changes, List<(ulong From, ulong To)> outdatedRanges)
     {
         var removals = changes.IsDelta ? changes.Removals : [];
         var removal = 0;
@@ -52,7 +47,7 @@ internal static class ChangesMerge
         {
             while (removal < removals.Length && removals[removal].Sequence <= entry.Dot)
             {
-                ApplyRemoval(replica, removals[removal++], listing, now);
+                ApplyRemoval(removals[removal++]);
             }
 
             while (range < outdatedRanges.Count && outdatedRanges[range].To < entry.Dot)
@@ -62,35 +57,26 @@ internal static class ChangesMerge
 
             if (range < outdatedRanges.Count && outdatedRanges[range].From < entry.Dot)
             {
-                ApplyEntry(replica, entry, listing);
+                ApplyEntry(entry);
             }
         }
 
         while (removal < removals.Length)
         {
-            ApplyRemoval(replica, removals[removal++], listing, now);
+            ApplyRemoval(removals[removal++]);
         }
     }
 
-    private static void ApplyRemoval(ReplicaState replica, Removal removal, Listing listing, MonotonicTime? now)
+    private void ApplyRemoval(Removal removal)
     {
-        Presence presence;
-        bool isShown;
-        if (replica.Get(removal.Removed) is { } live)
-        {
-            presence = live;
-            isShown = Drop(replica, live);
-        }
-        else if (replica.Departures.TakeByDot(removal.Removed) is { Presence: { } departing } departure)
-        {
-            presence = departing;
-            isShown = departure.IsShown;
-        }
-        else
+        var live = replica.Get(removal.Removed);
+        var departure = live is null ? replica.Departures.TakeByDot(removal.Removed) : null;
+        if ((live ?? departure?.Presence) is not { } presence)
         {
             return;
         }
 
+        var isShown = departure?.IsShown ?? Drop(presence);
         if (removal.Cause == RemovalCause.Updated)
         {
             replica.Departures.Await(presence, removal.Sequence, isShown);
@@ -109,7 +95,7 @@ internal static class ChangesMerge
         replica.Departures.MarkDead(presence, removal.Sequence);
     }
 
-    private static void ApplyEntry(ReplicaState replica, Presence entry, Listing listing)
+    private void ApplyEntry(Presence entry)
     {
         if (entry.Dot <= replica.SettledAt || replica.Get(entry.Dot) is not null)
         {
@@ -124,8 +110,7 @@ internal static class ChangesMerge
                 return;
             }
 
-            var isShown = Drop(replica, stored);
-            Supersede(replica, stored, isShown, entry, listing);
+            Supersede(stored, isShown: Drop(stored), entry);
         }
         else if (replica.Departures.IsDead(entry))
         {
@@ -133,7 +118,7 @@ internal static class ChangesMerge
         }
         else if (replica.Departures.Take(entry) is { Presence: { } departing } departure)
         {
-            Supersede(replica, departing, departure.IsShown, entry, listing);
+            Supersede(departing, departure.IsShown, entry);
         }
         else if (replica.Visibility.IsShown(entry.Dot))
         {
@@ -143,7 +128,7 @@ internal static class ChangesMerge
         replica.Insert(entry);
     }
 
-    private static void Supersede(ReplicaState replica, Presence previous, bool isShown, Presence entry, Listing listing)
+    private void Supersede(Presence previous, bool isShown, Presence entry)
     {
         // A change of visibility is no update: the presence in its leave grace has ended, and the new one joins once its replica is shown.
         if (!isShown && previous.IsInvisible != entry.IsInvisible && listing.IsInLeaveGrace(previous))
@@ -168,7 +153,7 @@ internal static class ChangesMerge
     /// A snapshot chunk lists the entries that exist at version V. A stored entry in its range that it omits is outdated, but stays
     /// readable until we learn whether it was updated or left.
     /// </summary>
-    private static void DropMissing(ReplicaState replica, ReplicaChanges changes, List<(ulong From, ulong To)> outdatedRanges)
+    private void DropMissing(ReplicaChanges changes, List<(ulong From, ulong To)> outdatedRanges)
     {
         var index = 0;
         foreach (var (from, to) in outdatedRanges)
@@ -180,18 +165,16 @@ internal static class ChangesMerge
                     index++;
                 }
 
-                if (index < changes.Entries.Length && changes.Entries[index].Dot == stored.Dot)
+                if (index == changes.Entries.Length || changes.Entries[index].Dot != stored.Dot)
                 {
-                    continue;
+                    replica.Departures.Await(stored, stored.Dot, isShown: Drop(stored));
                 }
-
-                var isShown = Drop(replica, stored);
-                replica.Departures.Await(stored, stored.Dot, isShown);
             }
         }
     }
 
-    private static bool Drop(ReplicaState replica, Presence presence)
+    /// <returns>Whether readers see the presence.</returns>
+    private bool Drop(Presence presence)
     {
         var isShown = replica.Visibility.IsShown(presence.Dot);
         replica.Remove(presence);
@@ -203,7 +186,7 @@ internal static class ChangesMerge
     /// The log stays contiguous up to the context only if a delta moved the context exactly to the delta's end. Otherwise the log restarts
     /// at the context.
     /// </summary>
-    private static void AdvanceLog(ReplicaState replica, ReplicaChanges changes, ulong contextBefore)
+    private void AdvanceLog(ReplicaChanges changes, ulong contextBefore)
     {
         var context = replica.Context;
         if (context == contextBefore)
@@ -231,16 +214,15 @@ internal static class ChangesMerge
     /// version was in one of those messages, so it is stored. A removed entry whose update has not arrived by now has therefore left.
     /// Stored entries may still be outdated, because the messages described different versions.
     /// </summary>
-    private static void Settle(ReplicaState replica, Listing listing)
+    private void Settle()
     {
         replica.SettledAt = replica.LatestVersion;
-        if (!replica.Departures.IsEmpty)
+        if (replica.Departures.All.Count > 0)
         {
-            foreach (
-                var departure in replica.Departures.All.Where(departure => departure.IsShown || listing.IsInLeaveGrace(departure.Presence))
-            )
+            foreach (var (presence, _, _, isShown) in replica.Departures.All)
             {
-                VisibilityChanges.Leave(replica, listing, departure.Presence, LeaveReason.Unobserved);
+                if (isShown || listing.IsInLeaveGrace(presence))
+                    VisibilityChanges.Leave(replica, listing, presence, LeaveReason.Unobserved);
             }
 
             replica.Departures.Clear();

@@ -9,9 +9,7 @@ internal sealed class Departures
 {
     // Each sequence is one operation on one presence, so no two departures have the same dot.
     private readonly SortedDictionary<ulong, Departure> _byDot = [];
-    private readonly LookupTable<Presence, ulong> _dots = new(PresenceIdentity.Comparer);
-
-    public bool IsEmpty => _byDot.Count == 0;
+    private readonly LookupTable<Presence, Departure> _byId = new(PresenceIdentity.Comparer);
 
     /// <summary>Records a presence that was removed from the entries. Readers keep it for now.</summary>
     /// <param name="dot">The latest known dot of the presence: its own, or the dot of an update whose entry has not arrived.</param>
@@ -21,26 +19,19 @@ internal sealed class Departures
     public void MarkDead(Presence presence, ulong dot) => Add(new Departure(presence, dot, IsAwaited: false, IsShown: false));
 
     /// <summary>Whether a later dot of the same id is known.</summary>
-    public bool IsDead(Presence entry) => _dots.TryGet(entry, out var known) && entry.Dot < known;
+    public bool IsDead(Presence entry) => _byId.TryGet(entry, out var known) && entry.Dot < known.Dot;
 
     /// <summary>
     /// Removes the departure with the same id as this presence, because its next dot has arrived. Returns it only if it was awaited.
     /// </summary>
-    public Departure? Take(Presence presence)
-    {
-        if (!_dots.Remove(presence, out var dot) || !_byDot.Remove(dot, out var departure))
-        {
-            return null;
-        }
-
-        return departure.IsAwaited ? departure : null;
-    }
+    public Departure? Take(Presence presence) =>
+        _byId.Remove(presence, out var departure) && _byDot.Remove(departure.Dot) && departure.IsAwaited ? departure : null;
 
     /// <summary>Removes and returns the awaited departure whose latest known dot is <paramref name="dot"/>.</summary>
     public Departure? TakeByDot(ulong dot) =>
         _byDot.TryGetValue(dot, out var departure) && departure.IsAwaited ? Take(departure.Presence) : null;
 
-    public ImmutableArray<Departure> All => [.. _byDot.Values];
+    public IReadOnlyCollection<Departure> All => _byDot.Values;
 
     /// <summary>
     /// Removes and returns the presences that readers still see, in dot order, because the replica is being hidden. Their dots stay known
@@ -49,25 +40,21 @@ internal sealed class Departures
     public List<Presence> TakeShown()
     {
         var shown = _byDot.Values.Where(departure => departure.IsShown).ToList();
-        foreach (var departure in shown)
-        {
-            MarkDead(departure.Presence, departure.Dot);
-        }
-
-        return [.. shown.Select(departure => departure.Presence)];
+        shown.ForEach(departure => MarkDead(departure.Presence, departure.Dot));
+        return shown.ConvertAll(departure => departure.Presence);
     }
 
     public void Clear()
     {
         _byDot.Clear();
-        _dots.Clear();
+        _byId.Clear();
     }
 
     private void Add(Departure departure)
     {
         Take(departure.Presence);
         _byDot[departure.Dot] = departure;
-        _dots[departure.Presence] = departure.Dot;
+        _byId[departure.Presence] = departure;
     }
 }
 

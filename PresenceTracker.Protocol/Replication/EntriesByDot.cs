@@ -55,7 +55,7 @@ internal sealed class EntriesByDot
     /// <returns>Whether an entry with that dot existed.</returns>
     public bool Remove(ulong dot)
     {
-        var number = _pages.Count == 0 ? 0 : PageOf(dot);
+        var number = PageOf(dot);
         if (_pages.Count == 0 || _pages[number].IndexOf(dot) is not (var index and >= 0))
         {
             return false;
@@ -80,17 +80,10 @@ internal sealed class EntriesByDot
     /// </summary>
     public IEnumerable<Presence> Between(ulong from, ulong to)
     {
-        if (from >= to || _pages.Count == 0)
-        {
-            yield break;
-        }
-
-        var number = PageOf(from + 1);
-        var index = _pages[number].IndexAfter(from);
-        for (; number < _pages.Count; number++, index = 0)
+        for (var number = PageOf(from); number < _pages.Count; number++)
         {
             var page = _pages[number];
-            for (; index < page.Count; index++)
+            for (var index = page.IndexAfter(from); index < page.Count; index++)
             {
                 if (page.Items[index].Dot > to)
                 {
@@ -102,35 +95,16 @@ internal sealed class EntriesByDot
         }
     }
 
-    /// <summary>Returns the entries with a dot in (from, to], in descending dot order.</summary>
-    public IEnumerable<Presence> BetweenDescending(ulong from, ulong to)
+    /// <summary>Returns the entries up to and including this dot, in descending dot order.</summary>
+    public IEnumerable<Presence> DescendingFrom(ulong dot)
     {
-        if (from >= to || _pages.Count == 0)
-        {
-            yield break;
-        }
-
-        var number = PageOf(to);
-        var index = _pages[number].IndexAfter(to) - 1;
-        while (true)
+        for (var number = Math.Min(PageOf(dot), _pages.Count - 1); number >= 0; number--)
         {
             var page = _pages[number];
-            for (; index >= 0; index--)
+            for (var index = page.IndexAfter(dot) - 1; index >= 0; index--)
             {
-                if (page.Items[index].Dot <= from)
-                {
-                    yield break;
-                }
-
                 yield return page.Items[index];
             }
-
-            if (--number < 0)
-            {
-                yield break;
-            }
-
-            index = _pages[number].Count - 1;
         }
     }
 
@@ -146,7 +120,7 @@ internal sealed class EntriesByDot
         }
     }
 
-    /// <summary>Returns the index of the page that contains the dot, or would contain it.</summary>
+    /// <summary>Returns the index of the page that contains the dot, or would contain it; 0 if there is no page.</summary>
     private int PageOf(ulong dot)
     {
         var (low, high) = (0, _pages.Count - 1);
@@ -199,7 +173,9 @@ internal sealed class EntriesByDot
         {
             if (Count == Items.Length)
             {
-                Items = Resized(Math.Min(PageMax, Count * 2));
+                var larger = new Presence[Math.Min(PageMax, Count * 2)];
+                Items.CopyTo(larger, 0);
+                Items = larger;
             }
 
             Array.Copy(Items, index, Items, index + 1, Count - index);
@@ -219,23 +195,14 @@ internal sealed class EntriesByDot
         public Page SplitOff(int index)
         {
             var rest = Of(Items[index..Count]);
-            Count = index;
-            Items = Resized(index);
+            (Items, Count) = (Items[..index], index);
             return rest;
         }
 
         public void Append(Page next)
         {
-            Items = Resized(Count + next.Count);
-            Array.Copy(next.Items, 0, Items, Count, next.Count);
+            Items = [.. Items.AsSpan(0, Count), .. next.Items.AsSpan(0, next.Count)];
             Count += next.Count;
-        }
-
-        private readonly Presence[] Resized(int capacity)
-        {
-            var items = new Presence[capacity];
-            Array.Copy(Items, items, Count);
-            return items;
         }
     }
 }

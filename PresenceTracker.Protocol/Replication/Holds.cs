@@ -11,26 +11,17 @@ internal sealed class Holds
     private readonly SortedDictionary<(MonotonicTime Deadline, ulong Order), Presence> _byDeadline = [];
     private ulong _order;
 
-    public MonotonicTime? NextDeadline
-    {
-        get
-        {
-            foreach (var ((deadline, _), _) in _byDeadline)
-            {
-                return deadline;
-            }
-
-            return null;
-        }
-    }
+    public MonotonicTime? NextDeadline => _byDeadline.Count == 0 ? null : _byDeadline.Keys.First().Deadline;
 
     /// <param name="reason">Why the presence leaves at the deadline.</param>
-    public void Add(Presence presence, MonotonicTime deadline, LeaveReason reason) =>
-        Add(presence, new Hold((deadline, ++_order), reason, Hidden: null));
-
-    /// <param name="hidden">Tracks the unlisting of a departed node's presences. It supplies the leave reason at the deadline.</param>
-    public void Add(Presence presence, MonotonicTime deadline, Visibility hidden) =>
-        Add(presence, new Hold((deadline, ++_order), hidden.Reason, hidden));
+    /// <param name="hidden">If the presence's node is gone, the state of its unlisting. Its reason at the deadline then applies.</param>
+    public void Add(Presence presence, MonotonicTime deadline, LeaveReason reason, Visibility? hidden = null)
+    {
+        Remove(presence);
+        var hold = _byPresence[presence] = new Hold((deadline, ++_order), reason, hidden);
+        _byDeadline[hold.Position] = presence;
+        _countByKey.GetOrAddRef((presence.Topic, presence.Key))++;
+    }
 
     /// <summary>Moves the hold to the updated presence and keeps its deadline.</summary>
     public void Move(Presence previous, Presence presence)
@@ -57,53 +48,37 @@ internal sealed class Holds
     /// <summary>How many presences of a key in a topic are held.</summary>
     public int CountOf(string topic, string key) => _countByKey.Count > 0 && _countByKey.TryGet((topic, key), out var count) ? count : 0;
 
-    /// <summary>Ends the hold, and returns the reason with which the presence would have left at the deadline.</summary>
-    public bool Remove(Presence presence, out LeaveReason reason)
+    /// <returns>The reason with which the presence would have left at the deadline; null if it was not held.</returns>
+    public LeaveReason? Remove(Presence presence)
     {
         if (!_byPresence.Remove(presence, out var hold))
         {
-            reason = default;
-            return false;
+            return null;
         }
 
         _byDeadline.Remove(hold.Position);
-        if (CountOf(presence.Topic, presence.Key) is var count && count == 1)
+        if (--_countByKey.GetOrAddRef((presence.Topic, presence.Key)) == 0)
         {
             _countByKey.Remove((presence.Topic, presence.Key));
         }
-        else
-        {
-            _countByKey[(presence.Topic, presence.Key)] = count - 1;
-        }
 
-        reason = hold.Hidden?.Reason ?? hold.Reason;
-        return true;
+        return hold.Hidden?.Reason ?? hold.Reason;
     }
 
     /// <summary>Removes and returns one hold whose grace is over, with the reason for its leave.</summary>
     /// <param name="extension">Returns a new deadline for a presence of a departed node, or null.</param>
-    public bool TryTakeExpired(MonotonicTime now, Func<Presence, MonotonicTime?> extension, out Presence presence, out LeaveReason reason)
+    public (Presence Presence, LeaveReason Reason)? TakeExpired(MonotonicTime now, Func<Presence, MonotonicTime?> extension)
     {
         while (NextDeadline <= now)
         {
-            presence = _byDeadline.Values.First();
+            var presence = _byDeadline.Values.First();
             if (_byPresence.TryGet(presence, out var hold) && hold.Hidden is { } hidden && extension(presence) is { } until && until > now)
-                Add(presence, until, hidden);
+                Add(presence, until, hidden.Reason, hidden);
             else
-                return Remove(presence, out reason);
+                return (presence, Remove(presence)!.Value);
         }
 
-        presence = null!;
-        reason = default;
-        return false;
-    }
-
-    private void Add(Presence presence, Hold hold)
-    {
-        Remove(presence, out _);
-        _byPresence[presence] = hold;
-        _byDeadline[hold.Position] = presence;
-        _countByKey[(presence.Topic, presence.Key)] = CountOf(presence.Topic, presence.Key) + 1;
+        return null;
     }
 
     private readonly record struct Hold((MonotonicTime Deadline, ulong Order) Position, LeaveReason Reason, Visibility? Hidden);

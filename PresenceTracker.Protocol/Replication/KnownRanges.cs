@@ -43,10 +43,9 @@ internal sealed class KnownRanges
     {
         var older = new List<(ulong From, ulong To)>();
         var position = from;
-        for (var i = FirstEndingAfter(from); i < _ranges.Count && position < to; i++)
+        foreach (var range in _ranges)
         {
-            var range = _ranges[i];
-            if (range.AsOf < asOf)
+            if (range.AsOf < asOf || position >= to)
             {
                 continue;
             }
@@ -88,25 +87,14 @@ internal sealed class KnownRanges
         {
             // A delta carries every removal of (from, V]. So a range that was known as of `from` or later is now known as of V.
             var advanced = isDelta && range.AsOf >= from ? range with { AsOf = Math.Max(range.AsOf, asOf) } : range;
-            var overlapFrom = Math.Max(range.From, from);
-            var overlapTo = Math.Min(range.To, to);
-            if (overlapFrom >= overlapTo)
-            {
-                if (range.From >= to)
-                {
-                    Append(ranges, new KnownRange(position, to, asOf));
-                    position = Math.Max(position, to);
-                }
 
-                Append(ranges, advanced);
-                continue;
-            }
-
-            Append(ranges, advanced with { To = overlapFrom });
-            Append(ranges, new KnownRange(position, overlapFrom, asOf));
-            Append(ranges, new KnownRange(overlapFrom, overlapTo, Math.Max(advanced.AsOf, asOf)));
-            Append(ranges, advanced with { From = overlapTo });
-            position = overlapTo;
+            // In dot order: its part before the message, the unknown dots before it, its overlap, and its part after the message. Append
+            // skips the empty ones.
+            Append(ranges, advanced with { To = Math.Min(range.To, from) });
+            Append(ranges, new KnownRange(position, Math.Min(range.From, to), asOf));
+            Append(ranges, new KnownRange(Math.Max(range.From, from), Math.Min(range.To, to), Math.Max(advanced.AsOf, asOf)));
+            Append(ranges, advanced with { From = Math.Max(range.From, to) });
+            position = Math.Max(position, Math.Min(range.To, to));
         }
 
         Append(ranges, new KnownRange(position, to, asOf));
@@ -128,17 +116,6 @@ internal sealed class KnownRanges
         }
 
         ranges.Add(range);
-    }
-
-    private int FirstEndingAfter(ulong dot)
-    {
-        var i = 0;
-        while (i < _ranges.Count && _ranges[i].To <= dot)
-        {
-            i++;
-        }
-
-        return i;
     }
 
     private void UpdatePosition()

@@ -113,7 +113,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         if (_suppressed.Remove(presence))
             return;
 
-        _holds.Remove(presence, out _);
+        _holds.Remove(presence);
         _superseded.Remove(presence);
         _attempts.Remove(presence);
         _readable.Leave(presence, reason, text);
@@ -169,27 +169,24 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         if (_suppressed.TryMove(previous, presence))
             return;
 
-        _holds.Remove(previous, out _);
+        _holds.Remove(previous);
         ExchangeListed(previous, presence);
         ResolveLeaseConflict(presence);
     }
 
-    /// <summary>
-    /// Returns the highest lease term for this id, or 0 if no lease with this id is known. The term rises each time another node takes the
-    /// lease over.
-    /// </summary>
-    public int HighestTermOf(PresenceId id)
+    /// <summary>Returns the newest listed presence of a lease, or null if there is none.</summary>
+    public Presence? NewestOf(PresenceId lease)
     {
-        var highest = 0;
-        foreach (var present in _readable.GetByKey(id.Topic, id.Key))
+        Presence? newest = null;
+        foreach (var present in _readable.GetByKey(lease.Topic, lease.Key))
         {
-            if (present.IsOwnedBy(id.Owner))
+            if (present.Term > 0 && present.IsOwnedBy(lease.Owner) && (newest is null || present.IsNewerThan(newest)))
             {
-                highest = Math.Max(highest, present.Term);
+                newest = present;
             }
         }
 
-        return highest;
+        return newest;
     }
 
     /// <summary>Handles a presence whose node is gone: it leaves, or is held if it has a leave grace.</summary>
@@ -201,14 +198,14 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
         if (presence.LeaveGrace > TimeSpan.Zero && !_superseded.Contains(presence))
         {
-            _holds.Add(presence, now + presence.LeaveGrace, hidden);
+            _holds.Add(presence, now + presence.LeaveGrace, hidden.Reason, hidden);
             if (presence.Term == 0)
                 Arrivals.HoldOf(presence.Node)?.AddMissing();
         }
         else
         {
             Leave(presence, hidden.Reason);
-            if (presence.Term > 0 && _superseded.Count > 0 && NewestOf(presence) is { } newest)
+            if (presence.Term > 0 && _superseded.Count > 0 && NewestOf(presence.Id) is { } newest)
             {
                 // The newest remaining presence no longer counts as superseded. Its node may never have learned of the presence that just
                 // left, and would then never end its own.
@@ -230,12 +227,12 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     public ImmutableArray<Presence> HeldOf(NodeId node) => _holds.Of(node);
 
     /// <returns>Whether it was held.</returns>
-    public bool Release(Presence presence) => _holds.Remove(presence, out _);
+    public bool Release(Presence presence) => _holds.Remove(presence) is not null;
 
     /// <summary>Unlists the presences whose leave grace, or wait for a replacement, is over.</summary>
     public void CompleteDelayedLeaves(MonotonicTime now)
     {
-        while (_holds.TryTakeExpired(now, EndOfHold, out var presence, out var reason))
+        while (_holds.TakeExpired(now, EndOfHold) is var (presence, reason))
         {
             End(presence, reason);
         }
@@ -332,18 +329,14 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         // A held lease stays, because its program may renew it through another node. A presence of the same remote process stays too,
         // because that process is back and reports its own leaves. A presence that only waits for a successor has already ended, so any new
         // presence replaces it.
-        foreach (
-            var present in held.Where(present =>
-                _holds.ReasonOf(present) == LeaveReason.Replaced
-                || (
-                    present.Term == 0
-                    && (present.Replica == self || present.Node.Incarnation.ProcessId != presence.Node.Incarnation.ProcessId)
-                )
-            )
-        )
+        foreach (var present in held)
         {
-            _holds.Remove(present, out _);
-            End(present, LeaveReason.Replaced);
+            var isReplaceable = present.Term == 0 && (present.Replica == self || !IsSameProcess(present, presence));
+            if (isReplaceable || _holds.ReasonOf(present) == LeaveReason.Replaced)
+            {
+                _holds.Remove(present);
+                End(present, LeaveReason.Replaced);
+            }
         }
     }
 
@@ -360,9 +353,9 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
             return;
         }
 
-        var newest = NewestOf(presence)!;
+        var newest = NewestOf(presence.Id)!;
         var isOwnOlder = false;
-        foreach (var present in _readable.GetByKey(presence.Topic, presence.Key).ToList())
+        foreach (var present in _readable.GetByKey(presence.Topic, presence.Key))
         {
             if (present.Term == 0 || !present.HasSameId(presence) || !newest.IsNewerThan(present))
                 continue;
@@ -371,7 +364,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
             {
                 isOwnOlder = true;
             }
-            else if (_holds.Remove(present, out var heldFor))
+            else if (_holds.Remove(present) is { } heldFor)
             {
                 Leave(present, newest.IsInvisible ? heldFor : LeaveReason.Replaced);
             }
@@ -385,21 +378,6 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         {
             untrackOwn(presence.Id, newest.IsInvisible ? RemovalCause.Untracked : RemovalCause.Replaced);
         }
-    }
-
-    /// <summary>Returns the newest listed presence of the same lease, or null if there is none.</summary>
-    private Presence? NewestOf(Presence lease)
-    {
-        Presence? newest = null;
-        foreach (var present in _readable.GetByKey(lease.Topic, lease.Key))
-        {
-            if (present.Term > 0 && present.HasSameId(lease) && (newest is null || present.IsNewerThan(newest)))
-            {
-                newest = present;
-            }
-        }
-
-        return newest;
     }
 
     private void End(Presence presence, LeaveReason reason)

@@ -66,16 +66,11 @@ internal sealed class OperationLog(LogBudget budget)
     public void RestartAt(ulong context)
     {
         DropOldest(Count);
-        DropOldTexts();
         Start = context;
     }
 
     /// <summary>Forgets the older half, so that trimming costs O(1) per operation.</summary>
-    public void DropOlderHalf()
-    {
-        DropOldest((Count + 1) / 2);
-        DropOldTexts();
-    }
+    public void DropOlderHalf() => DropOldest((Count + 1) / 2);
 
     /// <summary>
     /// The first <paramref name="countMax"/> removals with a sequence in (from, to]; <paramref name="from"/> must not lie below
@@ -126,11 +121,6 @@ internal sealed class OperationLog(LogBudget budget)
 
     private void DropOldest(int count)
     {
-        if (count == 0)
-        {
-            return;
-        }
-
         Count -= count;
         var pages = 0;
         for (; pages < _pages.Count && count >= CountOf(pages); pages++)
@@ -141,21 +131,18 @@ internal sealed class OperationLog(LogBudget budget)
         }
 
         _pages.RemoveRange(0, pages);
-        if (_pages.Count == 0)
-        {
-            return;
-        }
-
         if (count > 0)
         {
             Start = _pages[0][count - 1].Sequence;
             Replace(0, count, CountOf(0) - count);
         }
 
-        if (_lastCount < _pages[^1].Length)
+        if (_pages.Count > 0 && _lastCount < _pages[^1].Length)
         {
             Replace(_pages.Count - 1, 0, _lastCount);
         }
+
+        DropOldTexts();
     }
 
     private void DropOldTexts()
@@ -193,20 +180,14 @@ internal sealed class OperationLog(LogBudget budget)
 
     private static int TextBytes(Removal removal) => TextOverheadBytes + (sizeof(char) * removal.Text!.Length);
 
-    private static int FirstAfter(ReadOnlySpan<Entry> removals, ulong sequence)
-    {
-        var (low, high) = (0, removals.Length);
-        while (low < high)
-        {
-            var middle = (low + high) / 2;
-            (low, high) = removals[middle].Sequence <= sequence ? (middle + 1, high) : (low, middle);
-        }
-
-        return low;
-    }
+    private static int FirstAfter(ReadOnlySpan<Entry> removals, ulong sequence) =>
+        removals.BinarySearch(new Entry(sequence, 0, 0)) is var index && index >= 0 ? index + 1 : ~index;
 
     [StructLayout(LayoutKind.Sequential, Pack = 1)]
-    private readonly record struct Entry(ulong Sequence, ulong Removed, byte Cause);
+    private readonly record struct Entry(ulong Sequence, ulong Removed, byte Cause) : IComparable<Entry>
+    {
+        public int CompareTo(Entry other) => Sequence.CompareTo(other.Sequence);
+    }
 }
 
 /// <summary>An upper bound of the memory that all operation logs of one shard use.</summary>

@@ -37,24 +37,18 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
         return set.Track(track);
     }
 
-    public TrackResult Renew(WriteOperation.Renew renew, MonotonicTime now) =>
-        set.GetLocal(renew.Id) is { } own && !(now > renew.Until)
-            ? Track(
-                new WriteOperation.Track(
-                    renew.Id,
-                    renew.Ref,
-                    renew.Meta ?? own.Meta,
-                    own.LeaveGrace,
-                    OrUpdate: renew.Meta is not null,
-                    renew.Lease,
-                    renew.Since
-                )
-                {
-                    IsInvisible = renew.IsInvisible,
-                },
-                now
-            )
-            : new TrackResult(TrackStatus.NotTracked, null);
+    public TrackResult Renew(WriteOperation.Renew renew, MonotonicTime now)
+    {
+        if (set.GetLocal(renew.Id) is not { } own || now > renew.Until)
+            return new TrackResult(TrackStatus.NotTracked, null);
+
+        var (meta, isUpdate) = (renew.Meta ?? own.Meta, renew.Meta is not null);
+        var track = new WriteOperation.Track(renew.Id, renew.Ref, meta, own.LeaveGrace, isUpdate, renew.Lease, renew.Since)
+        {
+            IsInvisible = renew.IsInvisible,
+        };
+        return Track(track, now);
+    }
 
     public TrackResult Expire(WriteOperation.Expire expire) =>
         set.GetLocal(expire.Id) is { } own && RenewedAt(expire.Id) > expire.RenewedAt

@@ -67,7 +67,7 @@ public sealed class PresenceSet
     /// </summary>
     public int NextTerm(PresenceId id)
     {
-        var highest = Math.Max(Replicas.HighestTermOf(id), Listing.HighestTermOf(id));
+        var highest = Math.Max(Replicas.HighestTermOf(id), Listing.NewestOf(id)?.Term ?? 0);
 
         // Real takeovers never reach this limit. The check prevents an overflow if a peer sends the maximum term.
         return highest == int.MaxValue ? highest : highest + 1;
@@ -269,7 +269,7 @@ public sealed class PresenceSet
             return ApplyVerdict.TooScattered;
         }
 
-        ChangesMerge.Apply(replica, changes, Listing, now);
+        new ChangesMerge(replica, Listing, now).Apply(changes);
         Replicas.ContextMoved(replica);
         Replicas.TrimLogs(unflushed: Context - (FlushedTo ?? Context));
         return replica.IsCaughtUp ? ApplyVerdict.Applied : ApplyVerdict.Incomplete;

@@ -46,13 +46,9 @@ public sealed record ReplicaChanges(
         var previous = From;
         foreach (var entry in Entries)
         {
-            if (entry.Dot <= previous || entry.Dot > To || entry.Replica != Replica)
-            {
-                return false;
-            }
-
             // Readers would never find a topic that is stored in the wrong shard.
-            if (shardCount is { } count && StableHash.ShardOf(entry.Topic, count) != Replica.Shard)
+            var isInWrongShard = shardCount is { } count && StableHash.ShardOf(entry.Topic, count) != Replica.Shard;
+            if (entry.Dot <= previous || entry.Dot > To || entry.Replica != Replica || isInWrongShard)
             {
                 return false;
             }

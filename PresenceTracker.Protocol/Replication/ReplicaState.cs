@@ -97,11 +97,9 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
             _last = null;
     }
 
-    /// <summary>
-    /// Returns the live entries with a dot in (from, to], in dot order. The caller must finish enumerating before the entries change.
-    /// </summary>
+    /// <inheritdoc cref="EntriesByDot.Between"/>
     public IEnumerable<Presence> Between(ulong from, ulong to) => _entries.Between(from, to);
 
-    /// <summary>Returns the live entries with a dot in (from, to], in descending dot order.</summary>
-    public IEnumerable<Presence> BetweenDescending(ulong from, ulong to) => _entries.BetweenDescending(from, to);
+    /// <inheritdoc cref="EntriesByDot.DescendingFrom"/>
+    public IEnumerable<Presence> DescendingFrom(ulong dot) => _entries.DescendingFrom(dot);
 }

@@ -164,7 +164,10 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         while (left > 0 && _changingVisibility.Count > 0)
         {
             var replica = _replicas[_changingVisibility.Min!];
-            left -= VisibilityChanges.RunSlice(replica, listing, left, now);
+            left -=
+                replica.Visibility.Direction == VisibilityDirection.Showing
+                    ? VisibilityChanges.ShowSlice(replica, listing, left)
+                    : VisibilityChanges.HideSlice(replica, listing, left, now);
             TrackVisibilityChange(replica);
             if (replica.Visibility.Direction == VisibilityDirection.None && replica.Visibility.IsPurge)
             {

@@ -8,16 +8,6 @@ namespace PresenceTracker.Protocol.Replication;
 internal static class VisibilityChanges
 {
     /// <summary>
-    /// Shows or hides at most <paramref name="entriesMax"/> entries. Sets the direction to <see cref="VisibilityDirection.None"/> when no
-    /// entry is left.
-    /// </summary>
-    /// <returns>How many entries it visited.</returns>
-    public static int RunSlice(ReplicaState replica, Listing listing, int entriesMax, MonotonicTime now) =>
-        replica.Visibility.Direction == VisibilityDirection.Showing
-            ? ShowSlice(replica, listing, entriesMax)
-            : HideSlice(replica, listing, entriesMax, now);
-
-    /// <summary>
     /// Unlists a presence that its owner has ended. If it is in its leave grace and its node is reachable again, it stays until
     /// readers see the whole replica, because a user who reloaded the page meanwhile has a new connection that is not listed yet.
     /// </summary>
@@ -101,7 +91,9 @@ internal static class VisibilityChanges
         EndObsoleteLeaveGraces(replica, listing);
     }
 
-    private static int ShowSlice(ReplicaState replica, Listing listing, int entriesMax)
+    /// <summary>Shows at most that many entries. If no entry is left, it sets the direction to <c>None</c>.</summary>
+    /// <returns>How many entries it visited.</returns>
+    public static int ShowSlice(ReplicaState replica, Listing listing, int entriesMax)
     {
         var visibility = replica.Visibility;
         var slice = replica.Between(visibility.ShownThrough, ulong.MaxValue).Take(entriesMax).ToList();
@@ -126,18 +118,8 @@ internal static class VisibilityChanges
         return slice.Count;
     }
 
-    private static void EndLeaving(ReplicaState replica, Listing listing)
-    {
-        foreach (var (presence, reason, text) in replica.Leaving)
-        {
-            if (listing.IsInLeaveGrace(presence))
-                listing.Leave(presence, reason, text);
-        }
-
-        replica.Leaving.Clear();
-    }
-
-    private static int HideSlice(ReplicaState replica, Listing listing, int entriesMax, MonotonicTime now)
+    /// <summary>The reverse of <see cref="ShowSlice"/>.</summary>
+    public static int HideSlice(ReplicaState replica, Listing listing, int entriesMax, MonotonicTime now)
     {
         var visibility = replica.Visibility;
         var hidden = 0;
@@ -147,7 +129,7 @@ internal static class VisibilityChanges
             hidden++;
         }
 
-        var slice = replica.BetweenDescending(0, visibility.ShownThrough).Take(entriesMax - hidden).ToList();
+        var slice = replica.DescendingFrom(visibility.ShownThrough).Take(entriesMax - hidden).ToList();
         foreach (var presence in slice)
         {
             listing.LeaveOrHold(presence, visibility, now);
@@ -160,6 +142,17 @@ internal static class VisibilityChanges
         }
 
         return hidden + slice.Count;
+    }
+
+    private static void EndLeaving(ReplicaState replica, Listing listing)
+    {
+        foreach (var (presence, reason, text) in replica.Leaving)
+        {
+            if (listing.IsInLeaveGrace(presence))
+                listing.Leave(presence, reason, text);
+        }
+
+        replica.Leaving.Clear();
     }
 
     private static Presence Expect(ReplicaState replica, ulong dot) =>

@@ -37,14 +37,7 @@ internal sealed class EventBacklog(Func<KeyEvent, KeyEvent> withUniqueId, Unstab
     {
         // Later changes must follow the joins.
         _coalescing.Remove(topic.Topic);
-        Add(
-            new NetChange(TopicView.Empty(topic.Topic))
-            {
-                After = topic,
-                At = at,
-                Since = now,
-            }
-        );
+        Add(new NetChange(TopicView.Empty(topic.Topic), topic, at) { Since = now });
     }
 
     /// <summary>
@@ -54,7 +47,7 @@ internal sealed class EventBacklog(Func<KeyEvent, KeyEvent> withUniqueId, Unstab
     {
         Array.ForEach(events, unstable.Add);
         if (!_coalescing.TryGet(diff.Topic, out var node))
-            _coalescing[diff.Topic] = node = Add(new NetChange(diff.Before) { Since = now });
+            _coalescing[diff.Topic] = node = Add(new NetChange(diff.Before, diff.After, at) { Since = now });
 
         var change = (NetChange)node.Value;
         (change.After, change.At) = (diff.After, at);
@@ -135,17 +128,15 @@ internal sealed class EventBacklog(Func<KeyEvent, KeyEvent> withUniqueId, Unstab
         public KeyEvent Event { get; } = report;
     }
 
-    private sealed class NetChange(TopicView before) : Entry(NetChangeBytes)
+    private sealed class NetChange(TopicView before, TopicView after, long at) : Entry(NetChangeBytes)
     {
-        private Queue<KeyEvent>? _remaining;
-
         public TopicView Before { get; } = before;
 
-        public TopicView After { get; set; } = before;
+        public TopicView After { get; set; } = after;
 
-        public long At { get; set; }
+        public long At { get; set; } = at;
 
         /// <summary>The events that have not been taken yet. <see cref="After"/> must not change once this was read.</summary>
-        public Queue<KeyEvent> Remaining => _remaining ??= new Queue<KeyEvent>(KeyEvent.Of(TopicDiff.Between(Before, After), At));
+        public Queue<KeyEvent> Remaining => field ??= new Queue<KeyEvent>(KeyEvent.Of(TopicDiff.Between(Before, After), At));
     }
 }

@@ -73,17 +73,9 @@ internal sealed class ReplicatedTable<TKey, TValue>(Func<TValue, TValue, TValue>
     /// <summary>Removes rows on this node only. The caller must reject them when peers send them again.</summary>
     public void RemoveAll(Predicate<Row> match) => _log.RemoveAll(row => row.IsObsolete || (match(row) && _rows.Remove(row.Key)));
 
-    /// <param name="source">The process id of a peer that already has this value; 0 if none is known to.</param>
-    public sealed class Row(TKey key, TValue value, ulong version, ulong source)
+    /// <param name="Source">The process id of a peer that already has this value; 0 if none is known to.</param>
+    public sealed record Row(TKey Key, TValue Value, ulong Version, ulong Source)
     {
-        public TKey Key { get; } = key;
-
-        public TValue Value { get; } = value;
-
-        public ulong Version { get; } = version;
-
-        public ulong Source { get; } = source;
-
         public bool IsObsolete { get; set; }
     }
 }

@@ -11,7 +11,8 @@ internal static class TopicViewExtensions
 
     private static TopicView Edited(TopicView view, ulong version, Action<TopicEditor> edit)
     {
-        var editor = view.Edit();
+        var editor = new TopicEditor();
+        editor.Begin(view);
         edit(editor);
         return editor.Complete(version);
     }

@@ -57,7 +57,7 @@ public sealed class EntriesByDotTests
         Assert.False(entries.Remove(1));
         Assert.Equal(0UL, entries.HighestDot);
         Assert.Empty(entries.Between(0, ulong.MaxValue));
-        Assert.Empty(entries.BetweenDescending(0, ulong.MaxValue));
+        Assert.Empty(entries.DescendingFrom(ulong.MaxValue));
     }
 
     private static void Check(EntriesByDot entries, SortedDictionary<ulong, Presence> expected, ulong start)
@@ -77,7 +77,7 @@ public sealed class EntriesByDotTests
         {
             var between = expected.Values.Where(entry => entry.Dot > from && entry.Dot <= to).ToList();
             Assert.Equal(between, entries.Between(from, to));
-            Assert.Equal(Enumerable.Reverse(between), entries.BetweenDescending(from, to));
+            Assert.Equal(expected.Values.Where(entry => entry.Dot <= to).Reverse(), entries.DescendingFrom(to));
         }
 
         for (var dot = start; dot < start + 10; dot++)
