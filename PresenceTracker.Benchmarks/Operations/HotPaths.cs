@@ -38,7 +38,8 @@ public class HotPaths
     {
         foreach (var presence in Presences.Make(Changes, Topics))
         {
-            _writer.Track(new PresenceId(presence.Topic, presence.Key, presence.Owner), _refs.Next(), presence.Meta, TimeSpan.Zero);
+            var id = new PresenceId(presence.Topic, presence.Key, presence.Owner);
+            _writer.Track(new WriteOperation.Track(id, _refs.Next(), presence.Meta, TimeSpan.Zero, OrUpdate: false));
         }
 
         _batch = _writer.CompleteBatch();

@@ -101,7 +101,7 @@ internal sealed class MergeScenario : Scenario
         var from = writer.Context;
         foreach (var presence in joins)
         {
-            writer.Track(IdOf(presence), presence.Key, presence.Meta, TimeSpan.Zero);
+            writer.Track(new WriteOperation.Track(IdOf(presence), presence.Key, presence.Meta, TimeSpan.Zero, OrUpdate: false));
         }
 
         foreach (var presence in leaves)

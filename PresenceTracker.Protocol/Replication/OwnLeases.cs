@@ -76,17 +76,14 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
     /// <summary>Lists a presence of the previous epoch again.</summary>
     public void Replay(Presence presence, MonotonicTime renewedAt)
     {
-        set.Track(
-            presence.Id,
-            presence.Ref,
-            presence.Meta,
-            presence.LeaveGrace,
-            presence.Term,
-            presence.SinceUnixSeconds,
-            presence.IsInvisible,
-            presence.LoginStamp,
-            presence.Attempt
-        );
+        var track = new WriteOperation.Track(presence.Id, presence.Ref, presence.Meta, presence.LeaveGrace, OrUpdate: false)
+        {
+            Since = presence.SinceUnixSeconds,
+            IsInvisible = presence.IsInvisible,
+            LoginStamp = presence.LoginStamp,
+            Attempt = presence.Attempt,
+        };
+        set.Track(track, presence.Term);
         if (presence.Term > 0)
         {
             _renewedAt[presence.Id] = renewedAt;

@@ -1,5 +1,3 @@
-using PresenceTracker.Protocol.Logins;
-
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
@@ -74,48 +72,39 @@ public sealed class PresenceSet
     }
 
     /// <summary>
-    /// Lists a presence of this node. If the owner already tracks the key in the topic, this only cancels a running leave grace. If
-    /// another node has a newer presence of the same lease, the local presence ends in the same batch, and
+    /// Lists a presence of this node. If the owner already tracks the key in the topic, this cancels a running leave grace. The presence
+    /// then gets the requested visibility and meta in one step, so that the meta of an invisible presence is never listed.
+    /// </summary>
+    /// <remarks>
+    /// If another node has a newer presence of the same lease, the local presence ends in the same batch, and
     /// <see cref="ChangeBatch.EndedAutomatically"/> reports it. The same applies if a later attempt of the client is listed. In that case
     /// nothing is written, and the status is <see cref="TrackStatus.NotTracked"/>.
-    /// </summary>
-    /// <param name="term">For a lease, <see cref="NextTerm"/> or the term that it had before a crash. 0 for other owners.</param>
-    /// <param name="since">As <see cref="Presence.SinceUnixSeconds"/>.</param>
-    public TrackResult Track(
-        PresenceId id,
-        string @ref,
-        Meta meta,
-        TimeSpan leaveGrace,
-        int term = 0,
-        long since = 0,
-        bool isInvisible = false,
-        long loginStamp = 0,
-        ClientAttempt attempt = default
-    )
+    /// </remarks>
+    /// <param name="term">For a lease that is new here, <see cref="NextTerm"/> or its term before a crash. Otherwise 0.</param>
+    public TrackResult Track(WriteOperation.Track track, int term = 0)
     {
-        if (_self.Get(id) is { } existing)
+        if (_self.Get(track.Id) is { } existing)
         {
-            Listing.Release(existing);
-            return new TrackResult(TrackStatus.AlreadyTracked, existing.Ref);
+            return TrackAgain(existing, track);
         }
 
-        var presence = new Presence(Self, NextSequence(), id, @ref, meta, leaveGrace, term)
+        var presence = new Presence(Self, NextSequence(), track.Id, track.Ref, track.Meta, track.LeaveGrace, term)
         {
-            SinceUnixSeconds = since,
-            IsInvisible = isInvisible,
-            LoginStamp = loginStamp,
-            Attempt = attempt,
+            SinceUnixSeconds = track.Since,
+            IsInvisible = track.IsInvisible == true,
+            LoginStamp = track.LoginStamp,
+            Attempt = track.Attempt,
         };
         if (Listing.HasLaterAttemptThan(presence))
         {
-            _endedAutomatically.Add(id);
+            _endedAutomatically.Add(track.Id);
             return new TrackResult(TrackStatus.NotTracked, null);
         }
 
         InsertOwn(presence);
         CompleteOperation(presence.Dot);
         Listing.Join(presence);
-        return new TrackResult(TrackStatus.Tracked, @ref);
+        return new TrackResult(TrackStatus.Tracked, track.Ref);
     }
 
     /// <summary>
@@ -141,39 +130,6 @@ public sealed class PresenceSet
         return existing.Meta.StructurallyEquals(meta) && grace == existing.LeaveGrace
             ? new TrackResult(TrackStatus.Unchanged, existing.Ref)
             : Replace(existing, @ref, meta, grace);
-    }
-
-    /// <summary>
-    /// Executes a track request. A presence that exists gets the requested visibility and meta in one step, so that the meta of an
-    /// invisible presence is never listed.
-    /// </summary>
-    /// <param name="term">For a lease that is new on this node, <see cref="NextTerm"/>.</param>
-    internal TrackResult Track(WriteOperation.Track track, int term = 0)
-    {
-        var result = Track(
-            track.Id,
-            track.Ref,
-            track.Meta,
-            track.LeaveGrace,
-            term,
-            track.Since,
-            track.IsInvisible == true,
-            track.LoginStamp,
-            track.Attempt
-        );
-        if (result.Status != TrackStatus.AlreadyTracked)
-            return result;
-
-        var existing = _self.Get(track.Id)!;
-        var grace = track is { OrUpdate: true, IsLease: true } ? track.LeaveGrace : existing.LeaveGrace;
-        if (track.IsInvisible is { } isInvisible && isInvisible != existing.IsInvisible)
-            return ToggleVisibility(existing, track.Ref, track.OrUpdate ? track.Meta : existing.Meta, grace, track.Since);
-
-        // The connection has sent its client ID after it was tracked.
-        if (track is { OrUpdate: true, Attempt.Client: not 0 } && existing.Attempt.Client == 0)
-            return Replace(existing, track.Ref, track.Meta, grace, login: track);
-
-        return track.OrUpdate ? Update(track.Id, track.Ref, track.Meta, leaveGrace: grace) : result;
     }
 
     /// <summary>Makes a presence of this node invisible or visible. A running leave grace continues.</summary>
@@ -301,6 +257,22 @@ public sealed class PresenceSet
         ImmutableArray<PresenceId> ended = [.. _endedAutomatically];
         _endedAutomatically.Clear();
         return batch with { EndedAutomatically = ended };
+    }
+
+    private TrackResult TrackAgain(Presence existing, WriteOperation.Track track)
+    {
+        Listing.Release(existing);
+        var grace = track is { OrUpdate: true, IsLease: true } ? track.LeaveGrace : existing.LeaveGrace;
+        if (track.IsInvisible is { } isInvisible && isInvisible != existing.IsInvisible)
+            return ToggleVisibility(existing, track.Ref, track.OrUpdate ? track.Meta : existing.Meta, grace, track.Since);
+
+        // The connection has sent its client ID after it was tracked.
+        if (track is { OrUpdate: true, Attempt.Client: not 0 } && existing.Attempt.Client == 0)
+            return Replace(existing, track.Ref, track.Meta, grace, login: track);
+
+        return track.OrUpdate
+            ? Update(track.Id, track.Ref, track.Meta, leaveGrace: grace)
+            : new TrackResult(TrackStatus.AlreadyTracked, existing.Ref);
     }
 
     private TrackResult Replace(Presence existing, string @ref, Meta meta, TimeSpan leaveGrace, WriteOperation.Track? login = null)

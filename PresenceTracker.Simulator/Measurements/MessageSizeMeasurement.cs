@@ -31,7 +31,15 @@ internal sealed class MessageSizeMeasurement()
             var id = isLarge
                 ? new PresenceId(new string('t', 512), $"{number}".PadLeft(256, 'k'), $"lease:{number}".PadRight(256, 'o'))
                 : new PresenceId($"room:{number % 1_000}", $"user{number}", $"connection:{number}");
-            set.Track(id, isLarge ? $"{number}".PadLeft(256, 'r') : $"{number}", isLarge ? Large : Small, TimeSpan.FromSeconds(3));
+            set.Track(
+                new WriteOperation.Track(
+                    id,
+                    isLarge ? $"{number}".PadLeft(256, 'r') : $"{number}",
+                    isLarge ? Large : Small,
+                    TimeSpan.FromSeconds(3),
+                    OrUpdate: false
+                )
+            );
             set.CompleteBatch();
         }
 

@@ -45,7 +45,7 @@ public sealed class WatchedKeysTests : IAsyncDisposable
 
         ChangeBatch Tracked()
         {
-            shard.Track(alice, "r", Meta.Empty, TimeSpan.Zero);
+            shard.Track(new WriteOperation.Track(alice, "r", Meta.Empty, TimeSpan.Zero, OrUpdate: false));
             return shard.CompleteBatch();
         }
 

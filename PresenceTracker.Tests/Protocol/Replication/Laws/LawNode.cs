@@ -39,7 +39,7 @@ internal sealed class LawNode
     {
         var existing = Set.GetLocal(id);
         var term = LawWorld.IsLease(id) && existing is null ? Set.NextTerm(id) : 0;
-        var result = Set.Track(id, _world.NextRef(), meta, LawWorld.GraceOf(id), term);
+        var result = Set.Track(new WriteOperation.Track(id, _world.NextRef(), meta, LawWorld.GraceOf(id), OrUpdate: false), term);
         if (existing is not null)
         {
             Assert.Equal(new TrackResult(TrackStatus.AlreadyTracked, existing.Ref), result);
@@ -146,7 +146,7 @@ internal sealed class LawNode
         foreach (var presence in live)
         {
             var id = new PresenceId(presence.Topic, presence.Key, presence.Owner);
-            Set.Track(id, presence.Ref, presence.Meta, presence.LeaveGrace, presence.Term);
+            Set.Track(new WriteOperation.Track(id, presence.Ref, presence.Meta, presence.LeaveGrace, OrUpdate: false), presence.Term);
             History.Write(Set.GetLocal(id)!);
         }
 
