@@ -22,6 +22,10 @@ internal sealed class LookupTable<TKey, TValue>(IEqualityComparer<TKey>? compare
 
     public bool TryGet(TKey key, [MaybeNullWhen(false)] out TValue value) => _items.TryGetValue(key, out value);
 
+    /// <summary>Finds a key by another type. The comparer must be an <see cref="IAlternateEqualityComparer{TAlternate, T}"/>.</summary>
+    public TValue? Find<TAlternate>(TAlternate name)
+        where TAlternate : notnull => _items.GetAlternateLookup<TAlternate>().TryGetValue(name, out var value) ? value : default;
+
     /// <summary>
     /// Returns a reference to the key's value. Adds a new key with the default value. The reference is valid until the next change.
     /// </summary>

@@ -18,6 +18,8 @@ internal sealed class Departures
     /// <summary>Remembers that every dot of the presence below <paramref name="dot"/> is dead (updated or removed).</summary>
     public void MarkDead(Presence presence, ulong dot) => Add(new Departure(presence, dot, IsAwaited: false, IsShown: false));
 
+    public Presence? GetShown(PresenceId id) => _byId.Find(id) is { IsShown: true } departure ? departure.Presence : null;
+
     /// <summary>Whether a later dot of the same id is known.</summary>
     public bool IsDead(Presence entry) => _byId.TryGet(entry, out var known) && entry.Dot < known.Dot;
 

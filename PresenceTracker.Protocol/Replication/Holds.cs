@@ -7,6 +7,7 @@ namespace PresenceTracker.Protocol.Replication;
 internal sealed class Holds
 {
     private readonly LookupTable<Presence, Hold> _byPresence = new(ReferenceEqualityComparer.Instance);
+    private readonly LookupTable<Presence, KeyPresences> _byId = new(PresenceIdentity.Comparer);
     private readonly LookupTable<(string Topic, string Key), int> _countByKey = new();
     private readonly SortedDictionary<(MonotonicTime Deadline, ulong Order), Presence> _byDeadline = [];
     private ulong _order;
@@ -18,18 +19,16 @@ internal sealed class Holds
     public void Add(Presence presence, MonotonicTime deadline, LeaveReason reason, Visibility? hidden = null)
     {
         Remove(presence);
-        var hold = _byPresence[presence] = new Hold((deadline, ++_order), reason, hidden);
-        _byDeadline[hold.Position] = presence;
-        _countByKey.GetOrAddRef((presence.Topic, presence.Key))++;
+        Add(presence, new Hold((deadline, ++_order), reason, hidden));
     }
 
     /// <summary>Moves the hold to the updated presence and keeps its deadline.</summary>
     public void Move(Presence previous, Presence presence)
     {
-        if (_byPresence.Remove(previous, out var hold))
+        if (_byPresence.TryGet(previous, out var hold))
         {
-            _byPresence[presence] = hold;
-            _byDeadline[hold.Position] = presence;
+            Remove(previous);
+            Add(presence, hold);
         }
     }
 
@@ -44,6 +43,9 @@ internal sealed class Holds
                 presence.Node.Address == process.Address && presence.Node.Incarnation.ProcessId == process.Incarnation.ProcessId
             ),
         ];
+
+    /// <summary>The held presences with this id. There are several only if several nodes held it.</summary>
+    public KeyPresences WithId(PresenceId id) => _byId.Find(id);
 
     /// <summary>How many presences of a key in a topic are held.</summary>
     public int CountOf(string topic, string key) => _countByKey.Count > 0 && _countByKey.TryGet((topic, key), out var count) ? count : 0;
@@ -60,6 +62,13 @@ internal sealed class Holds
         if (--_countByKey.GetOrAddRef((presence.Topic, presence.Key)) == 0)
         {
             _countByKey.Remove((presence.Topic, presence.Key));
+        }
+
+        ref var sameId = ref _byId.GetOrAddRef(presence);
+        sameId = sameId.Without(presence);
+        if (sameId.Count == 0)
+        {
+            _byId.Remove(presence);
         }
 
         return hold.Hidden?.Reason ?? hold.Reason;
@@ -79,6 +88,15 @@ internal sealed class Holds
         }
 
         return null;
+    }
+
+    private void Add(Presence presence, Hold hold)
+    {
+        _byPresence[presence] = hold;
+        _byDeadline[hold.Position] = presence;
+        _countByKey.GetOrAddRef((presence.Topic, presence.Key))++;
+        ref var sameId = ref _byId.GetOrAddRef(presence);
+        sameId = sameId.With(presence);
     }
 
     private readonly record struct Hold((MonotonicTime Deadline, ulong Order) Position, LeaveReason Reason, Visibility? Hidden);

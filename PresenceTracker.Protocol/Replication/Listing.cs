@@ -95,16 +95,13 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     }
 
     /// <summary>Unlists another node's presence that a moderator has removed, if it is held. Otherwise it never will be.</summary>
-    public void RemoveHeld(PresenceId id, string? text)
+    /// <param name="shown">The presences with this id that their replicas show. A key can have too many presences to scan.</param>
+    public void RemoveHeld(PresenceId id, IEnumerable<Presence> shown, string? text)
     {
-        var searched = _holds.CountOf(id.Topic, id.Key) > 0 ? int.MaxValue : PresencesPerUserMax;
-        foreach (var presence in _readable.GetByKey(id.Topic, id.Key).Take(searched).Where(listed => listed.IsOwnedBy(id.Owner)))
-        {
-            if (IsInLeaveGrace(presence))
-                Leave(presence, LeaveReason.Removed, text);
-            else if (presence.Term == 0)
-                _superseded.Add(presence);
-        }
+        foreach (var presence in shown.Where(presence => presence.Term == 0 && !_suppressed.Contains(presence)))
+            _superseded.Add(presence);
+        foreach (var presence in _holds.WithId(id).Where(IsInLeaveGrace))
+            Leave(presence, LeaveReason.Removed, text);
     }
 
     /// <param name="text">The reason text for <see cref="LeaveReason.Removed"/>.</param>

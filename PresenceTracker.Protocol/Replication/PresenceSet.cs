@@ -151,7 +151,7 @@ public sealed class PresenceSet
         if (_self.Get(id) is not { } existing)
         {
             if (cause == RemovalCause.Removed)
-                Listing.RemoveHeld(id, text);
+                Listing.RemoveHeld(id, Replicas.ShownWith(id), text);
             return new TrackResult(TrackStatus.NotTracked, null);
         }
 

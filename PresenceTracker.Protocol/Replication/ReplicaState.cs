@@ -76,6 +76,9 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
 
     public Presence? Get(ulong dot) => _entries.Get(dot);
 
+    /// <summary>The presence with this id that the replica shows to readers. During a catch-up, its entry may be gone already.</summary>
+    public Presence? GetShown(PresenceId id) => Get(id) is { } entry && Visibility.IsShown(entry.Dot) ? entry : Departures.GetShown(id);
+
     public void Insert(Presence presence)
     {
         if (!_entries.Add(presence) || !_byId.Add(presence))

@@ -70,6 +70,8 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         return highest;
     }
 
+    public IEnumerable<Presence> ShownWith(PresenceId id) => _replicas.Values.Select(replica => replica.GetShown(id)).OfType<Presence>();
+
     /// <summary>Includes hidden presences and all incarnations, because an unreachable node may have raised its incarnation.</summary>
     public IEnumerable<Presence> PresencesAt(string address, IEnumerable<PresenceId> ids)
     {

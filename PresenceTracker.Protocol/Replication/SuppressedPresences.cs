@@ -24,6 +24,8 @@ internal sealed class SuppressedPresences
     /// <summary>Adds a presence whose user has arrived on another node. It stays until its node is hidden, or responds again.</summary>
     public void AddReplaced(Presence presence) => _replaced.Add(presence);
 
+    public bool Contains(Presence presence) => _current.Contains(presence) || _earlier.Contains(presence) || _replaced.Contains(presence);
+
     public bool Remove(Presence presence) => RemoveFromItsSet(presence) is not null;
 
     /// <summary>Suppresses an updated presence until the same deadline, if its previous version is suppressed.</summary>
