@@ -1,61 +1,90 @@
 namespace PresenceTracker.SignalR.Sessions;
 
-/// <summary>Runs the <see cref="KeySearch"/> of a friends list or a keys view within its connection's budgets. Thread-safe.</summary>
+/// <summary>
+/// Finds out which keys (users) of a friends list or a keys view a client may not watch, so that it can still watch the others.
+/// Thread-safe.
+/// </summary>
+/// <remarks>
+/// The application's authorizer only accepts or rejects a list as a whole, so <see cref="KeySearch"/> asks it about halves of the list and
+/// about single keys. A client could overload the authorizer that way. This class therefore makes the calls for the search, and allows each
+/// only within the search's time limit and the connection's rate limit. Keys that are left unchecked stay hidden as undecided, and a later
+/// search continues with them.
+/// </remarks>
 internal sealed class RejectedKeyFinder(ClientSession session)
 {
     // Bisecting takes up to two calls per key, so the burst covers two searches of the longest list.
-    private const int SearchCallsPerKey = 4;
+    private const int BisectionBurstPerKey = 4;
 
-    // By default, a full list is decided 5 seconds after the last change of access.
-    private const int UndecidedKeysPerCall = 10;
+    // A multiple of the option CallsPerSecond. By default, a full list is decided 5 seconds after the last change of access.
+    private const int UndecidedRateFactor = 10;
 
-    // These leave a slow authorizer time for the last check before the attempt's timeout. Single keys must not delay a revocation.
-    private static readonly TimeSpan CallSearchTime = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan RecheckSearchTime = TimeSpan.FromSeconds(2);
-    private static readonly TimeSpan SingleKeysTime = TimeSpan.FromMilliseconds(250);
-
-    private TokenBucket? _searchCalls;
+    // The connection's rate limiters, one for each KeyBudget. SessionLimits creates them on first use, and locks them.
+    private TokenBucket? _bisectionCalls;
     private TokenBucket? _undecidedCalls;
     private TokenBucket? _retryCalls;
 
-    /// <inheritdoc cref="KeySearch.RunAsync"/>
+    /// <param name="attempt">The access check that needs the answer. It has the result of the previous search, if there was one.</param>
+    /// <returns>The rejected and the undecided keys.</returns>
+    /// <exception cref="PresenceRefusedException">The list is rejected as a whole.</exception>
     public Task<AuthorizerAnswer> FindAsync(string[] keys, Attempt attempt, CancellationToken cancellationToken)
     {
-        var time = session.Registry.Time;
-        var (began, searchTime) = (time.GetTimestamp(), attempt.Call is null ? RecheckSearchTime : CallSearchTime);
-        long? singleKeysBegan = null;
-        var search = new KeySearch(group => CheckAsync(group, cancellationToken), budget => HasTime(budget) && TryTake(budget));
+        var timeLimits = new TimeLimits(session.Registry.Time, attempt.Kind);
+        var search = new KeySearch(
+            check: group => AskAuthorizerAsync(group, cancellationToken),
+            tryTake: budget => timeLimits.HasTimeFor(budget) && TryTakeCall(budget)
+        );
         return search.RunAsync(keys, attempt);
-
-        bool HasTime(KeyBudget budget) =>
-            budget == KeyBudget.Search
-                ? time.GetElapsedTime(began) < searchTime
-                : time.GetElapsedTime(singleKeysBegan ??= time.GetTimestamp()) < SingleKeysTime;
     }
 
-    /// <summary>Throws for an error that is not about access, such as an unavailable database, because no key is its cause.</summary>
-    private async Task<Refusal?> CheckAsync(string[] keys, CancellationToken cancellationToken)
+    /// <returns>Why the client may not watch all of these keys; null if it may.</returns>
+    private async Task<Refusal?> AskAuthorizerAsync(string[] keys, CancellationToken cancellationToken)
     {
+        // No key is the cause if the client itself is banned or must authenticate, so that ends the search.
         cancellationToken.ThrowIfCancellationRequested();
         session.Policy.CheckRules(session.Requester, topic: null, key: null)?.Throw();
-        var refusal = await Refusal
-            .CatchAsync(session.Policy.CheckKeysAsync(session.Requester, keys, cancellationToken))
-            .ConfigureAwait(false);
-        return
-            refusal?.Status is null or StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden or StatusCodes.Status404NotFound
-            ? refusal
-            : throw refusal.ToException();
+
+        // So does an error that is not about access, such as an unavailable database.
+        var check = session.Policy.CheckKeysAsync(session.Requester, keys, cancellationToken);
+        var refusal = await Refusal.CatchAsync(check).ConfigureAwait(false);
+        return refusal is null || DeniesAccess(refusal) ? refusal : throw refusal.ToException();
     }
 
-    private bool TryTake(KeyBudget budget)
+    private static bool DeniesAccess(Refusal refusal) =>
+        refusal.Status is StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden or StatusCodes.Status404NotFound;
+
+    /// <summary>Counts one authorizer call against the rate limit for its purpose. Returns false at the limit.</summary>
+    private bool TryTakeCall(KeyBudget budget)
     {
         var (limits, options) = (session.Limits, session.Registry.Options);
-        var searchBurst = int.CreateSaturating((long)SearchCallsPerKey * options.KeysMax);
+        var bisectionBurst = int.CreateSaturating((long)BisectionBurstPerKey * options.KeysMax);
         return budget switch
         {
-            KeyBudget.Search => limits.TryTake(ref _searchCalls, searchBurst, options.CallsPerSecond),
-            KeyBudget.Undecided => limits.TryTake(ref _undecidedCalls, options.KeysMax, UndecidedKeysPerCall * options.CallsPerSecond),
+            KeyBudget.Bisection => limits.TryTake(ref _bisectionCalls, bisectionBurst, options.CallsPerSecond),
+            KeyBudget.Undecided => limits.TryTake(ref _undecidedCalls, options.KeysMax, UndecidedRateFactor * options.CallsPerSecond),
             _ => limits.TryTake(ref _retryCalls, options.CallsBurst, options.CallsPerSecond),
         };
+    }
+
+    /// <summary>The time limits of one search. It has two stages: it bisects the list, and then checks single keys.</summary>
+    private sealed class TimeLimits(TimeProvider time, AttemptKind kind)
+    {
+        // These leave a slow authorizer time for the search's final check, before the access check as a whole times out.
+        private static readonly TimeSpan BisectionInCall = TimeSpan.FromSeconds(10);
+        private static readonly TimeSpan BisectionInRecheck = TimeSpan.FromSeconds(2);
+
+        // Short, because keys that the client has lost access to are only hidden when the search ends.
+        private static readonly TimeSpan SingleKeys = TimeSpan.FromMilliseconds(250);
+
+        private readonly long _bisectionBegan = time.GetTimestamp();
+        private long? _singleKeysBegan;
+
+        public bool HasTimeFor(KeyBudget budget)
+        {
+            if (budget == KeyBudget.Bisection)
+                return time.GetElapsedTime(_bisectionBegan) < (kind == AttemptKind.Call ? BisectionInCall : BisectionInRecheck);
+
+            _singleKeysBegan ??= time.GetTimestamp();
+            return time.GetElapsedTime(_singleKeysBegan.Value) < SingleKeys;
+        }
     }
 }

@@ -1,13 +1,14 @@
-using System.Collections.Immutable;
 using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>One try to apply a change to a slot. It is valid for one epoch.</summary>
-/// <param name="call">Null for a recheck of the slot's subscription, or a continuation.</param>
-internal sealed class Attempt(Slot slot, SessionCall? call, Change change, int epoch)
+/// <param name="call">Null unless the kind is <see cref="AttemptKind.Call"/>.</param>
+internal sealed class Attempt(Slot slot, AttemptKind kind, SessionCall? call, Change change, int epoch)
 {
     public Slot Slot => slot;
+
+    public AttemptKind Kind => kind;
 
     public SessionCall? Call => call;
 
@@ -15,11 +16,7 @@ internal sealed class Attempt(Slot slot, SessionCall? call, Change change, int e
 
     public int Epoch => epoch;
 
-    /// <summary>Whether it only asks about the <see cref="AuthorizerAnswer.Undecided"/> keys of an answer that is still current.</summary>
-    public bool IsContinuation { get; init; }
-
-    /// <summary>Whether it replaces an outdated answer.</summary>
-    public bool IsRecheck => call is null && !IsContinuation;
+    public bool IsRecheck => kind == AttemptKind.Recheck;
 
     /// <summary>What the slot had when the attempt began.</summary>
     public Grant? Before { get; } = slot.Grant;
@@ -47,6 +44,18 @@ internal sealed class Attempt(Slot slot, SessionCall? call, Change change, int e
         call is null
             ? change.Next!.Owner is not null && (ChangesVisibility || ChangesMeta)
             : change.Write is PresenceWrite.Track or PresenceWrite.Update;
+}
+
+internal enum AttemptKind
+{
+    /// <summary>Carries out a <see cref="SessionCall"/>.</summary>
+    Call,
+
+    /// <summary>Asks the authorizer again about a subscription whose answer is outdated.</summary>
+    Recheck,
+
+    /// <summary>Asks only about the <see cref="AuthorizerAnswer.Undecided"/> keys of an answer that is still current.</summary>
+    Continuation,
 }
 
 internal enum AttemptPhase
@@ -81,54 +90,8 @@ internal enum PresenceWrite
     LeaveWithGrace,
 }
 
-/// <summary>What the authorizer has allowed.</summary>
-internal sealed record AuthorizerAnswer
-{
-    public static AuthorizerAnswer Empty { get; } = new();
-
-    /// <summary>The meta with the trusted fields.</summary>
-    public Meta Meta { get; init; } = Meta.Empty;
-
-    public bool IsInvisible { get; init; }
-
-    public bool JoinGrantsRead { get; init; }
-
-    /// <summary>Why the client may not read the topic, although it may have its presence there.</summary>
-    public Refusal? ReadRefusal { get; init; }
-
-    /// <summary>The requested keys or topics that the client may not see.</summary>
-    public ImmutableDictionary<string, Refusal> Omitted { get; init; } = ImmutableDictionary<string, Refusal>.Empty;
-
-    /// <summary>The omitted keys that the authorizer has yet to decide on in this epoch, in the order in which it will be asked.</summary>
-    public string[] Undecided { get; init; } = [];
-
-    /// <summary>The other omitted keys, from the oldest answer to the latest.</summary>
-    public string[] Rejected { get; init; } = [];
-
-    /// <summary>The user who joined. The presence remains theirs even if a later token identifies no user.</summary>
-    public PresenceCaller? JoinedBy { get; init; }
-
-    /// <summary>The result of a request's own check.</summary>
-    public object? Result { get; init; }
-
-    public bool OmitsSame(AuthorizerAnswer other) =>
-        Omitted == other.Omitted || (Omitted.Count == other.Omitted.Count && Omitted.Keys.All(other.Omitted.ContainsKey));
-}
-
 /// <summary>What the driver has acquired for an attempt. The core only passes these handles back in effects.</summary>
 /// <param name="List">A feed that is open but sends nothing yet; null if none was requested.</param>
 /// <param name="Admission">Reserves the presence's place within the limits until it is tracked.</param>
 /// <param name="Result">What a request has read.</param>
 internal sealed record Preparation(ITopicFollower? List, ITopicFollower? Messages, IDisposable? Admission, object? Result = null);
-
-/// <summary>A subscription that is in effect.</summary>
-/// <param name="Epoch">The epoch of the answer.</param>
-/// <param name="Ref">The ref of the presence; null if there is none.</param>
-internal sealed record Grant(
-    SubscriptionSpec Spec,
-    AuthorizerAnswer Answer,
-    int Epoch,
-    string? Ref,
-    ITopicFollower? List,
-    ITopicFollower? Messages
-);

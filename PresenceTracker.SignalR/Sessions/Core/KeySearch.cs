@@ -24,7 +24,7 @@ internal sealed class KeySearch(Func<string[], Task<Refusal?>> check, Func<KeyBu
     /// <exception cref="PresenceRefusedException">The list is rejected as a whole.</exception>
     public async Task<AuthorizerAnswer> RunAsync(string[] keys, Attempt attempt)
     {
-        if (!attempt.IsContinuation && (keys.Length == 0 || await check(keys).ConfigureAwait(false) is null))
+        if (attempt.Kind != AttemptKind.Continuation && (keys.Length == 0 || await check(keys).ConfigureAwait(false) is null))
             return AuthorizerAnswer.Empty;
 
         var previous = attempt.Before?.Spec.Topic == attempt.Change.Next!.Topic ? attempt.Answer : AuthorizerAnswer.Empty;
@@ -32,7 +32,7 @@ internal sealed class KeySearch(Func<string[], Task<Refusal?>> check, Func<KeyBu
         if (!attempt.IsRecheck)
             Keep(previous.Rejected, _rejected);
         var retries = attempt.Call is null ? 0 : _rejected.Count;
-        if (!attempt.IsContinuation)
+        if (attempt.Kind != AttemptKind.Continuation)
             await BisectAsync([.. keys.Except(stillOmitted)]).ConfigureAwait(false);
         Keep(previous.Undecided, _undecided);
         if (attempt.IsRecheck)
@@ -45,7 +45,7 @@ internal sealed class KeySearch(Func<string[], Task<Refusal?>> check, Func<KeyBu
 
         // An authorizer may reject a combination of keys, or a number of them, that it allows separately.
         string[] allowed = [.. keys.Where(key => !_omitted.ContainsKey(key))];
-        if (allowed.Length > 0 && (!attempt.IsContinuation || _omitted.Count < previous.Omitted.Count))
+        if (allowed.Length > 0 && (attempt.Kind != AttemptKind.Continuation || _omitted.Count < previous.Omitted.Count))
             (await check(allowed).ConfigureAwait(false))?.Throw();
         return new()
         {
@@ -66,7 +66,7 @@ internal sealed class KeySearch(Func<string[], Task<Refusal?>> check, Func<KeyBu
         if (group.Length == 0)
             return;
 
-        if (!tryTake(KeyBudget.Search))
+        if (!tryTake(KeyBudget.Bisection))
         {
             Array.ForEach(group, key => Omit(key, NotChecked, _undecided));
         }
@@ -100,7 +100,7 @@ internal sealed class KeySearch(Func<string[], Task<Refusal?>> check, Func<KeyBu
 internal enum KeyBudget
 {
     /// <summary>Bisects the keys that are new in the list, or were allowed until now.</summary>
-    Search,
+    Bisection,
 
     /// <summary>Checks single keys that have no answer in the current epoch.</summary>
     Undecided,

@@ -1,33 +1,68 @@
 namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>
-/// The life cycle of one subscription: a join, a list, a listener, a view or a friends list. A slot runs its calls in order, one
-/// <see cref="Attempt"/> at a time, and does not wait for other slots. A rejected call changes nothing.
+/// The state machine of one subscription of a client: a joined topic, a list, a listener, a view or a friends list. It ensures that the
+/// client only gets what it is allowed now, although the application's authorizer answers late, and access can change at any moment.
 /// </summary>
+/// <remarks>
+/// <para>
+/// A slot runs its calls in order, and does not wait for other slots. Each call is an <see cref="Attempt"/>, which the
+/// <see cref="AttemptRunner"/> takes from the authorizer's check to a new <see cref="Grant"/>. The slot then confirms it: it starts the
+/// feeds, which send presences or messages to the client, and replies. A rejected call changes nothing.
+/// </para>
+/// <para>
+/// A new token, a ban or a reauthorization raises the session's epoch, which makes all earlier answers outdated. The slot then abandons its
+/// attempt, rechecks its grant, and repeats the call. If the recheck fails, the grant is revoked.
+/// </para>
+/// <para>
+/// A slot does no I/O. It emits each step as a <see cref="SessionEffect"/>, and the result arrives at one of the <c>On</c> methods. The
+/// session calls <see cref="Advance"/> after every input.
+/// </para>
+/// </remarks>
 internal sealed class Slot(SlotId id, SessionCore core)
 {
-    private static readonly TimeSpan ContinuationInterval = TimeSpan.FromMilliseconds(250);
-
     // A call stays at the head until it takes effect or fails, so an abandoned attempt is repeated.
     private readonly Queue<SessionCall> _calls = new(capacity: 1);
 
-    // When the slot's answers became outdated; null once an attempt has finished without interruption.
+    // When the grant's answer became outdated; null once an attempt has finished without interruption.
     private TimeSpan? _outdatedSince;
-    private UpdateThrottle? _updates;
-    private bool _hasTimer;
-    private bool _isContinuationDue;
+
+    /// <summary>What the slot has to do next. If several apply, the first one counts.</summary>
+    private enum State
+    {
+        /// <summary>An attempt is in progress. Its <see cref="AttemptPhase"/> names the step.</summary>
+        Attempting,
+
+        /// <summary>The grant must be rechecked before anything else happens.</summary>
+        Outdated,
+
+        /// <summary>Waits until replaced feeds have stopped, an ended presence is untracked, and the client has been notified.</summary>
+        CleaningUp,
+
+        /// <summary>A change is committed, but its feeds have not started or its call has no reply.</summary>
+        Confirming,
+
+        /// <summary>The next call can begin.</summary>
+        Idle,
+    }
 
     public SlotId Id => id;
 
     public SessionCore Core => core;
 
+    /// <summary>Holds the grant, and emits the effects that replace or end it.</summary>
+    public SlotContent Content => field ??= new(this, core);
+
+    /// <summary>What the client has now, with the authorizer's answer; null if it has nothing.</summary>
     public Grant? Grant => Content.Grant;
 
-    public Attempt? Attempt { get; private set; }
+    public Attempt? Attempt => Runner.Attempt;
 
-    public DeferredUpdate? DeferredUpdate => _updates?.Deferred;
+    /// <summary>A meta update that came too soon after the previous one, and waits for the timer.</summary>
+    public DeferredUpdate? DeferredUpdate => Runner.Updates?.Deferred;
 
-    /// <summary>Whether the subscription needs a new answer.</summary>
+    public bool IsPublishingDeferredUpdate => _calls.Any(static call => call is DeferredUpdateCall);
+
     public bool IsOutdated => _outdatedSince is not null && (Grant is not null || IsWriting);
 
     /// <summary>Whether an effect is in progress that the client or other users can observe.</summary>
@@ -35,11 +70,21 @@ internal sealed class Slot(SlotId id, SessionCore core)
 
     public bool IsEmpty => Grant is null && Attempt is null && _calls.Count == 0 && !Content.IsCleaningUp;
 
-    public SlotContent Content => field ??= new(this, core);
+    public SlotTimer Timer => field ??= new(this);
 
-    private bool IsWriting => Attempt?.Phase == AttemptPhase.Writing;
+    private AttemptRunner Runner => field ??= new(this, core, _calls);
 
-    private bool HasUndecidedKeys => Grant?.Answer.Undecided.Length > 0;
+    private bool IsWriting => Runner.IsWriting;
+
+    private State CurrentState =>
+        this switch
+        {
+            { Attempt: not null } => State.Attempting,
+            { IsOutdated: true } => State.Outdated,
+            { Content.IsCleaningUp: true } => State.CleaningUp,
+            { Content.NeedsConfirmation: true } => State.Confirming,
+            _ => State.Idle,
+        };
 
     public void Enqueue(SessionCall call) => _calls.Enqueue(call);
 
@@ -51,26 +96,30 @@ internal sealed class Slot(SlotId id, SessionCore core)
         if (core.CloseReason is { } reason)
             EndCalls(reason);
         else
-            StartTimerIfNeeded();
+            Timer.StartIfNeeded(Runner.Updates);
         Content.SendNoticeIfDue();
     }
 
-    /// <summary>Discards the slot's answers. Bans are enforced at once, without the authorizer.</summary>
+    /// <summary>Marks the authorizer's answers as outdated. Bans are enforced at once, without the authorizer.</summary>
     public void Invalidate()
     {
-        Abandon();
+        Runner.Abandon();
+
+        // A client must not be able to put off a revocation by interrupting every recheck.
         if (core.Now - _outdatedSince > SessionCore.OutdatedMax)
             Revoke(Refusal.CheckFailed);
         _outdatedSince ??= core.Now;
         TryEnforceBans();
     }
 
+    /// <param name="includesServerTracking">If false, a presence that the application tracks only loses its feeds.</param>
     public void RevokeIf(Func<SubscriptionSpec, bool> matches, Refusal reason, bool includesServerTracking = false)
     {
         if ((Grant is not null && matches(Grant.Spec)) || (IsWriting && matches(Attempt!.Change.Next!)))
             Revoke(reason, keepsPresence: !includesServerTracking && Grant?.Spec is { IsServerTracked: true, Owner: not null });
     }
 
+    /// <summary>The users who must appear offline to the client (its hidden keys) could not be loaded, so it may read nothing.</summary>
     public void OnHiddenKeysFailed(Refusal reason)
     {
         if (Attempt is { Phase: AttemptPhase.Allowed } waiting)
@@ -78,6 +127,7 @@ internal sealed class Slot(SlotId id, SessionCore core)
         RevokeIf(static spec => spec.Reads, reason);
     }
 
+    /// <summary>The authorizer has allowed an attempt. The answer for an abandoned attempt is ignored.</summary>
     public void OnAnswered(Attempt attempt, AuthorizerAnswer answer)
     {
         if (attempt != Attempt)
@@ -85,9 +135,10 @@ internal sealed class Slot(SlotId id, SessionCore core)
 
         core.OnCheckEnded();
         (attempt.Phase, attempt.Answer) = (AttemptPhase.Allowed, answer);
-        if (attempt.Call is not null)
+        if (attempt.Kind == AttemptKind.Call)
             return;
 
+        // The grant may have shrunk, so its feeds stop at once. A list that omits other keys or topics than before is opened again.
         if (answer.ReadRefusal is { } lost && Grant!.Spec is { IsServerTracked: true, Reads: true })
             Revoke(lost, keepsPresence: true);
         else if (!answer.OmitsSame(Grant!.Answer))
@@ -102,11 +153,12 @@ internal sealed class Slot(SlotId id, SessionCore core)
             Content.Discard(preparation);
     }
 
+    /// <summary>The tracker has the presence. A write cannot be abandoned, so this catches up with what has happened meanwhile.</summary>
     public void OnWritten(Attempt attempt, string? @ref)
     {
         Content.ReleaseAdmission(attempt.Preparation);
         var hasKeptPresence = Grant is not null;
-        Commit(attempt, @ref);
+        Runner.Commit(attempt, @ref);
         if (attempt.Revocation is { } reason)
             Revoke(reason, hasKeptPresence);
 
@@ -121,6 +173,7 @@ internal sealed class Slot(SlotId id, SessionCore core)
             core.Emit(new SessionEffect.StartLeaveGrace(attempt.Change.Next!.Owner!));
     }
 
+    /// <summary>The authorizer has rejected an attempt, or one of its steps has thrown.</summary>
     public void OnFailed(Attempt attempt, Exception error)
     {
         if (attempt != Attempt)
@@ -128,264 +181,130 @@ internal sealed class Slot(SlotId id, SessionCore core)
 
         var isRejection = attempt.Phase == AttemptPhase.Asking && error is PresenceException;
         var reason = error is PresenceException known ? Refusal.Of(known) : Refusal.Internal;
-        EndAttempt();
-        if (attempt.Call is not null)
+        Runner.EndAttempt();
+        if (attempt.Kind == AttemptKind.Call)
             core.Reply(_calls.Dequeue(), result: null, error);
         if (isRejection && attempt.Change.Write == PresenceWrite.Update)
-            _updates?.WasRejected = true;
+            Runner.Updates?.WasRejected = true;
 
-        // A call reports its own failure. Work that the session began has no caller to retry it.
-        if (attempt.Call is DeferredUpdateCall && (isRejection || reason.Code == PresenceErrorCode.NotJoined))
+        switch (attempt.Call)
         {
-            _updates?.DropDeferred();
-            Content.CleanUp(new SessionEffect.ReportUpdateRejected(this, reason));
-        }
-        else if (attempt.Call?.ReplyTo is null && !(attempt.Call is DeferredUpdateCall && Refusal.IsTemporary(error)))
-        {
-            Revoke(Refusal.IsTemporary(error) ? reason with { Code = PresenceErrorCode.Unavailable } : reason);
+            case DeferredUpdateCall when isRejection || reason.Code == PresenceErrorCode.NotJoined:
+                // The client's call has already returned, so it gets a notice.
+                Runner.Updates?.DropDeferred();
+                Content.CleanUp(new SessionEffect.ReportUpdateRejected(this, reason));
+                break;
+            case DeferredUpdateCall when Refusal.IsTemporary(error):
+            case { ReplyTo: not null }:
+                // The timer retries a deferred update, and a caller can retry its call.
+                break;
+            default:
+                // Nothing would retry other work that the session began itself, such as a recheck.
+                Revoke(Refusal.IsTemporary(error) ? reason with { Code = PresenceErrorCode.Unavailable } : reason);
+                break;
         }
     }
+
+    /// <summary>A recheck has been committed, and no new epoch has interrupted it.</summary>
+    public void OnRechecked() => _outdatedSince = null;
 
     public void OnTimer()
     {
-        (_hasTimer, _isContinuationDue) = (false, HasUndecidedKeys);
+        Timer.OnElapsed();
         if (DeferredUpdate is not null)
-            Enqueue(new DeferredUpdateCall(_updates!.Origin));
-        if (!IsOutdated && BannedTopics().Any(topic => core.BanOf(topic, key: null) is null))
+            Enqueue(new DeferredUpdateCall(Runner.Updates!.Origin));
+
+        // Once a ban has ended, a recheck brings its topic back.
+        if (!IsOutdated && Grant is not null && Grant.BannedTopics().Any(topic => core.BanOf(topic, key: null) is null))
             Invalidate();
     }
 
-    /// <returns>False if the slot has to wait for an input.</returns>
+    /// <returns>False if the slot has to wait for an input. The same holds for the steps below.</returns>
     private bool TryStep()
     {
-        if (Attempt is not null)
-            return TryContinue(Attempt);
+        var state = CurrentState;
+        if (state is not (State.Attempting or State.Outdated))
+            _outdatedSince = null;
 
-        if (IsOutdated)
+        return state switch
         {
-            var (spec, hasNewToken) = (Grant!.Spec, Grant.Epoch < core.TokenEpoch);
-            Begin(call: null, new(spec, spec.Rights | (hasNewToken && spec.Owner is not null ? Checks.Meta : Checks.None)));
-            return true;
-        }
+            State.Attempting => Runner.TryContinue(),
+            State.Outdated => BeginRecheck(Grant!),
+            State.Confirming => TryConfirm(),
+            State.Idle => Runner.TryBeginCall() || TryBeginContinuation(),
+            _ => false,
+        };
+    }
 
-        _outdatedSince = null;
-        if (Content.IsCleaningUp || (Content.HasUnstartedFeed && !core.HiddenKeys.Require(call: null)))
+    private bool BeginRecheck(Grant grant)
+    {
+        // The meta of a presence has fields from the token, which a new token replaces.
+        var needsNewMeta = grant.Epoch < core.TokenEpoch && grant.Spec.Owner is not null;
+        Runner.Begin(AttemptKind.Recheck, new(grant.Spec, grant.Spec.Rights | (needsNewMeta ? Checks.Meta : Checks.None)));
+        return true;
+    }
+
+    /// <summary>Continues the check of a long list of keys, which the rate limit has interrupted.</summary>
+    private bool TryBeginContinuation()
+    {
+        if (!Timer.TryTakeContinuation())
             return false;
 
-        if (!Content.NeedsConfirmation)
-            return TryBeginCall() || TryBeginContinuation();
+        Runner.Begin(AttemptKind.Continuation, new(Grant!.Spec, Grant.Spec.Rights));
+        return true;
+    }
+
+    /// <summary>Starts the new feeds and replies. A feed needs the current hidden keys, and must not be banned by now.</summary>
+    private bool TryConfirm()
+    {
+        if (Content.HasUnstartedFeed && !core.HiddenKeys.Require(call: null))
+            return false;
 
         if (!Content.HasUnstartedFeed || !TryEnforceBans())
             Content.Confirm();
         return true;
     }
 
-    private bool TryBeginCall()
-    {
-        if (!_calls.TryPeek(out var call))
-            return false;
-
-        Change change;
-        try
-        {
-            change = call.Plan(this);
-        }
-        catch (PresenceException rejected)
-        {
-            core.Reply(_calls.Dequeue(), result: null, rejected);
-            return true;
-        }
-
-        if (IsClientUpdate(call, change) && !(_updates ??= new(core.Rules.Options.UpdateInterval)).TryTakeCheck(core.Now))
-        {
-            if (!_updates.WasRejected)
-                return Defer(new(change.Next!.Meta));
-
-            change = change with { Checks = change.Checks | Checks.Rate };
-        }
-
-        Begin(call, change);
-        if (call is DeferredUpdateCall && DeferredUpdate?.Answer is { } authorized)
-            Attempt!.Answer = Attempt.Answer with { Meta = authorized.Meta };
-        return true;
-    }
-
-    private bool TryBeginContinuation()
-    {
-        if (!_isContinuationDue || !HasUndecidedKeys)
-            return false;
-
-        _isContinuationDue = false;
-        Begin(call: null, new(Grant!.Spec, Grant.Spec.Rights), isContinuation: true);
-        return true;
-    }
-
-    private void Begin(SessionCall? call, Change change, bool isContinuation = false)
-    {
-        Attempt = new Attempt(this, call, change, core.Epoch) { IsContinuation = isContinuation };
-        if (change.Checks == Checks.None)
-            Attempt.Phase = AttemptPhase.Allowed;
-        else
-            core.QueueCheck(Attempt);
-    }
-
-    private bool TryContinue(Attempt attempt)
-    {
-        if (attempt is { Phase: AttemptPhase.Preparing, Preparation: not null })
-            return Apply(attempt);
-        if (attempt.Phase != AttemptPhase.Allowed)
-            return false;
-
-        var next = attempt.Change.Next;
-        var list = Grant?.List is null || next?.List != Grant.Spec.List ? next?.List : null;
-        var messages = next?.Messages != Grant?.Spec.Messages ? next?.Messages : null;
-        var reads = list is not null || messages is not null || attempt.Call is RequestCall { Reads: true };
-        if (reads && !core.HiddenKeys.Require(attempt.Call))
-            return false;
-        if (!reads && !attempt.NeedsAdmission)
-            return Apply(attempt);
-
-        attempt.Phase = AttemptPhase.Preparing;
-        core.Emit(new SessionEffect.Prepare(attempt, list, messages));
-        return false;
-    }
-
-    /// <summary>Lets an attempt take effect. It has been authorized in the current epoch, and has nothing left to wait for.</summary>
-    private bool Apply(Attempt attempt)
-    {
-        var (change, request) = (attempt.Change, attempt.Call as RequestCall);
-        if (IsClientUpdate(attempt.Call, change))
-        {
-            _updates!.WasRejected = false;
-            if (_updates.MustDefer(core.Now))
-                return Defer(new(change.Next!.Meta, attempt.Answer, attempt.Epoch));
-        }
-
-        // The node knows of a ban shortly before it notifies the session.
-        var ban =
-            request is not null ? core.BanOf(request.Topic, key: null)
-            : attempt.Preparation is not null ? core.BanOf(change.Next!.Topic, change.Next.Key)
-            : null;
-        if (ban is not null)
-        {
-            OnFailed(attempt, ban.ToException());
-        }
-        else if (request is not null)
-        {
-            Attempt = null;
-            core.Reply(_calls.Dequeue(), request.Reads ? attempt.Preparation!.Result : attempt.Answer.Result);
-        }
-        else if (attempt.NeedsWrite)
-        {
-            attempt.Phase = AttemptPhase.Writing;
-            core.Emit(new SessionEffect.Write(attempt));
-        }
-        else
-        {
-            Commit(attempt, change.Next?.Owner is null ? null : Grant?.Ref);
-        }
-
-        return true;
-    }
-
-    private void Commit(Attempt attempt, string? @ref)
-    {
-        var (spec, checks, write) = attempt.Change;
-        var list = spec?.List is null ? null : attempt.Preparation?.List ?? Grant?.List;
-        var messages = spec?.Messages is null ? null : attempt.Preparation?.Messages ?? Grant?.Messages;
-        var next = spec is null ? null : new Grant(spec, attempt.Answer, attempt.Epoch, @ref, list, messages);
-        Content.Replace(next, attempt.Call is null ? null : _calls.Dequeue(), withGrace: write == PresenceWrite.LeaveWithGrace);
-        Attempt = null;
-        if (attempt.Call is null && attempt.Epoch == core.Epoch)
-            _outdatedSince = null;
-
-        // A join or a leave supersedes a deferred update.
-        if (write == PresenceWrite.Update)
-            _updates?.OnPublished(core.Now);
-        else if (spec?.Owner is null || (write == PresenceWrite.Track && checks != Checks.None))
-            _updates = null;
-    }
-
-    private static bool IsClientUpdate(SessionCall? call, Change change) =>
-        change.Write == PresenceWrite.Update && call?.ReplyTo is not null;
-
-    private bool Defer(DeferredUpdate update)
-    {
-        Attempt = null;
-        _updates!.Defer(update);
-        _updates.Origin = _calls.Peek().ReplyTo;
-        StartTimerIfNeeded();
-        core.Reply(_calls.Dequeue(), Grant);
-        return true;
-    }
-
-    /// <returns>Whether a ban has ended the subscription, or a part of it.</returns>
+    /// <returns>Whether a ban has ended the subscription, or one of its topics.</returns>
     private bool TryEnforceBans()
     {
         if (Grant is not { Spec: var spec } grant)
             return false;
 
-        var ban = core.BanOf(spec.Topic, spec.Key);
-        var sent = grant.List is null ? [] : spec.List!.Topics.Where(topic => !grant.Answer.Omitted.ContainsKey(topic));
-        var partialBan = sent.Select(topic => core.BanOf(topic, key: null)).FirstOrDefault(found => found is not null);
-        if (ban is null && partialBan is not null && spec.List!.CanOmitTopics)
+        var wholeBan = core.BanOf(spec.Topic, spec.Key);
+        var topicBan = grant.SentTopics().Select(topic => core.BanOf(topic, key: null)).FirstOrDefault(found => found is not null);
+        if ((wholeBan ?? topicBan) is not { } reason)
+            return false;
+
+        if (wholeBan is null && spec.List!.CanOmitTopics)
         {
             // The recheck opens the feed again, without the topic.
             Content.Replace(grant with { List = null });
             _outdatedSince ??= core.Now;
         }
-        else if ((ban ?? partialBan) is { } reason)
+        else
         {
             Revoke(reason);
         }
 
-        return (ban ?? partialBan) is not null;
+        return true;
     }
 
-    private IEnumerable<string> BannedTopics() =>
-        Grant is { Spec.List.CanOmitTopics: true }
-            ? Grant.Answer.Omitted.Where(topic => topic.Value.IsTrackerBan).Select(topic => topic.Key)
-            : [];
-
-    // No event reports that a ban has expired or was lifted, so omitted topics are polled. So is the budget for undecided keys.
-    private void StartTimerIfNeeded()
-    {
-        if (_hasTimer || (DeferredUpdate is null ? !NeedsPoll() : _calls.Any(static call => call is DeferredUpdateCall)))
-            return;
-
-        _hasTimer = true;
-        var interval = HasUndecidedKeys ? ContinuationInterval : core.Rules.Options.CountInterval;
-        core.Emit(new SessionEffect.StartTimer(this, _updates?.UntilDue(core.Now) ?? interval));
-
-        bool NeedsPoll() => (HasUndecidedKeys && !_isContinuationDue) || BannedTopics().Any();
-    }
-
+    /// <summary>Ends the grant and notifies the client. A write in progress is revoked when it completes.</summary>
+    /// <param name="keepsPresence">Whether only the feeds end, because the application tracks the presence.</param>
     private void Revoke(Refusal reason, bool keepsPresence = false)
     {
-        Abandon();
+        Runner.Abandon();
         Attempt?.Revocation = reason;
         Content.Revoke(reason, keepsPresence);
         if (!keepsPresence)
-            _updates = null;
+            Runner.Updates = null;
     }
 
-    private void Abandon()
-    {
-        if (Attempt is not null && !IsWriting)
-            EndAttempt();
-    }
-
-    private void EndAttempt()
-    {
-        if (Attempt!.Phase == AttemptPhase.Asking)
-            core.OnCheckEnded();
-        Content.Discard(Attempt.Preparation);
-        Attempt = null;
-    }
-
+    /// <summary>The session has closed, so every call that has not taken effect fails. The replies stay in order.</summary>
     private void EndCalls(Refusal reason)
     {
-        Abandon();
+        Runner.Abandon();
         if (core.IsDisconnected && Grant is not null)
             Content.Replace(Grant with { List = null, Messages = null });
 

@@ -203,7 +203,8 @@ public sealed class SlowAuthorizerTests : SessionTest
         await page.Presence.JoinAsync(A);
         var session = page.Presence.Client.GetOrStartSession();
         var slot = session.Driver.Core.Slots[SlotId.OfTopic(A)];
-        var otherJoin = await session.Registry.Connections.AdmitAsync(session, new(slot, null, new(slot.Grant!.Spec), 0), default);
+        var attempt = new Attempt(slot, AttemptKind.Recheck, call: null, new(slot.Grant!.Spec), epoch: 0);
+        var otherJoin = await session.Registry.Connections.AdmitAsync(session, attempt, default);
         var visible = Database.Gates.Hold("invisible");
         var joining = page.Presence.JoinAsync(B);
         await visible.AskedAsync();

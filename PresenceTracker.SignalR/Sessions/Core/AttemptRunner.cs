@@ -1,0 +1,182 @@
+namespace PresenceTracker.SignalR.Sessions.Core;
+
+/// <summary>
+/// Takes a change of one subscription (a <see cref="Slot"/>) through four steps: ask the authorizer, prepare the feeds, write the presence
+/// to the tracker, and commit the result as the slot's <see cref="Grant"/>. A step with nothing to do is skipped.
+/// </summary>
+/// <remarks>
+/// It emits each step as a <see cref="SessionEffect"/>. The slot receives the result, and then calls <see cref="TryContinue"/>. A method
+/// that returns a Boolean returns false if the slot has to wait for another input.
+/// </remarks>
+/// <param name="calls">The slot's calls. The first one is removed when it takes effect or fails.</param>
+internal sealed class AttemptRunner(Slot slot, SessionCore core, Queue<SessionCall> calls)
+{
+    /// <summary>The change in progress, if there is one.</summary>
+    public Attempt? Attempt { get; private set; }
+
+    /// <summary>Null until the client first updates the meta of its current presence.</summary>
+    public UpdateThrottle? Updates { get; set; }
+
+    public bool IsWriting => Attempt?.Phase == AttemptPhase.Writing;
+
+    private Grant? Grant => slot.Grant;
+
+    public bool TryBeginCall()
+    {
+        if (!calls.TryPeek(out var call))
+            return false;
+
+        Change change;
+        try
+        {
+            change = call.Plan(slot);
+        }
+        catch (PresenceException rejected)
+        {
+            core.Reply(calls.Dequeue(), result: null, rejected);
+            return true;
+        }
+
+        // The authorizer sees only the last of many rapid updates. After a rejection it sees each, within the connection's rate limit.
+        if (IsClientUpdate(call, change) && !(Updates ??= new(core.Rules.Options.UpdateInterval)).TryTakeCheck(core.Now))
+        {
+            if (!Updates.WasRejected)
+                return Defer(new(change.Next!.Meta));
+
+            change = change with { Checks = change.Checks | Checks.Rate };
+        }
+
+        Begin(AttemptKind.Call, change, call);
+        if (call is DeferredUpdateCall && Updates?.Deferred?.Answer is { } authorized)
+            Attempt!.Answer = Attempt.Answer with { Meta = authorized.Meta };
+        return true;
+    }
+
+    /// <summary>Step 1: asks the authorizer, unless the change needs no check.</summary>
+    public void Begin(AttemptKind kind, Change change, SessionCall? call = null)
+    {
+        Attempt = new Attempt(slot, kind, call, change, core.Epoch);
+        if (change.Checks == Checks.None)
+            Attempt.Phase = AttemptPhase.Allowed;
+        else
+            core.QueueCheck(Attempt);
+    }
+
+    public bool TryContinue() =>
+        Attempt switch
+        {
+            { Phase: AttemptPhase.Allowed } => TryPrepare(Attempt),
+            { Phase: AttemptPhase.Preparing, Preparation: not null } => Apply(Attempt),
+            _ => false,
+        };
+
+    /// <summary>Step 2: opens the feeds that are new, and waits for a place within the limits on presences.</summary>
+    private bool TryPrepare(Attempt attempt)
+    {
+        var next = attempt.Change.Next;
+        var newList = Grant?.List is null || next?.List != Grant.Spec.List ? next?.List : null;
+        var newMessages = next?.Messages != Grant?.Spec.Messages ? next?.Messages : null;
+        var reads = newList is not null || newMessages is not null || attempt.Call is RequestCall { Reads: true };
+        if (reads && !core.HiddenKeys.Require(attempt.Call))
+            return false;
+        if (!reads && !attempt.NeedsAdmission)
+            return Apply(attempt);
+
+        attempt.Phase = AttemptPhase.Preparing;
+        core.Emit(new SessionEffect.Prepare(attempt, newList, newMessages));
+        return false;
+    }
+
+    /// <summary>Step 3: writes the presence, if it changes. The attempt is authorized in the current epoch, and prepared.</summary>
+    private bool Apply(Attempt attempt)
+    {
+        var change = attempt.Change;
+        if (IsClientUpdate(attempt.Call, change))
+        {
+            Updates!.WasRejected = false;
+            if (Updates.MustDefer(core.Now))
+                return Defer(new(change.Next!.Meta, attempt.Answer, attempt.Epoch));
+        }
+
+        // The node knows of a ban shortly before it notifies the session.
+        var ban = attempt switch
+        {
+            { Call: RequestCall { Topic: var topic } } => core.BanOf(topic, key: null),
+            { Preparation: not null } => core.BanOf(change.Next!.Topic, change.Next.Key),
+            _ => null,
+        };
+        if (ban is not null)
+        {
+            slot.OnFailed(attempt, ban.ToException());
+        }
+        else if (attempt.Call is RequestCall request)
+        {
+            // A single read or message leaves the grant as it is.
+            Attempt = null;
+            core.Reply(calls.Dequeue(), request.Reads ? attempt.Preparation!.Result : attempt.Answer.Result);
+        }
+        else if (attempt.NeedsWrite)
+        {
+            attempt.Phase = AttemptPhase.Writing;
+            core.Emit(new SessionEffect.Write(attempt));
+        }
+        else
+        {
+            Commit(attempt, change.Next?.Owner is null ? null : Grant?.Ref);
+        }
+
+        return true;
+    }
+
+    /// <summary>Step 4: makes the attempt's result the grant, which ends the feeds and the presence that it replaces.</summary>
+    public void Commit(Attempt attempt, string? @ref)
+    {
+        var (spec, checks, write) = attempt.Change;
+        var list = spec?.List is null ? null : attempt.Preparation?.List ?? Grant?.List;
+        var messages = spec?.Messages is null ? null : attempt.Preparation?.Messages ?? Grant?.Messages;
+        var next = spec is null ? null : new Grant(spec, attempt.Answer, attempt.Epoch, @ref, list, messages);
+        slot.Content.Replace(
+            next,
+            attempt.Kind == AttemptKind.Call ? calls.Dequeue() : null,
+            withGrace: write == PresenceWrite.LeaveWithGrace
+        );
+        Attempt = null;
+        if (attempt.Kind != AttemptKind.Call && attempt.Epoch == core.Epoch)
+            slot.OnRechecked();
+
+        // A join or a leave supersedes a deferred update.
+        if (write == PresenceWrite.Update)
+            Updates?.OnPublished(core.Now);
+        else if (spec?.Owner is null || (write == PresenceWrite.Track && checks != Checks.None))
+            Updates = null;
+    }
+
+    private static bool IsClientUpdate(SessionCall? call, Change change) =>
+        change.Write == PresenceWrite.Update && call?.ReplyTo is not null;
+
+    /// <summary>Replies to the current update call now, and leaves its meta for the timer to publish.</summary>
+    private bool Defer(DeferredUpdate update)
+    {
+        Attempt = null;
+        Updates!.Defer(update);
+        Updates.Origin = calls.Peek().ReplyTo;
+        slot.Timer.StartIfNeeded(Updates);
+        core.Reply(calls.Dequeue(), Grant);
+        return true;
+    }
+
+    /// <summary>Drops the attempt, unless the tracker is already writing its presence. Its call is repeated later.</summary>
+    public void Abandon()
+    {
+        if (Attempt is not null && !IsWriting)
+            EndAttempt();
+    }
+
+    public void EndAttempt()
+    {
+        if (Attempt!.Phase == AttemptPhase.Asking)
+            core.OnCheckEnded();
+        slot.Content.Discard(Attempt.Preparation);
+        Attempt = null;
+    }
+}

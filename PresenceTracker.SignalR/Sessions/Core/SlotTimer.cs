@@ -1,0 +1,40 @@
+namespace PresenceTracker.SignalR.Sessions.Core;
+
+/// <summary>
+/// Wakes a <see cref="Slot"/> for the work that no event announces: publishing a deferred meta update, asking the authorizer about
+/// undecided keys once the rate limit allows it, and noticing that the ban from an omitted topic has expired or was lifted.
+/// </summary>
+internal sealed class SlotTimer(Slot slot)
+{
+    private static readonly TimeSpan ContinuationInterval = TimeSpan.FromMilliseconds(250);
+
+    private bool _isRunning;
+    private bool _isContinuationDue;
+
+    private bool HasUndecidedKeys => slot.Grant?.Answer.Undecided.Length > 0;
+
+    private bool NeedsPoll => (HasUndecidedKeys && !_isContinuationDue) || slot.Grant?.BannedTopics().Any() == true;
+
+    /// <param name="updates">Null if the client has not updated its meta.</param>
+    public void StartIfNeeded(UpdateThrottle? updates)
+    {
+        if (_isRunning || (updates?.Deferred is null ? !NeedsPoll : slot.IsPublishingDeferredUpdate))
+            return;
+
+        _isRunning = true;
+        var interval = HasUndecidedKeys ? ContinuationInterval : slot.Core.Rules.Options.CountInterval;
+        slot.Core.Emit(new SessionEffect.StartTimer(slot, updates?.UntilDue(slot.Core.Now) ?? interval));
+    }
+
+    public void OnElapsed() => (_isRunning, _isContinuationDue) = (false, HasUndecidedKeys);
+
+    /// <summary>Whether the slot should ask about its undecided keys now. True at most once after the timer has elapsed.</summary>
+    public bool TryTakeContinuation()
+    {
+        if (!_isContinuationDue || !HasUndecidedKeys)
+            return false;
+
+        _isContinuationDue = false;
+        return true;
+    }
+}
