@@ -33,6 +33,10 @@ internal readonly record struct Credentials(bool HasApiKey, bool IsBackend, Date
         return !(credentials.ExpiresAt <= ApplicationClock.Of(services).GetUtcNow());
     }
 
+    /// <summary>Like <see cref="TryRead"/>, and also rejects a user who has been signed out.</summary>
+    public static Refusal? Check(HttpContext context, out Credentials credentials) =>
+        TryRead(context, out credentials) ? SignOuts.RefusalOf(context) : Expired;
+
     public static Credentials OfApiKey(HttpRequest request, PresenceApiOptions options) =>
         options.ApiKey is null ? default : new(ApiKey.IsInRequest(request, options), ApiKey.IsInHeader(request, options), ExpiresAt: null);
 

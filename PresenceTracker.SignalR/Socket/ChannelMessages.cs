@@ -57,17 +57,13 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
         if (Listener!.IsEnded || (!channel.IsSupabase && IsReserved(message.Message.Name)))
             return;
 
-        var format =
-            connection.Version == SocketVersion.V1
-                ? channel.IsSupabase
-                    ? WireFormat.SupabaseV1
-                    : WireFormat.PhoenixV1
-                : channel.IsSupabase
-                    ? WireFormat.SupabaseV2
-                    : WireFormat.PhoenixV2;
-        await connection
-            .SendAsync(message.Encoded<byte[]>(format, _wrapsPayloads ? EncodeWrapped : Encode), channel.PushPrefix)
-            .ConfigureAwait(false);
+        var format = connection.Version switch
+        {
+            SocketVersion.V1 => channel.IsSupabase ? WireFormat.SupabaseV1 : WireFormat.PhoenixV1,
+            _ => channel.IsSupabase ? WireFormat.SupabaseV2 : WireFormat.PhoenixV2,
+        };
+        var push = message.Encoded<byte[]>(format, _wrapsPayloads ? EncodeWrapped : Encode);
+        await connection.SendAsync(push, channel.PushPrefix).ConfigureAwait(false);
     }
 
     // The protocol cannot report a gap, so the channel fails and the client rejoins. Its presence stays, and others see no leave.
@@ -78,9 +74,7 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
             return;
 
         _ = Listener.EndAsync();
-        await connection
-            .SendAsync(SocketFrames.ChannelError(connection.Version, channel.JoinRef, channel.Topic, Outbox.TooSlow))
-            .ConfigureAwait(false);
+        await connection.SendChannelErrorAsync(channel, Outbox.TooSlow).ConfigureAwait(false);
     }
 
     private static byte[] EncodeWrapped(TopicMessage message, WireFormat format)
@@ -106,9 +100,8 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
     {
         var encoder = PhoenixJson.WriterOptions.Encoder!;
         var payload = message.Payload.Span;
-        var end = Encoding.UTF8.GetBytes(
-            message.Sender is { } sender ? $",\"sender\":\"{encoder.Encode(PrototypeNames.Escape(sender))}\"}}" : "}"
-        );
+        var senderMember = message.Sender is { } sender ? $",\"sender\":\"{encoder.Encode(PrototypeNames.Escape(sender))}\"" : "";
+        var end = Encoding.UTF8.GetBytes(senderMember + "}");
         if (FlatBroadcast.IsFlat(message.Payload, message.Name))
             return [.. payload[..payload.LastIndexOf((byte)'}')], .. end];
 

@@ -47,30 +47,27 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
     /// <summary>Whether the request has the token of an open session. Only a client that was allowed to connect knows one.</summary>
     public bool BelongsToOpenSession(HttpRequest request) => _sockets.ContainsKey(TokenOf(request));
 
-    public async Task HandleAsync(HttpContext context)
+    public Task HandleAsync(HttpContext context)
     {
         var token = TokenOf(context.Request);
         var socket = _sockets.GetValueOrDefault(token);
         if (HttpMethods.IsPost(context.Request.Method))
-        {
-            var refusal = socket is null ? NoSession : await PostAsync(socket, context).ConfigureAwait(false);
-            await RespondAsync(context.Response, refusal is null ? StatusCodes.Status200OK : StatusCodes.Status410Gone, refusal: refusal)
-                .ConfigureAwait(false);
-        }
-        else if (socket is not null)
-        {
-            await PollAsync(socket, token, context).ConfigureAwait(false);
-        }
-        else if (token is "" or "null")
-        {
-            await OpenAsync(context).ConfigureAwait(false);
-        }
-        else
-        {
-            // Phoenix returns 410 with a new token here, but phoenix.js before 1.8 then never rejoins its channels. A 500 makes it
-            // reconnect.
-            await RespondAsync(context.Response, StatusCodes.Status500InternalServerError, refusal: NoSession).ConfigureAwait(false);
-        }
+            return PostAsync(socket, context);
+        if (socket is not null)
+            return PollAsync(socket, token, context);
+
+        // For an unknown token, Phoenix returns 410 with a new one, but phoenix.js before 1.8 then never rejoins its channels.
+        return token is "" or "null" ? OpenAsync(context) : AskToReconnectAsync(context.Response, NoSession);
+    }
+
+    private static Task AskToReconnectAsync(HttpResponse response, Refusal reason) =>
+        RespondAsync(response, StatusCodes.Status500InternalServerError, refusal: reason);
+
+    private static async Task PostAsync(LongPollSocket? socket, HttpContext context)
+    {
+        var refusal = socket is null ? NoSession : await UploadAsync(socket, context).ConfigureAwait(false);
+        var status = refusal is null ? StatusCodes.Status200OK : StatusCodes.Status410Gone;
+        await RespondAsync(context.Response, status, refusal: refusal).ConfigureAwait(false);
     }
 
     private static string TokenOf(HttpRequest request) =>
@@ -102,7 +99,7 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
     }
 
     /// <returns>Null if every frame was accepted.</returns>
-    private static async Task<Refusal?> PostAsync(LongPollSocket socket, HttpContext context)
+    private static async Task<Refusal?> UploadAsync(LongPollSocket socket, HttpContext context)
     {
         if (!socket.Posts.Wait(0))
             return new(PresenceErrorCode.RateLimited, "The long-polling session has too many requests in progress.");
@@ -177,26 +174,20 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
 
         if (await _gate.AdmitAsync(context.RequestAborted).ConfigureAwait(false) is { } rejected)
         {
-            await RespondAsync(context.Response, StatusCodes.Status500InternalServerError, refusal: rejected).ConfigureAwait(false);
+            await AskToReconnectAsync(context.Response, rejected).ConfigureAwait(false);
             return;
         }
 
-        if (!Credentials.TryRead(context, out var credentials))
+        if (Credentials.Check(context, out var credentials) is { } unauthenticated)
         {
-            await ForbidAsync(context.Response, Credentials.Expired).ConfigureAwait(false);
-            return;
-        }
-
-        if (SignOuts.RefusalOf(context) is { } signedOut)
-        {
-            await ForbidAsync(context.Response, signedOut).ConfigureAwait(false);
+            await ForbidAsync(context.Response, unauthenticated).ConfigureAwait(false);
             return;
         }
 
         if (_sockets.Count >= ConnectionsMax)
         {
             var refusal = new Refusal(PresenceErrorCode.Overloaded, $"Too many long-polling sessions. Allowed: at most {ConnectionsMax}.");
-            await RespondAsync(context.Response, StatusCodes.Status500InternalServerError, refusal: refusal).ConfigureAwait(false);
+            await AskToReconnectAsync(context.Response, refusal).ConfigureAwait(false);
             return;
         }
 
@@ -212,27 +203,23 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
 
     private async Task RunAsync(string token, LongPollSocket socket, SocketVersion version, SocketUser user)
     {
-        using (socket)
+        using var socketLifetime = socket;
+        try
         {
-            try
-            {
-                using var connection = new SocketConnection(socket, version, ApplicationClock.Of(services))
-                {
-                    IdleTimeout = Timeout.InfiniteTimeSpan,
-                };
-                await SocketSession.RunAsync(services, connection, user, socket.Abandoned).ConfigureAwait(false);
-            }
-            catch (Exception failure)
-            {
-                // No request awaits this task, so the web server would not log the exception.
-                LogFault(failure);
-            }
-            finally
-            {
-                // Let the client fetch the last frames, or a kicked client would miss phx_close and rejoin.
-                await socket.CloseAndDrainAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                _sockets.TryRemove(token, out _);
-            }
+            var clock = ApplicationClock.Of(services);
+            using var connection = new SocketConnection(socket, version, clock) { IdleTimeout = Timeout.InfiniteTimeSpan };
+            await SocketSession.RunAsync(services, connection, user, socket.Abandoned).ConfigureAwait(false);
+        }
+        catch (Exception failure)
+        {
+            // No request awaits this task, so the web server would not log the exception.
+            LogFault(failure);
+        }
+        finally
+        {
+            // Let the client fetch the last frames, or a kicked client would miss phx_close and rejoin.
+            await socket.CloseAndDrainAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            _sockets.TryRemove(token, out _);
         }
     }
 

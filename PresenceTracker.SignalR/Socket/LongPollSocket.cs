@@ -37,7 +37,6 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
     private int _outgoingBytes;
     private long _pooledBytes;
     private bool _isDisposed;
-    private WebSocketState _state = WebSocketState.Open;
 
     /// <summary>Limits the requests that buffer a body. phoenix.js sends one at a time.</summary>
     public SemaphoreSlim Posts { get; } = new(PostsMax, PostsMax);
@@ -49,7 +48,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
 
     public override string? CloseStatusDescription => null;
 
-    public override WebSocketState State => _state;
+    public override WebSocketState State => _closed.Task.IsCompleted ? WebSocketState.Closed : WebSocketState.Open;
 
     public override string? SubProtocol => null;
 
@@ -187,7 +186,6 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
 
     public override void Abort()
     {
-        _state = WebSocketState.Closed;
         _posted.Writer.TryComplete();
         _outbox.Writer.TryComplete();
         _closed.TrySetResult();
@@ -209,18 +207,11 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
         _idle.Restart(PollGapMax);
     }
 
-    public override async Task<WebSocketReceiveResult> ReceiveAsync(ArraySegment<byte> buffer, CancellationToken cancellationToken)
-    {
-        var received = await ReceiveAsync(buffer.AsMemory(), cancellationToken).ConfigureAwait(false);
-        return new WebSocketReceiveResult(received.Count, received.MessageType, received.EndOfMessage);
-    }
+    public override Task<WebSocketReceiveResult> ReceiveAsync(ArraySegment<byte> buffer, CancellationToken cancellationToken) =>
+        throw new NotSupportedException("Use the overload for Memory<byte>.");
 
-    public override Task SendAsync(
-        ArraySegment<byte> buffer,
-        WebSocketMessageType messageType,
-        bool endOfMessage,
-        CancellationToken cancellationToken
-    ) => throw new NotSupportedException($"Use {nameof(EnqueueAsync)}, which does not copy the frame.");
+    public override Task SendAsync(ArraySegment<byte> buffer, WebSocketMessageType type, bool isEnd, CancellationToken cancellationToken) =>
+        throw new NotSupportedException($"Use {nameof(EnqueueAsync)}, which does not copy the frame.");
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 

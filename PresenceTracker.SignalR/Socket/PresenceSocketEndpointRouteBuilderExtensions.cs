@@ -16,6 +16,10 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
     private const string WebSocketPath = "/websocket";
     private const string LongPollPath = "/longpoll";
 
+    private static readonly Refusal NoWebSocket = Refusal.Invalid(
+        "This endpoint expects a WebSocket request from a Phoenix Channels client."
+    );
+
     /// <summary>
     /// Serves presence and messages to Phoenix Channels clients (<c>new Socket("/socket")</c>) and, on topics that start with
     /// <c>realtime:</c>, to Supabase Realtime clients, which expect the path <c>/realtime/v1/websocket</c>. Presences live as long as the
@@ -56,28 +60,19 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
         return group;
     }
 
-    private static async Task AcceptAsync(HttpContext context)
+    private static Task AcceptAsync(HttpContext context)
     {
         if (!context.WebSockets.IsWebSocketRequest)
-        {
-            await Refusal
-                .Invalid("This endpoint expects a WebSocket request from a Phoenix Channels client.")
-                .ToProblem(context.Response)
-                .ExecuteAsync(context)
-                .ConfigureAwait(false);
-            return;
-        }
+            return NoWebSocket.ToProblem(context.Response).ExecuteAsync(context);
 
-        if (SocketVersions.Of(context.Request.Query["vsn"]) is not { } version)
-        {
-            // The status that Phoenix uses.
-            await SocketVersions
-                .Unsupported.ToProblem(context.Response, StatusCodes.Status403Forbidden)
-                .ExecuteAsync(context)
-                .ConfigureAwait(false);
-            return;
-        }
+        // Phoenix rejects an unknown version with 403 too.
+        return SocketVersions.Of(context.Request.Query["vsn"]) is { } version
+            ? ServeAsync(context, version)
+            : SocketVersions.Unsupported.ToProblem(context.Response, StatusCodes.Status403Forbidden).ExecuteAsync(context);
+    }
 
+    private static async Task ServeAsync(HttpContext context, SocketVersion version)
+    {
         var services = context.RequestServices;
         if (await services.GetRequiredService<ConnectionGate>().AdmitAsync(context.RequestAborted).ConfigureAwait(false) is { } rejected)
         {
@@ -86,26 +81,16 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
             return;
         }
 
-        if (!Credentials.TryRead(context, out var credentials))
+        if (Credentials.Check(context, out var credentials) is { } unauthenticated)
         {
-            await RejectionLog.RejectAsync(context, Credentials.Expired).ConfigureAwait(false);
+            await RejectionLog.RejectAsync(context, unauthenticated).ConfigureAwait(false);
             return;
         }
 
-        if (SignOuts.RefusalOf(context) is { } signedOut)
-        {
-            await RejectionLog.RejectAsync(context, signedOut).ConfigureAwait(false);
-            return;
-        }
-
-        using var socket = await context
-            .WebSockets.AcceptWebSocketAsync(
-                context.WebSockets.WebSocketRequestedProtocols.Contains(Subprotocol, StringComparer.Ordinal) ? Subprotocol : null
-            )
-            .ConfigureAwait(false);
+        var subprotocol = context.WebSockets.WebSocketRequestedProtocols.Contains(Subprotocol, StringComparer.Ordinal) ? Subprotocol : null;
+        using var socket = await context.WebSockets.AcceptWebSocketAsync(subprotocol).ConfigureAwait(false);
         using var connection = new SocketConnection(socket, version, ApplicationClock.Of(services));
-        await SocketSession
-            .RunAsync(services, connection, new SocketUser(context, credentials), context.RequestAborted)
-            .ConfigureAwait(false);
+        var user = new SocketUser(context, credentials);
+        await SocketSession.RunAsync(services, connection, user, context.RequestAborted).ConfigureAwait(false);
     }
 }

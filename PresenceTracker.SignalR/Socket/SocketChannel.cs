@@ -1,17 +1,17 @@
 namespace PresenceTracker.SignalR.Socket;
 
 /// <summary>A topic that a client of Phoenix Channels has joined.</summary>
-/// <param name="topic">The topic name that the client uses.</param>
-/// <param name="joinRef">The ref that identifies this join in frames, as raw JSON.</param>
-/// <param name="join">The parsed join request.</param>
-internal sealed class SocketChannel(SocketConnection connection, string topic, string? joinRef, SocketJoin join)
+/// <param name="frame">The client's <c>phx_join</c>.</param>
+internal sealed class SocketChannel(SocketConnection connection, SocketFrame frame, SocketJoin join)
 {
-    public string Topic { get; } = topic;
+    // If the client sent no join ref, all its frames for the topic belong to this join.
+    private readonly bool _hasClientJoinRef = frame.JoinRef is not null;
 
-    public string? JoinRef { get; } = joinRef;
+    /// <summary>The topic name that the client uses.</summary>
+    public string Topic { get; } = frame.Topic;
 
-    /// <summary>Whether the client sent a join ref. If not, all its frames for the topic belong to this join.</summary>
-    public bool HasClientJoinRef { get; init; } = true;
+    /// <summary>The ref that identifies this join in frames, as raw JSON.</summary>
+    public string? JoinRef { get; } = frame.JoinRef ?? frame.Ref;
 
     /// <summary>
     /// The ref of the last rejoin that was rate limited. The client considers that join current, and uses its ref to leave.
@@ -31,12 +31,10 @@ internal sealed class SocketChannel(SocketConnection connection, string topic, s
     /// <summary>The topic's name in the tracker. It differs from <see cref="Topic"/> for a private Supabase channel.</summary>
     public string Room => Join.Room;
 
-    /// <summary>Whether the client uses the Supabase Realtime protocol.</summary>
     public bool IsSupabase => Join.IsSupabase;
 
-    /// <summary>Whether a frame with this join ref belongs to this channel.</summary>
-    public bool MatchesJoinRef(string? joinRef) => joinRef is null || !HasClientJoinRef || joinRef == JoinRef || joinRef == RefusedJoinRef;
+    public bool MatchesJoinRef(string? joinRef) => joinRef is null || !_hasClientJoinRef || joinRef == JoinRef || joinRef == RefusedJoinRef;
 
     /// <summary>The encoded prefix of every frame that is pushed to this channel.</summary>
-    public ReadOnlyMemory<byte> PushPrefix { get; } = SocketFrames.PushPrefix(connection.Version, joinRef, topic);
+    public ReadOnlyMemory<byte> PushPrefix { get; } = SocketFrames.PushPrefix(connection.Version, frame.JoinRef ?? frame.Ref, frame.Topic);
 }

@@ -49,8 +49,6 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
 
     public bool IsPolling => socket is LongPollSocket;
 
-    public TimeProvider Time { get; } = time;
-
     /// <summary>Watches the writes for a stall. Null until the connection has a session.</summary>
     public Outbox? Outbox { get; set; }
 
@@ -60,7 +58,6 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
     /// <summary>How long the client had been silent when the server dropped it; zero if the client closed the connection.</summary>
     public TimeSpan Silence { get; private set; }
 
-    /// <summary>The size of the last frame that was received.</summary>
     public int LastFrameBytes { get; private set; }
 
     /// <returns>Null when the connection is closed or broken.</returns>
@@ -93,13 +90,8 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
                 return frame;
             }
 
-            await CloseAsync(
-                    WebSocketCloseStatus.InvalidPayloadData,
-                    Version == SocketVersion.V2
-                        ? "Invalid frame. Expected [join_ref, ref, topic, event, payload]."
-                        : "Invalid frame. Expected {topic, event, payload, ref}."
-                )
-                .ConfigureAwait(false);
+            var expected = Version == SocketVersion.V2 ? "[join_ref, ref, topic, event, payload]" : "{topic, event, payload, ref}";
+            await CloseAsync(WebSocketCloseStatus.InvalidPayloadData, $"Invalid frame. Expected {expected}.").ConfigureAwait(false);
         }
 
         return null;
@@ -143,7 +135,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
                 var writing = socket.SendAsync(part, WebSocketMessageType.Text, frame.IsEmpty, CancellationToken.None);
                 using var timeoutTimer = writing.IsCompleted
                     ? null
-                    : Time.CreateTimer(_ => Abort(), null, WriteTimeout, Timeout.InfiniteTimeSpan);
+                    : time.CreateTimer(_ => Abort(), null, WriteTimeout, Timeout.InfiniteTimeSpan);
                 await WatchForStallAsync(writing).ConfigureAwait(false);
 
                 // Not in a finally block: after a failure, the WebSocket may still be reading the buffer.
@@ -166,7 +158,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
     /// </summary>
     public async Task CloseAsync(WebSocketCloseStatus code, string reason)
     {
-        using var timeout = new CancellationTokenSource(CloseTimeout, Time);
+        using var timeout = new CancellationTokenSource(CloseTimeout, time);
         var hasLock = false;
         try
         {
@@ -200,7 +192,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
     {
         try
         {
-            await finalWrites.WaitAsync(CloseTimeout, Time).ConfigureAwait(false);
+            await finalWrites.WaitAsync(CloseTimeout, time).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
@@ -266,7 +258,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
                 _isWaitingForData = !receiving.IsCompleted;
                 var received = await receiving.ConfigureAwait(false);
                 _isWaitingForData = false;
-                _receivedAt = Time.GetTimestamp();
+                _receivedAt = time.GetTimestamp();
                 length += received.Count;
                 if (received.MessageType == WebSocketMessageType.Close)
                 {
@@ -289,18 +281,15 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
                 else if (received.EndOfMessage)
                 {
                     // For an oversized message, only the header is valid. Later parts have overwritten the rest of the buffer.
-                    return (
-                        _buffer.AsMemory(0, skipped > 0 ? HeaderBytes : length),
-                        received.MessageType == WebSocketMessageType.Binary,
-                        skipped > 0
-                    );
+                    var message = _buffer.AsMemory(0, skipped > 0 ? HeaderBytes : length);
+                    return (message, IsBinary: received.MessageType == WebSocketMessageType.Binary, IsTruncated: skipped > 0);
                 }
             }
         }
         catch (Exception failure) when (IsDisconnect(failure))
         {
             if (failure is OperationCanceledException)
-                Silence = Time.GetElapsedTime(_receivedAt);
+                Silence = time.GetElapsedTime(_receivedAt);
             Abort();
             return null;
         }

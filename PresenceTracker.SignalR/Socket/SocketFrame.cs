@@ -10,6 +10,10 @@ namespace PresenceTracker.SignalR.Socket;
 /// <param name="Ref">Correlates the reply with this frame; null if the client sent none.</param>
 internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string Topic, string Event, JsonElement Payload)
 {
+    // The first byte of a binary frame.
+    private const byte PhoenixPush = 0;
+    private const byte SupabaseBroadcast = 3;
+
     private const string PersistUnsupported =
         "persist is not supported: this server does not store messages. Remove it from the broadcast.";
 
@@ -21,6 +25,8 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
     private static readonly SearchValues<byte> LiteralEnds = SearchValues.Create(" \t\r\n,:[]{}\""u8);
 
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
+
+    private static SocketFrame Unreadable => new() { IsUnreadable = true };
 
     private static Refusal TooLong =>
         new(PresenceErrorCode.TooLarge, $"The frame exceeds the limit of {SocketConnection.FrameBytesMax} bytes.");
@@ -66,11 +72,7 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
         && Payload.ValueKind == JsonValueKind.Object
         && Payload.TryGetProperty("payload", out _)
         && AsksToPersist(Payload)
-            ? this with
-            {
-                Error = Refusal.Invalid(PersistUnsupported),
-                IsUnsupported = true,
-            }
+            ? AsUnsupported(PersistUnsupported)
             : this;
 
     /// <summary>
@@ -80,7 +82,7 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
     public static SocketFrame FromTruncated(ReadOnlySpan<byte> utf8)
     {
         if (HasInvalidLiteral(utf8))
-            return new SocketFrame { IsUnreadable = true };
+            return Unreadable;
 
         var json = new Utf8JsonReader(utf8, isFinalBlock: false, state: default);
         try
@@ -97,104 +99,86 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
                 && json.Read()
                 && json.GetString() is { } name
                 ? new SocketFrame(joinRef, @ref, topic, name, Payload: default) { Error = TooLong }
-                : new SocketFrame { IsUnreadable = true };
+                : Unreadable;
         }
         catch (Exception unreadable) when (unreadable is JsonException or InvalidOperationException)
         {
-            return new SocketFrame { IsUnreadable = true };
+            return Unreadable;
         }
     }
 
     /// <summary>
-    /// Parses a binary frame: a Supabase broadcast (kind 3), or a Phoenix push with a binary payload (kind 0). Kind 0 is not supported, so
-    /// its result has only the refs and topic that an error reply needs.
+    /// Parses a Supabase broadcast, or a Phoenix push with a binary payload. Such a push is not supported, so its result has only the refs
+    /// and topic that an error reply needs.
     /// </summary>
     /// <param name="isTruncated">Whether this is only the beginning of an oversized frame.</param>
     public static SocketFrame FromBinary(ReadOnlySpan<byte> frame, bool isTruncated)
     {
         // Header bytes: the kind, then the lengths of join_ref, ref, topic and event. Supabase adds metadata length and payload encoding.
-        var start = frame is [0 or 3, _, _, _, _, ..]
-            ? frame[0] == 0
-                ? 5
-                : 7
-            : int.MaxValue;
+        var start = frame switch
+        {
+            [PhoenixPush, ..] => 5,
+            [SupabaseBroadcast, ..] => 7,
+            _ => int.MaxValue,
+        };
         if (start > frame.Length || frame.Length - start < frame[1] + frame[2] + frame[3])
         {
-            return new SocketFrame { IsUnreadable = true };
+            return Unreadable;
         }
 
-        var names = frame[start..];
+        var rest = frame[start..];
         try
         {
-            var read = new SocketFrame(
-                RefOf(names[..frame[1]]),
-                RefOf(names.Slice(frame[1], frame[2])),
-                StrictUtf8.GetString(names.Slice(frame[1] + frame[2], frame[3])),
-                Event: "",
-                Payload: default
-            );
+            var joinRef = RefOf(Take(ref rest, frame[1]));
+            var @ref = RefOf(Take(ref rest, frame[2]));
+            var topic = StrictUtf8.GetString(Take(ref rest, frame[3]));
+            var read = new SocketFrame(joinRef, @ref, topic, frame[0] == PhoenixPush ? "" : "broadcast", Payload: default);
             if (isTruncated)
-                return read with { Event = frame[0] == 0 ? "" : "broadcast", Error = TooLong };
+                return read with { Error = TooLong };
 
-            if (frame[0] == 0)
-                return read;
-
-            var rest = names[(frame[1] + frame[2] + frame[3])..];
-            return UnsupportedIn(frame, rest) is { } unsupported
-                ? read with
-                {
-                    Event = "broadcast",
-                    Error = Refusal.Invalid(unsupported),
-                    IsUnsupported = true,
-                }
-                : read with
-                {
-                    Event = "broadcast",
-                    Payload = BroadcastIn(frame, rest),
-                };
+            return frame[0] == PhoenixPush ? read : read.WithBroadcast(frame, rest);
         }
         catch (Exception unreadable) when (unreadable is DecoderFallbackException or JsonException or InvalidOperationException)
         {
-            return new SocketFrame { IsUnreadable = true };
+            return Unreadable;
         }
     }
 
-    /// <returns>The error for a broadcast that uses an unsupported feature; otherwise null.</returns>
+    /// <summary>Converts a binary broadcast to the JSON that older clients send: <c>{"event", "payload"}</c>.</summary>
+    /// <param name="rest">The event name, the metadata and the payload.</param>
     /// <exception cref="JsonException">The broadcast is malformed.</exception>
-    private static string? UnsupportedIn(ReadOnlySpan<byte> frame, ReadOnlySpan<byte> rest)
+    private SocketFrame WithBroadcast(ReadOnlySpan<byte> header, ReadOnlySpan<byte> rest)
     {
         const byte Json = 1;
-        if (rest.Length < frame[4] + frame[5])
+        if (rest.Length < header[4] + header[5])
             throw new JsonException("The frame is truncated.");
-        if (frame[6] != Json)
-            return "Binary payloads are not supported. Send JSON instead, for example with the bytes in Base64.";
+        if (header[6] != Json)
+            return AsUnsupported("Binary payloads are not supported. Send JSON instead, for example with the bytes in Base64.");
 
-        var metadata = rest.Slice(frame[4], frame[5]);
-        return metadata.StartsWith("{"u8) && AsksToPersist(JsonElement.Parse(metadata)) ? PersistUnsupported : null;
+        var name = Take(ref rest, header[4]);
+        var metadata = Take(ref rest, header[5]);
+        if (metadata.StartsWith("{"u8) && AsksToPersist(JsonElement.Parse(metadata)))
+            return AsUnsupported(PersistUnsupported);
+
+        var start = Encoding.UTF8.GetBytes($"{{\"event\":\"{JsonEncodedText.Encode(StrictUtf8.GetString(name))}\",\"payload\":");
+        if (!Utf8.IsValid(rest) || HasInvalidLiteral(rest))
+            throw new JsonException("not JSON");
+
+        var payload = JsonElement.Parse([.. start, .. rest, (byte)'}'], Options);
+        return this with { Payload = payload };
+    }
+
+    private SocketFrame AsUnsupported(string reason) => this with { Error = Refusal.Invalid(reason), IsUnsupported = true };
+
+    private static ReadOnlySpan<byte> Take(scoped ref ReadOnlySpan<byte> rest, int length)
+    {
+        var taken = rest[..length];
+        rest = rest[length..];
+        return taken;
     }
 
     private static bool AsksToPersist(JsonElement json) =>
-        json.TryGetProperty("persist", out var persist) && persist.ValueKind is not (JsonValueKind.False or JsonValueKind.Null);
-
-    /// <summary>Converts a binary broadcast to the JSON that older clients send: <c>{"event", "payload"}</c>.</summary>
-    /// <param name="rest">The event name, the metadata and the payload.</param>
-    private static JsonElement BroadcastIn(ReadOnlySpan<byte> frame, ReadOnlySpan<byte> rest)
-    {
-        var name = StrictUtf8.GetString(rest[..frame[4]]);
-        var payload = rest[(frame[4] + frame[5])..];
-        if (!Utf8.IsValid(payload) || HasInvalidLiteral(payload))
-            throw new JsonException("not JSON");
-        return JsonElement.Parse(
-            [
-                .. "{\"event\":"u8,
-                .. Encoding.UTF8.GetBytes($"\"{JsonEncodedText.Encode(name)}\""),
-                .. ",\"payload\":"u8,
-                .. payload,
-                (byte)'}',
-            ],
-            Options
-        );
-    }
+        Optional(json, "persist").ValueKind is not (JsonValueKind.False or JsonValueKind.Null or JsonValueKind.Undefined);
 
     /// <summary>
     /// Whether the text has an unquoted token that is not valid JSON. The parser detects this too, but copies the remaining text into its
@@ -244,13 +228,14 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
     {
         try
         {
-            return From(JsonElement.Parse(utf8, AnyDepth), version) is { IsUnreadable: false } frame
-                ? frame with
-                {
-                    Payload = default,
-                    Error = InvalidPayload,
-                }
-                : null;
+            if (From(JsonElement.Parse(utf8, AnyDepth), version) is not { IsUnreadable: false } frame)
+                return null;
+
+            return frame with
+            {
+                Payload = default,
+                Error = InvalidPayload,
+            };
         }
         catch (JsonException)
         {
@@ -267,7 +252,7 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
         catch (InvalidOperationException)
         {
             // A topic that the client truncated in the middle of an emoji ends in an unpaired surrogate, which a reply cannot echo.
-            return new SocketFrame { IsUnreadable = true };
+            return Unreadable;
         }
     }
 

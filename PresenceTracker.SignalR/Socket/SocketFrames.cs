@@ -5,57 +5,43 @@ using PresenceTracker.SignalR.Phoenix;
 namespace PresenceTracker.SignalR.Socket;
 
 /// <summary>
-/// Encodes frames for clients. A server push has two parts: a prefix that identifies the join, and a remainder shared by all recipients.
+/// The frames that clients receive. A server push has two parts: a prefix that identifies the join, and a remainder that recipients share.
 /// Phoenix broadcasts without a join ref, so a diff sent before a client left and rejoined is mistaken for a diff of the new join, and the
 /// users in it stay listed forever. Thread-safe.
 /// </summary>
 internal static class SocketFrames
 {
-    public static ReadOnlyMemory<byte> Ok(SocketVersion version, SocketFrame request, Action<Utf8JsonWriter>? writeMembers = null) =>
-        Reply(version, request, "ok", writeMembers);
+    public static Task SendOkAsync(this SocketConnection connection, SocketFrame request, Action<Utf8JsonWriter>? writeMembers = null) =>
+        ReplyAsync(connection, request, "ok", writeMembers);
 
-    public static ReadOnlyMemory<byte> Error(SocketVersion version, SocketFrame request, Refusal refusal) =>
-        Reply(version, request, "error", refusal.WriteTo);
+    public static Task SendErrorAsync(this SocketConnection connection, SocketFrame request, Refusal refusal) =>
+        ReplyAsync(connection, request, "error", refusal.WriteTo);
 
-    /// <summary>The last frame that the server sends for a join.</summary>
+    /// <summary>Sends the last frame of a join.</summary>
     /// <param name="reason">Why the join ended, if the client did not end it itself.</param>
-    public static ReadOnlyMemory<byte> Closed(SocketVersion version, string? joinRef, string topic, Refusal? reason = null) =>
-        Encode(version, joinRef, joinRef, topic, "phx_close", json =>
-        {
-            json.WriteStartObject();
-            reason?.WriteTo(json);
-            json.WriteEndObject();
-        });
+    public static Task SendCloseAsync(this SocketConnection connection, string? joinRef, string topic, Refusal? reason) =>
+        connection.SendAsync(Encode(connection.Version, joinRef, joinRef, topic, "phx_close", json => reason?.WriteTo(json)));
 
-    /// <summary>Encodes <c>phx_error</c>, which ends the join and makes the client rejoin.</summary>
-    public static ReadOnlyMemory<byte> ChannelError(SocketVersion version, string? joinRef, string topic, Refusal reason) =>
-        Encode(version, joinRef, joinRef, topic, "phx_error", json =>
-        {
-            json.WriteStartObject();
-            reason.WriteTo(json);
-            json.WriteEndObject();
-        });
+    /// <summary>Ends the join, and makes the client rejoin.</summary>
+    public static Task SendChannelErrorAsync(this SocketConnection connection, SocketChannel channel, Refusal reason) =>
+        connection.SendAsync(Encode(connection.Version, channel.JoinRef, channel.JoinRef, channel.Topic, "phx_error", reason.WriteTo));
 
-    public static ReadOnlyMemory<byte> UpdateRejected(SocketVersion version, string? joinRef, string topic, Refusal reason) =>
-        Encode(version, joinRef, @ref: null, topic, "presence_update_rejected", json =>
-        {
-            json.WriteStartObject();
-            reason.WriteTo(json);
-            json.WriteEndObject();
-        });
+    public static Task SendUpdateRejectedAsync(this SocketConnection connection, SocketChannel channel, Refusal reason) =>
+        connection.SendAsync(Encode(connection.Version, channel.JoinRef, null, channel.Topic, "presence_update_rejected", reason.WriteTo));
 
-    /// <summary>Supabase's event for an error that is not the reply to a push.</summary>
-    public static ReadOnlyMemory<byte> SystemError(SocketVersion version, string? joinRef, string topic, Refusal reason) =>
-        Encode(version, joinRef, @ref: null, topic, "system", json =>
+    /// <summary>Sends Supabase's event for an error that is not the reply to a push.</summary>
+    public static Task SendSystemErrorAsync(this SocketConnection connection, SocketChannel channel, Refusal reason)
+    {
+        var frame = Encode(connection.Version, channel.JoinRef, @ref: null, channel.Topic, "system", json =>
         {
-            json.WriteStartObject();
             json.WriteString("extension", "system");
-            json.WriteString("channel", topic[SocketJoin.RealtimePrefix.Length..]);
+            json.WriteString("channel", channel.Topic[SocketJoin.RealtimePrefix.Length..]);
             json.WriteString("status", "error");
             json.WriteString("message", reason.Message);
             json.WriteString("code", reason.Code.ToString());
-            json.WriteEndObject();
         });
+        return connection.SendAsync(frame);
+    }
 
     /// <param name="joinRef">The client's join ref as raw JSON; null if it sent none.</param>
     public static byte[] PushPrefix(SocketVersion version, string? joinRef, string topic)
@@ -76,26 +62,26 @@ internal static class SocketFrames
         return rest;
     }
 
-    private static byte[] Reply(SocketVersion version, SocketFrame request, string status, Action<Utf8JsonWriter>? writeMembers) =>
-        Encode(version, request.JoinRef, request.Ref, request.Topic, "phx_reply", json =>
+    private static Task ReplyAsync(SocketConnection connection, SocketFrame request, string status, Action<Utf8JsonWriter>? writeMembers)
+    {
+        var frame = Encode(connection.Version, request.JoinRef, request.Ref, request.Topic, "phx_reply", json =>
         {
-            json.WriteStartObject();
             json.WriteString("status", status);
             json.WriteStartObject("response");
             writeMembers?.Invoke(json);
             json.WriteEndObject();
-            json.WriteEndObject();
         });
+        return connection.SendAsync(frame);
+    }
 
-    /// <param name="joinRef">The client's join ref as raw JSON; null if it sent none.</param>
-    /// <param name="ref">The ref of the client's frame as raw JSON; null if there is none.</param>
+    /// <summary>Encodes a frame whose payload is an object with these members. The refs are raw JSON, or null if there is none.</summary>
     private static byte[] Encode(
         SocketVersion version,
         string? joinRef,
         string? @ref,
         string topic,
         string name,
-        Action<Utf8JsonWriter> writePayload
+        Action<Utf8JsonWriter> members
     ) =>
         JsonText.Of(json =>
         {
@@ -106,7 +92,9 @@ internal static class SocketFrames
                 json.WriteRawValue(@ref ?? "null", skipInputValidation: true);
                 json.WriteStringValue(topic);
                 json.WriteStringValue(name);
-                writePayload(json);
+                json.WriteStartObject();
+                members(json);
+                json.WriteEndObject();
                 json.WriteEndArray();
             }
             else
@@ -114,8 +102,9 @@ internal static class SocketFrames
                 json.WriteStartObject();
                 json.WriteString("topic", topic);
                 json.WriteString("event", name);
-                json.WritePropertyName("payload");
-                writePayload(json);
+                json.WriteStartObject("payload");
+                members(json);
+                json.WriteEndObject();
                 json.WritePropertyName("ref");
                 json.WriteRawValue(@ref ?? "null", skipInputValidation: true);
                 json.WriteEndObject();

@@ -15,7 +15,6 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
     private const string PrivatePrefix = "realtime-private:";
     private const string PrivateConfig = "config: {private: true}";
 
-    /// <summary>Whether the client uses the Supabase Realtime protocol.</summary>
     public bool IsSupabase { get; private init; }
 
     /// <summary>Whether the client receives the topic's presences.</summary>
@@ -40,10 +39,10 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
             return OfPhoenix(topic, payload);
 
         var config = Member(payload, "config");
-        if (IsSet(payload, "private", otherwise: false) && !IsSet(config ?? default, "private", otherwise: false))
+        if (IsSet(payload, "private") && !IsSet(config ?? default, "private"))
         {
             // Otherwise the client would silently join the public channel.
-            throw Refusal.Invalid($"private: true must be inside config. Join {topic} with {PrivateConfig}.").ToException();
+            throw Invalid($"private: true must be inside config. Join {topic} with {PrivateConfig}.");
         }
 
         return config is not null || Member(payload, "key") is null ? OfRealtime(topic, payload) : OfPhoenix(topic, payload);
@@ -93,10 +92,8 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
     {
         if (topic.StartsWith(PrivatePrefix, StringComparison.Ordinal))
         {
-            throw new PresenceRefusedException(
-                $"{topic} is a private Supabase channel. Join {TopicOf(topic)} with {PrivateConfig}.",
-                PresenceErrorCode.ReservedName
-            );
+            var reason = $"{topic} is a private Supabase channel. Join {TopicOf(topic)} with {PrivateConfig}.";
+            throw new PresenceRefusedException(reason, PresenceErrorCode.ReservedName);
         }
 
         if (Member(payload, "key") is not { ValueKind: not JsonValueKind.Null } key)
@@ -106,7 +103,7 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
 
         return key.ValueKind == JsonValueKind.String
             ? new SocketJoin(topic, ReadString(key), MetaIn(payload, "meta"))
-            : throw Refusal.Invalid("The key must be a string.").ToException();
+            : throw Invalid("The key must be a string.");
     }
 
     // A Supabase join has no meta. The client is listed only after it sends a track event.
@@ -115,9 +112,8 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
         var config = Member(payload, "config") ?? default;
         if (Member(config, "postgres_changes") is { ValueKind: JsonValueKind.Array } changes && changes.GetArrayLength() > 0)
         {
-            throw new PresenceRefusedException(
-                "postgres_changes is not supported: this server only provides presence and broadcast. Remove .on('postgres_changes', ...).",
-                PresenceErrorCode.InvalidRequest
+            throw Invalid(
+                "postgres_changes is not supported: this server only provides presence and broadcast. Remove .on('postgres_changes', ...)."
             );
         }
 
@@ -125,10 +121,7 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
         var broadcast = Member(config, "broadcast") ?? default;
         if (Member(broadcast, "replay") is { ValueKind: not (JsonValueKind.Null or JsonValueKind.False) })
         {
-            throw new PresenceRefusedException(
-                "replay is not supported: this server does not store messages. Remove replay from config.broadcast.",
-                PresenceErrorCode.InvalidRequest
-            );
+            throw Invalid("replay is not supported: this server does not store messages. Remove replay from config.broadcast.");
         }
 
         var key = Member(presence, "key") switch
@@ -137,18 +130,18 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
             { ValueKind: JsonValueKind.Number } number => number.GetRawText(),
             _ => null,
         };
-        var room = IsSet(config, "private", otherwise: false) ? PrivatePrefix + topic[RealtimePrefix.Length..] : topic;
+        var room = IsSet(config, "private") ? PrivatePrefix + topic[RealtimePrefix.Length..] : topic;
         return new SocketJoin(room, string.IsNullOrEmpty(key) ? null : key, null)
         {
             IsSupabase = true,
             WantsPresence = IsSet(presence, "enabled", otherwise: true),
-            WantsOwnBroadcasts = IsSet(broadcast, "self", otherwise: false),
-            WantsAcks = IsSet(broadcast, "ack", otherwise: false),
+            WantsOwnBroadcasts = IsSet(broadcast, "self"),
+            WantsAcks = IsSet(broadcast, "ack"),
         };
     }
 
     // Like Supabase, this also accepts the strings "true" and "false".
-    private static bool IsSet(JsonElement json, string name, bool otherwise) =>
+    private static bool IsSet(JsonElement json, string name, bool otherwise = false) =>
         Member(json, name) switch
         {
             { ValueKind: JsonValueKind.True } => true,
@@ -156,6 +149,8 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
             { ValueKind: JsonValueKind.String } text when bool.TryParse(ReadString(text), out var value) => value,
             _ => otherwise,
         };
+
+    private static PresenceRefusedException Invalid(string reason) => Refusal.Invalid(reason).ToException();
 
     private static JsonElement? Member(JsonElement json, string name) =>
         json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var value) ? value : null;
@@ -168,7 +163,7 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
         }
         catch (InvalidOperationException)
         {
-            throw Refusal.Invalid("A string contains an unpaired surrogate.").ToException();
+            throw Invalid("A string contains an unpaired surrogate.");
         }
     }
 }

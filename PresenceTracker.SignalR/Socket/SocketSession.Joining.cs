@@ -1,3 +1,4 @@
+using System.Text.Json;
 using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Socket;
@@ -40,15 +41,11 @@ internal sealed partial class SocketSession
             _tracker.Settings.CheckKey(join.Key);
         }
 
-        var channel = new SocketChannel(_connection, frame.Topic, frame.JoinRef ?? frame.Ref, join)
-        {
-            HasClientJoinRef = frame.JoinRef is not null,
-        };
+        var channel = new SocketChannel(_connection, frame, join);
         var source = SourceOf(channel, frame with { Payload = default });
         var key = join.Meta is null ? null : join.Key;
-        var grant = await _presences
-            .JoinAsync(new(join.Room, key, join.Meta ?? Meta.Empty, FeedKind.None) { Channel = source })
-            .ConfigureAwait(false);
+        var call = new JoinCall(join.Room, key, join.Meta ?? Meta.Empty, FeedKind.None) { Channel = source };
+        var grant = await _presences.JoinAsync(call).ConfigureAwait(false);
 
         // The reply waits until the other nodes send the topic's messages here, so that the client misses none after it. An unresponsive
         // node delays that for a second, during which the connection handles its other frames.
@@ -62,20 +59,18 @@ internal sealed partial class SocketSession
             await _presences.CallAsync(previousChannel.Room, new UnsubscribeCall()).ConfigureAwait(false);
     }
 
-    private FeedSource SourceOf(SocketChannel channel, SocketFrame join) =>
-        new(
-            async (attempt, _) =>
-            {
-                var list = await _presences
-                    .OpenListAsync(attempt, channel.Join.WantsPresence ? FeedKind.Members : FeedKind.None)
-                    .ConfigureAwait(false);
-                return new ChannelFeed(this, channel, join, list, mayRead: attempt.Answer.ReadRefusal is null);
-            }
-        )
+    private FeedSource SourceOf(SocketChannel channel, SocketFrame join)
+    {
+        var key = channel.IsSupabase ? KeyOf(channel) : channel.Join.Key;
+        return new(OpenAsync) { NeedsListAccess = channel.IsSupabase, PublishOnlyKey = key };
+
+        async Task<ITopicFollower> OpenAsync(Attempt attempt, CancellationToken _)
         {
-            NeedsListAccess = channel.IsSupabase,
-            PublishOnlyKey = channel.IsSupabase ? KeyOf(channel) : channel.Join.Key,
-        };
+            var kind = channel.Join.WantsPresence ? FeedKind.Members : FeedKind.None;
+            var list = await _presences.OpenListAsync(attempt, kind).ConfigureAwait(false);
+            return new ChannelFeed(this, channel, join, list, mayRead: attempt.Answer.ReadRefusal is null);
+        }
+    }
 
     /// <summary>Sends a delayed reply to the channel's join now. It must precede every other frame of the channel.</summary>
     private static Task ConfirmJoinAsync(SocketChannel? channel) => channel?.PendingReply?.Value ?? Task.CompletedTask;
@@ -104,16 +99,7 @@ internal sealed partial class SocketSession
 
         // Nothing of the previous join is sent after the reply to this one.
         await (previousChannel?.Messages.EndAsync() ?? Task.CompletedTask).ConfigureAwait(false);
-        await _connection
-            .SendAsync(SocketFrames.Ok(_connection.Version, frame, json =>
-                {
-                    if (channel.IsSupabase)
-                    {
-                        json.WriteStartArray("postgres_changes");
-                        json.WriteEndArray();
-                    }
-                }))
-            .ConfigureAwait(false);
+        await _connection.SendOkAsync(frame, channel.IsSupabase ? WriteNoPostgresChanges : null).ConfigureAwait(false);
         if (previousChannel is not null)
         {
             await SendClosedAsync(previousChannel).ConfigureAwait(false);
@@ -122,6 +108,12 @@ internal sealed partial class SocketSession
         channel.Messages.Replied();
         follower.Start();
         channel.PendingReply = null;
+
+        static void WriteNoPostgresChanges(Utf8JsonWriter json)
+        {
+            json.WriteStartArray("postgres_changes");
+            json.WriteEndArray();
+        }
     }
 
     /// <summary>The list and the messages of a channel. Starting it makes the channel current; both begin after the join's reply.</summary>

@@ -50,9 +50,12 @@ internal sealed partial class SocketSession
     }
 
     public Task ReportUpdateRejectedAsync(string topic, Refusal reason) =>
-        ChannelOf(topic) is not { } channel ? Task.CompletedTask
-        : channel.IsSupabase ? _connection.SendAsync(SocketFrames.SystemError(_connection.Version, channel.JoinRef, channel.Topic, reason))
-        : _connection.SendAsync(SocketFrames.UpdateRejected(_connection.Version, channel.JoinRef, channel.Topic, reason));
+        ChannelOf(topic) switch
+        {
+            null => Task.CompletedTask,
+            { IsSupabase: true } channel => _connection.SendSystemErrorAsync(channel, reason),
+            var channel => _connection.SendUpdateRejectedAsync(channel, reason),
+        };
 
     /// <returns>True if the client is still present in the topic, false if it was removed or banned, and null if it only watches.</returns>
     private bool? IsListedIn(string room) =>
@@ -83,20 +86,18 @@ internal sealed partial class SocketSession
     private async Task RejectPermanentlyAsync(string? joinRef, string topic, Refusal reason)
     {
         await RefuseAsync(new SocketFrame(joinRef, joinRef, topic, Join, Payload: default), reason).ConfigureAwait(false);
-        await _connection.SendAsync(SocketFrames.Closed(_connection.Version, joinRef, topic, reason)).ConfigureAwait(false);
+        await _connection.SendCloseAsync(joinRef, topic, reason).ConfigureAwait(false);
     }
 
     private async Task SendClosedAsync(SocketChannel channel, Refusal? reason = null)
     {
         await ConfirmJoinAsync(channel).ConfigureAwait(false);
-        await _connection.SendAsync(SocketFrames.Closed(_connection.Version, channel.JoinRef, channel.Topic, reason)).ConfigureAwait(false);
+        await _connection.SendCloseAsync(channel.JoinRef, channel.Topic, reason).ConfigureAwait(false);
     }
 
     private async Task SendFailedAsync(SocketChannel channel, Refusal reason)
     {
         await ConfirmJoinAsync(channel).ConfigureAwait(false);
-        await _connection
-            .SendAsync(SocketFrames.ChannelError(_connection.Version, channel.JoinRef, channel.Topic, _user.Explain(reason)))
-            .ConfigureAwait(false);
+        await _connection.SendChannelErrorAsync(channel, _user.Explain(reason)).ConfigureAwait(false);
     }
 }

@@ -22,7 +22,6 @@ internal sealed partial class SocketSession
     /// </summary>
     private async Task HandleRealtimeAsync(SocketFrame frame, SocketChannel channel)
     {
-        // Supabase's persist option asks the server to store a broadcast, which is not supported.
         frame = frame.WithErrorIfPersistRequested();
         switch (frame.Event.ToLowerInvariant())
         {
@@ -31,9 +30,7 @@ internal sealed partial class SocketSession
                 throw frame.Error.ToException();
             case "broadcast" when frame is { IsUnsupported: true, Error: { } unsupported }:
                 Session.OnRefused(unsupported, channel.Room);
-                await _connection
-                    .SendAsync(SocketFrames.SystemError(_connection.Version, channel.JoinRef, channel.Topic, unsupported))
-                    .ConfigureAwait(false);
+                await _connection.SendSystemErrorAsync(channel, unsupported).ConfigureAwait(false);
                 break;
             case "presence" when EqualsIgnoreCase(SocketJoin.TextIn(frame.Payload, "event"), "track"):
                 var meta = SocketJoin.MetaIn(frame.Payload, "payload");
@@ -60,9 +57,8 @@ internal sealed partial class SocketSession
         try
         {
             var own = channel.Join.WantsOwnBroadcasts ? null : channel.Messages.Listener;
-            await new MessageSend(Session, channel.Room, name, FlatBroadcast.ContentOf(frame.Payload), KeyOf(channel), own)
-                .RunAsync()
-                .ConfigureAwait(false);
+            var content = FlatBroadcast.ContentOf(frame.Payload);
+            await new MessageSend(Session, channel.Room, name, content, KeyOf(channel), own).RunAsync().ConfigureAwait(false);
             await (channel.Join.WantsAcks ? ReplyAsync(frame) : Task.CompletedTask).ConfigureAwait(false);
         }
         catch (PresenceException refused) when (refused.Code == PresenceErrorCode.RateLimited)
@@ -76,9 +72,7 @@ internal sealed partial class SocketSession
                 return;
 
             _rateLimitNoticeAt = _tracker.SystemClock.GetTimestamp();
-            await _connection
-                .SendAsync(SocketFrames.SystemError(_connection.Version, channel.JoinRef, channel.Topic, Refusal.Of(refused)))
-                .ConfigureAwait(false);
+            await _connection.SendSystemErrorAsync(channel, Refusal.Of(refused)).ConfigureAwait(false);
         }
         catch (PresenceException refused) when (refused is not TrackerStoppedException)
         {

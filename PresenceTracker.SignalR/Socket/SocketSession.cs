@@ -135,12 +135,11 @@ internal sealed partial class SocketSession : IPresenceClient
             : default;
 
     /// <summary>Encodes the part of a push that is the same for all channels.</summary>
-    private static byte[] EncodePush(FeedMessage message, FeedFormat format) =>
-        SocketFrames.PushSuffix(
-            format == FeedFormat.SocketV1 ? SocketVersion.V1 : SocketVersion.V2,
-            message.Name,
-            message.EscapedPayload.Utf8
-        );
+    private static byte[] EncodePush(FeedMessage message, FeedFormat format)
+    {
+        var version = format == FeedFormat.SocketV1 ? SocketVersion.V1 : SocketVersion.V2;
+        return SocketFrames.PushSuffix(version, message.Name, message.EscapedPayload.Utf8);
+    }
 
     // A Supabase channel that changes between public and private keeps its name, and the feed of its former room ends a little later.
     private SocketChannel? ChannelOf(string room) =>
@@ -171,7 +170,7 @@ internal sealed partial class SocketSession : IPresenceClient
         if (frame is { Topic: "phoenix", Event: "heartbeat" })
         {
             // Reply even without a ref, because some clients disconnect from a silent server.
-            await _connection.SendAsync(SocketFrames.Ok(_connection.Version, frame)).ConfigureAwait(false);
+            await _connection.SendOkAsync(frame).ConfigureAwait(false);
             return;
         }
 
@@ -281,11 +280,9 @@ internal sealed partial class SocketSession : IPresenceClient
             case var _ when frame.Error is not null:
                 throw frame.Error.ToException();
             case "presence_update":
-                await ReplyAsync(
-                        frame,
-                        await _presences.UpdateAsync(channel.Room, SocketJoin.MetaIn(frame.Payload, "meta")).ConfigureAwait(false)
-                    )
-                    .ConfigureAwait(false);
+                var meta = SocketJoin.MetaIn(frame.Payload, "meta");
+                var updatedRef = await _presences.UpdateAsync(channel.Room, meta).ConfigureAwait(false);
+                await ReplyAsync(frame, updatedRef).ConfigureAwait(false);
                 break;
             case "presence_leave":
                 var @ref = _presences.GrantOf(channel.Room)?.Ref ?? throw TopicCall.NotPresent();
@@ -309,16 +306,12 @@ internal sealed partial class SocketSession : IPresenceClient
     private static bool WantsNoReply(SocketFrame frame) => frame.Ref is null && frame.Event is not (Join or Leave);
 
     private Task ReplyAsync(SocketFrame frame, string? @ref = null) =>
-        WantsNoReply(frame) ? Task.CompletedTask : _connection.SendAsync(SocketFrames.Ok(_connection.Version, frame, json =>
-                {
-                    if (@ref is not null)
-                        json.WriteString("ref", @ref);
-                }));
-
-    private Task RefuseAsync(SocketFrame frame, Refusal reason) =>
         WantsNoReply(frame)
             ? Task.CompletedTask
-            : _connection.SendAsync(SocketFrames.Error(_connection.Version, frame, _user.Explain(reason)));
+            : _connection.SendOkAsync(frame, @ref is null ? null : json => json.WriteString("ref", @ref));
+
+    private Task RefuseAsync(SocketFrame frame, Refusal reason) =>
+        WantsNoReply(frame) ? Task.CompletedTask : _connection.SendErrorAsync(frame, _user.Explain(reason));
 
     [LoggerMessage(3202, LogLevel.Error, "Failed to handle the event {Event} of a socket client")]
     private partial void LogFault(Exception failure, string @event);
