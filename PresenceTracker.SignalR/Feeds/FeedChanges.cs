@@ -55,13 +55,10 @@ internal sealed class FeedChanges(FeedBatch batch, ulong sinceVersion, List<Topi
 
     private FeedChanges Filter(HiddenKeys hidden)
     {
-        var visible = diffs.ConvertAll(diff =>
-            diff with
-            {
-                Events = diff.Events.RemoveAll(change => hidden.Contains(change.Presence.Key)),
-            }
-        );
+        var visible = diffs.ConvertAll(diff => diff with { Events = diff.Events.RemoveAll(IsHidden) });
         return new FeedChanges(batch, sinceVersion, visible) { IsUnshared = true };
+
+        bool IsHidden(PresenceEvent change) => hidden.Contains(change.Presence.Key);
     }
 
     private EncodedDiff[] EncodeMerged() => [Encode(batch.After, diffs is [var only] ? only.Events : Events.ToList())];

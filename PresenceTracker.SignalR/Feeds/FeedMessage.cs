@@ -1,3 +1,4 @@
+using System.Text.Json;
 using PresenceTracker.Messages;
 using PresenceTracker.SignalR.Phoenix;
 using PresenceTracker.Subscriptions;
@@ -9,24 +10,19 @@ internal sealed class FeedMessage : SharedPayload
 {
     private const string StateName = "presence_state";
 
-    private readonly Func<MetaExtras, bool, PresencePayload>? _encode;
-    private readonly bool _needsEscaping;
+    private readonly PresenceWriter? _write;
     private readonly EncodingCache _encodings = new((int)FeedFormat.Count, isWeak: false);
     private bool _isReserved;
 
     // Counts twice the payload's size, because both the payload and its wire encoding stay in memory.
-    private FeedMessage(string name, string? topic, PresencePayload payload)
-        : base(2L * payload.Utf8.Length) => (Name, Topic, Payload) = (name, topic, payload);
+    private FeedMessage(string name, string? topic, PresencePayload payload, PresenceWriter? write = null)
+        : base(2L * payload.Utf8.Length) => (Name, Topic, Payload, _write) = (name, topic, payload, write);
 
-    /// <param name="encode">
-    /// Encodes the presences with the given extras. Its flag enables the key escaping of <see cref="PrototypeNames"/>.
-    /// </param>
-    /// <param name="needsEscaping">Whether any key must be escaped for Phoenix clients.</param>
-    private FeedMessage(string name, string topic, Func<MetaExtras, bool, PresencePayload> encode, bool needsEscaping)
-        : this(name, topic, encode(MetaExtras.None, false)) => (_encode, _needsEscaping) = (encode, needsEscaping);
+    private FeedMessage(string name, string? topic, PresenceWriter write)
+        : this(name, topic, Encode(write, MetaExtras.None), write) { }
 
-    private FeedMessage(string viewId, string? topic, PresencePayload payload, Func<MetaExtras, bool, PresencePayload>? encode)
-        : this("presence_view", topic, payload) => (ViewId, _encode) = (viewId, encode);
+    /// <summary>Writes a payload with presences, which clients can need in several forms. See <see cref="ListFormat"/>.</summary>
+    public delegate void PresenceWriter(Utf8JsonWriter json, MetaExtras extras, bool escapesKeys);
 
     public string Name { get; }
 
@@ -34,7 +30,7 @@ internal sealed class FeedMessage : SharedPayload
     public string? Topic { get; }
 
     /// <summary>The client's name for the view that this message changes; null for other messages.</summary>
-    public string? ViewId { get; }
+    public string? ViewId { get; private init; }
 
     public PresencePayload Payload { get; }
 
@@ -45,48 +41,47 @@ internal sealed class FeedMessage : SharedPayload
     public Func<MetaExtras, IEnumerable<ReadOnlyMemory<byte>>>? Chunks { get; private init; }
 
     /// <summary>The payload with its keys escaped for Phoenix clients.</summary>
-    public PresencePayload EscapedPayload => _needsEscaping ? _encode!(MetaExtras.None, true) : Payload;
+    public PresencePayload EscapedPayload => NeedsEscaping ? Encode(_write!, MetaExtras.None, escapesKeys: true) : Payload;
 
     /// <summary>Whether it is a state, a diff or a view's change, to which <see cref="MetaExtras"/> apply.</summary>
-    public bool HasPresences => _encode is not null;
+    public bool HasPresences => _write is not null;
 
     public override long QueuedBytes => Payload.Utf8.Length;
 
     public bool IsState => Name == StateName;
 
+    private bool NeedsEscaping { get; init; }
+
     /// <param name="fields">The enricher's fields, by key.</param>
     public static FeedMessage State(TopicView view, IReadOnlyDictionary<string, Meta> fields) =>
-        new(
-            StateName,
-            view.Topic,
-            (extras, escapeKeys) => PresencePayload.State(view, fields, extras, escapeKeys),
-            view.Keys.Any(PrototypeNames.NeedsEscaping)
-        )
+        new(StateName, view.Topic, (json, extras, escapesKeys) => PhoenixJson.WriteState(json, view, new(fields, extras, escapesKeys)))
         {
             View = view,
+            NeedsEscaping = view.Keys.Any(PrototypeNames.NeedsEscaping),
         };
 
     /// <summary>A state that is encoded as each client reads it. Its <see cref="Payload"/> is empty.</summary>
     public static FeedMessage ChunkedState(TopicView view, IReadOnlyDictionary<string, Meta> fields) =>
-        new(StateName, view.Topic, PresencePayload.Empty) { View = view, Chunks = extras => PhoenixJson.StateChunks(view, extras, fields) };
+        new(StateName, view.Topic, PresencePayload.Empty)
+        {
+            View = view,
+            Chunks = extras => PhoenixJson.StateChunks(view, new(fields, extras)),
+        };
 
     /// <param name="fields">The enricher's fields, by key.</param>
     /// <returns>Null if the changes cancel out.</returns>
     public static FeedMessage? Diff(TopicView after, IReadOnlyList<PresenceEvent> changes, IReadOnlyDictionary<string, Meta> fields)
     {
         var diff = new PhoenixDiff(changes);
-        return diff.IsEmpty
-            ? null
-            : new FeedMessage(
-                "presence_diff",
-                after.Topic,
-                (extras, escapeKeys) => PresencePayload.Diff(diff, fields, extras, escapeKeys),
-                diff.HasKey(PrototypeNames.NeedsEscaping)
-            );
+        if (diff.IsEmpty)
+            return null;
+
+        PresenceWriter write = (json, extras, escapesKeys) => PhoenixJson.WriteDiff(json, diff, new(fields, extras, escapesKeys));
+        return new("presence_diff", after.Topic, write) { NeedsEscaping = diff.HasKey(PrototypeNames.NeedsEscaping) };
     }
 
-    public static FeedMessage ViewChange(string id, string? topic, Func<MetaExtras, PresencePayload> encode) =>
-        new(id, topic, encode(MetaExtras.None), (extras, _) => encode(extras));
+    public static FeedMessage ViewChange(string id, string? topic, PresenceWriter write) =>
+        new("presence_view", topic, write) { ViewId = id };
 
     public static FeedMessage Count(string topic, TopicCount count) => new("presence_count", topic, PresencePayload.Count(count));
 
@@ -102,10 +97,9 @@ internal sealed class FeedMessage : SharedPayload
     public static FeedMessage KeysDiff(KeyDiff diff) => new("keys_diff", null, PresencePayload.Keys(diff));
 
     /// <summary>Returns a view's change for a client that has named the view differently. The payload is shared.</summary>
-    public FeedMessage WithViewId(string id) => new(id, Topic, Payload, _encode);
+    public FeedMessage WithViewId(string id) => new(Name, Topic, Payload, _write) { ViewId = id };
 
-    public PresencePayload PayloadWith(MetaExtras extras) =>
-        extras == MetaExtras.None || _encode is null ? Payload : _encode(extras, false);
+    public PresencePayload PayloadWith(MetaExtras extras) => extras == MetaExtras.None || _write is null ? Payload : Encode(_write, extras);
 
     /// <summary>Returns the message in a wire format, which the first client that needs it encodes.</summary>
     public T Encoded<T>(FeedFormat format, Func<FeedMessage, FeedFormat, T> encode)
@@ -116,6 +110,9 @@ internal sealed class FeedMessage : SharedPayload
     /// True for the first caller only. That caller counts the encoding against the node's memory limit for all recipients.
     /// </returns>
     public bool TryMarkMemoryReserved() => !Interlocked.Exchange(ref _isReserved, true);
+
+    private static PresencePayload Encode(PresenceWriter write, MetaExtras extras, bool escapesKeys = false) =>
+        new(json => write(json, extras, escapesKeys));
 }
 
 internal enum FeedFormat

@@ -2,109 +2,85 @@ using System.Diagnostics.Metrics;
 
 namespace PresenceTracker.SignalR.Feeds;
 
-/// <summary>The metrics of this node's topic feeds, published under the tracker's meter name. Thread-safe.</summary>
-internal sealed class FeedMetrics : IDisposable
+/// <summary>The metrics of this node's topic feeds. Thread-safe.</summary>
+internal sealed class FeedMetrics : EndpointMetrics
 {
-    private readonly KeyValuePair<string, object?> _node;
-    private readonly Meter _meter;
+    private static readonly string[] KindNames = Enum.GetNames<Kind>();
+
     private readonly Counter<long> _diffs;
     private readonly Counter<long> _encoded;
     private readonly Counter<long> _lagged;
     private readonly Counter<long> _ignored;
-    private long _statesSent;
-    private long _diffsSent;
-    private long _viewFramesSent;
+    private readonly long[] _sent = new long[KindNames.Length];
     private int _openViews;
 
-    /// <param name="node">The address of this node.</param>
     /// <param name="longestQueue">How many messages wait for the slowest connection.</param>
     /// <param name="sortedKeys">How many keys the sort indexes and word indexes hold.</param>
     public FeedMetrics(string node, Func<int> longestQueue, Func<long> sortedKeys)
+        : base(node)
     {
-        _node = new("node", node);
-        _meter = new Meter(new MeterOptions("PresenceTracker") { Tags = [_node] });
-        _diffs = _meter.CreateCounter<long>(
-            "presence.feeds.diffs",
-            "{diff}",
-            "Batches of presence changes prepared for SignalR and socket clients."
-        );
-        _encoded = _meter.CreateCounter<long>(
+        _diffs = Counter("presence.feeds.diffs", "{diff}", "Batches of presence changes prepared for SignalR and socket clients.");
+        _encoded = Counter(
             "presence.feeds.encoded",
             "{message}",
             "Presence lists and batches of changes that were serialized for clients."
         );
 
         // Observable, because it is incremented for each diff on each connection, and a plain field is cheaper than Counter.Add.
-        _meter.CreateObservableCounter(
+        Meter.CreateObservableCounter(
             "presence.feeds.sent",
-            () =>
-                new Measurement<long>[]
-                {
-                    new(Volatile.Read(ref _statesSent), _node, Kind("State")),
-                    new(Volatile.Read(ref _diffsSent), _node, Kind("Diff")),
-                    new(Volatile.Read(ref _viewFramesSent), _node, Kind("View")),
-                },
+            SentByKind,
             "{message}",
             "Presence lists and batches of changes that were sent to client connections."
         );
-        _lagged = _meter.CreateCounter<long>(
+        _lagged = Counter(
             "presence.feeds.lagged",
             "{connection}",
             "Times that presence changes for a slow client were merged because its queue was full."
         );
-        _ignored = _meter.CreateCounter<long>(
+        _ignored = Counter(
             "presence.socket.ignored",
             "{frame}",
             "Frames from Phoenix or Supabase clients that the server ignored without a reply."
         );
-        _meter.CreateObservableGauge(
+        Gauge(
             "presence.feeds.queued.max",
-            () => new Measurement<int>(longestQueue(), _node),
+            longestQueue,
             "{message}",
             "Batches of presence changes in one topic that are queued for the slowest client."
         );
-        _meter.CreateObservableGauge(
-            "presence.feeds.views",
-            () => new Measurement<int>(Volatile.Read(ref _openViews), _node),
-            "{view}",
-            "Views that clients have open."
-        );
-        _meter.CreateObservableGauge(
-            "presence.feeds.sorted",
-            () => new Measurement<long>(sortedKeys(), _node),
-            "{key}",
-            "Keys in the indexes that sort pages by a meta field."
-        );
+        Gauge("presence.feeds.views", () => Volatile.Read(ref _openViews), "{view}", "Views that clients have open.");
+        Gauge("presence.feeds.sorted", sortedKeys, "{key}", "Keys in the indexes that sort pages by a meta field.");
     }
 
-    public void Published() => _diffs.Add(1, _node);
+    private enum Kind
+    {
+        State,
+        Diff,
+        View,
+    }
 
-    public void Encoded(FeedMessage message) =>
-        _encoded.Add(
-            1,
-            _node,
-            Kind(
-                message.ViewId is not null ? "View"
-                : message.IsState ? "State"
-                : "Diff"
-            )
-        );
+    public void Published() => _diffs.Add(1, Node);
 
-    public void Sent(FeedMessage message) =>
-        Interlocked.Increment(
-            ref message.ViewId is not null ? ref _viewFramesSent : ref message.IsState ? ref _statesSent : ref _diffsSent
-        );
+    public void Encoded(FeedMessage message) => _encoded.Add(1, Node, new("kind", KindNames[(int)KindOf(message)]));
+
+    public void Sent(FeedMessage message) => Interlocked.Increment(ref _sent[(int)KindOf(message)]);
 
     public void ViewOpened() => Interlocked.Increment(ref _openViews);
 
     public void ViewClosed() => Interlocked.Decrement(ref _openViews);
 
-    public void Lagged() => _lagged.Add(1, _node);
+    public void Lagged() => _lagged.Add(1, Node);
 
-    /// <summary>Counts a socket frame that was ignored without a reply.</summary>
-    public void Ignored() => _ignored.Add(1, _node);
+    public void Ignored() => _ignored.Add(1, Node);
 
-    public void Dispose() => _meter.Dispose();
+    private static Kind KindOf(FeedMessage message) =>
+        message switch
+        {
+            { ViewId: not null } => Kind.View,
+            { IsState: true } => Kind.State,
+            _ => Kind.Diff,
+        };
 
-    private static KeyValuePair<string, object?> Kind(string name) => new("kind", name);
+    private IEnumerable<Measurement<long>> SentByKind() => KindNames.Select((name, kind) => OfKind(name, Volatile.Read(ref _sent[kind])));
 }

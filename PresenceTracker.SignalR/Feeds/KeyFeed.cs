@@ -4,7 +4,7 @@ namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>Sends one connection which of its keys are online, and then each change once the previous one has been written.</summary>
 internal sealed class KeyFeed(Tracker tracker, IReadOnlyCollection<string> keys, PresenceSource source, HiddenKeysSource hiddenKeys)
-    : IAsyncDisposable
+    : ITopicFollower
 {
     private readonly CancellationTokenSource _end = new();
     private KeySubscription? _subscription;
@@ -16,8 +16,7 @@ internal sealed class KeyFeed(Tracker tracker, IReadOnlyCollection<string> keys,
     /// <summary>Starts sending to the connection. If there is no subscription yet, sending begins once the node is ready.</summary>
     public void Start() => _sending = Task.Run(SendAsync);
 
-    /// <summary>Stops the feed. Nothing is sent after the task has completed.</summary>
-    public async ValueTask DisposeAsync()
+    public async Task EndAsync()
     {
         await Task.WhenAll(source.EndAsync(), _end.CancelAsync(), _sending).ConfigureAwait(false);
         await (_subscription?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);

@@ -25,45 +25,33 @@ internal sealed class PresencePayload
     public ReadOnlySpan<byte> Utf8 => _deferred is null ? _utf8 : _deferred.Value.Utf8;
 
     /// <param name="fields">The enricher's fields, by key.</param>
-    /// <param name="escapeKeys">Whether to escape keys for Phoenix clients.</param>
-    public static PresencePayload State(
-        TopicView view,
-        IReadOnlyDictionary<string, Meta> fields,
-        MetaExtras extras = MetaExtras.None,
-        bool escapeKeys = false
-    ) => new(json => PhoenixJson.WriteState(json, view, extras, fields, escapeKeys));
-
-    /// <inheritdoc cref="State"/>
-    public static PresencePayload Diff(
-        PhoenixDiff diff,
-        IReadOnlyDictionary<string, Meta> fields,
-        MetaExtras extras = MetaExtras.None,
-        bool escapeKeys = false
-    ) => new(json => PhoenixJson.WriteDiff(json, diff, extras, fields, escapeKeys));
+    public static PresencePayload State(TopicView view, IReadOnlyDictionary<string, Meta> fields, MetaExtras extras = MetaExtras.None) =>
+        new(json => PhoenixJson.WriteState(json, view, new(fields, extras)));
 
     /// <summary><c>{"keys": number, "metas": number}</c>.</summary>
-    public static PresencePayload Count(TopicCount count) => new(json => WriteCount(json, count));
+    public static PresencePayload Count(TopicCount count) =>
+        new(json =>
+        {
+            json.WriteStartObject();
+            WriteCount(json, count);
+            json.WriteEndObject();
+        });
 
     public static void WriteCount(Utf8JsonWriter json, TopicCount count)
     {
-        json.WriteStartObject();
         json.WriteNumber("keys", count.Keys);
         json.WriteNumber("metas", count.Metas);
-        json.WriteEndObject();
     }
 
-    /// <summary>A list of keys.</summary>
-    public static PresencePayload Keys(IEnumerable<string> keys) => new(json => WriteKeys(json, keys));
+    public static PresencePayload Keys(IEnumerable<string> keys) => new(json => WriteKeys(json, member: null, keys));
 
     /// <summary><c>{"online": keys, "offline": keys}</c>, both always present.</summary>
     public static PresencePayload Keys(KeyDiff diff) =>
         new(json =>
         {
             json.WriteStartObject();
-            json.WritePropertyName("online");
-            WriteKeys(json, diff.CameOnline);
-            json.WritePropertyName("offline");
-            WriteKeys(json, diff.WentOffline);
+            WriteKeys(json, "online", diff.CameOnline);
+            WriteKeys(json, "offline", diff.WentOffline);
             json.WriteEndObject();
         });
 
@@ -112,8 +100,11 @@ internal sealed class PresencePayload
             json.WriteEndObject();
         });
 
-    private static void WriteKeys(Utf8JsonWriter json, IEnumerable<string> keys)
+    /// <param name="member">The name of the array; null if it is not a member of an object.</param>
+    public static void WriteKeys(Utf8JsonWriter json, string? member, IEnumerable<string> keys)
     {
+        if (member is not null)
+            json.WritePropertyName(member);
         json.WriteStartArray();
         foreach (var key in keys)
         {

@@ -45,6 +45,8 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
     /// <summary>The number of diffs that wait for the slowest client.</summary>
     public int LongestQueue => _subscribers.All.Select(subscriber => subscriber.Queued).DefaultIfEmpty().Max();
 
+    private TimeProvider Clock => feeds.Tracker.SystemClock;
+
     /// <exception cref="PresenceException">The topic is invalid, its shard is down, or the node has stopped.</exception>
     public async Task StartAsync()
     {
@@ -145,12 +147,12 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
                 await Task.WhenAny(next, DelayAsync(sentAt, window)).ConfigureAwait(false);
             }
 
-            var now = feeds.Tracker.SystemClock.GetTimestamp();
+            var now = Clock.GetTimestamp();
             await _deliveryLock.WaitAsync(_end.Token).ConfigureAwait(false);
             try
             {
                 TakeAvailable();
-                _window.Record(diffs.Count, feeds.Tracker.SystemClock.GetElapsedTime(sentAt ?? now, now));
+                _window.Record(diffs.Count, Clock.GetElapsedTime(sentAt ?? now, now));
                 sentAt = now;
                 await DeliverBatchAsync(diffs).ConfigureAwait(false);
             }
@@ -183,11 +185,7 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
 
     private async Task DeliverSnapshotsAsync()
     {
-        for (
-            long? sentAt = null;
-            await _joining.Reader.WaitToReadAsync(_end.Token).ConfigureAwait(false);
-            sentAt = feeds.Tracker.SystemClock.GetTimestamp()
-        )
+        for (long? sentAt = null; await _joining.Reader.WaitToReadAsync(_end.Token).ConfigureAwait(false); sentAt = Clock.GetTimestamp())
         {
             // Wait for more subscribers to share the encoded state with.
             if (_joining.Reader.TryPeek(out var first) && first.NeedsPayloads)
@@ -247,7 +245,7 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
 
     /// <summary>Waits until the duration has elapsed since a timestamp, if there is one.</summary>
     private Task DelayAsync(long? since, TimeSpan duration) =>
-        since is { } start && duration - feeds.Tracker.SystemClock.GetElapsedTime(start) is var left && left > TimeSpan.Zero
-            ? Task.Delay(left, feeds.Tracker.SystemClock, _end.Token)
+        since is { } start && duration - Clock.GetElapsedTime(start) is var left && left > TimeSpan.Zero
+            ? Task.Delay(left, Clock, _end.Token)
             : Task.CompletedTask;
 }

@@ -19,7 +19,7 @@ internal sealed partial class TopicFeeds : IDisposable
     private bool _hasLoggedTooManyGroups;
 
     // Changed under the lock, and read by a gauge without it.
-    private readonly ConcurrentDictionary<string, Entry> _entries = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, (TopicFeed Feed, Task Started)> _entries = new(StringComparer.Ordinal);
 
     public TopicFeeds(Tracker tracker, EnricherCalls enricher, PresenceHubOptions options, BytePool pool, ILogger<TopicFeeds> logger)
     {
@@ -54,11 +54,15 @@ internal sealed partial class TopicFeeds : IDisposable
     /// <inheritdoc cref="TopicFeed.StartAsync" path="/exception"/>
     public async Task<TopicFeed> AcquireAsync(string topic)
     {
-        Entry? entry;
+        (TopicFeed Feed, Task Started) entry;
         lock (_gate)
         {
             if (!_entries.TryGetValue(topic, out entry))
-                _entries[topic] = entry = new Entry(new TopicFeed(topic, this));
+            {
+                var feed = new TopicFeed(topic, this);
+                _entries[topic] = entry = (feed, feed.StartAsync());
+            }
+
             entry.Feed.References++;
         }
 
@@ -132,7 +136,7 @@ internal sealed partial class TopicFeeds : IDisposable
     {
         lock (_gate)
         {
-            if (_entries.GetValueOrDefault(feed.Topic)?.Feed == feed)
+            if (_entries.GetValueOrDefault(feed.Topic).Feed == feed)
                 _entries.TryRemove(feed.Topic, out _);
         }
     }
@@ -146,11 +150,4 @@ internal sealed partial class TopicFeeds : IDisposable
         "Pages of topic '{Topic}' count only its first {GroupsMax} groups. Set GroupBy to a field with fewer values"
     )]
     private partial void LogTooManyGroups(string topic, int groupsMax);
-
-    private sealed class Entry(TopicFeed feed)
-    {
-        public TopicFeed Feed { get; } = feed;
-
-        public Task Started { get; } = feed.StartAsync();
-    }
 }

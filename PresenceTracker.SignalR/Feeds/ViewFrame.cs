@@ -61,29 +61,17 @@ internal sealed class ViewFrame(ViewChange change)
         json.WriteEndObject();
     }
 
-    private static void WritePreview(Utf8JsonWriter json, TopicCount count, TopicPreview preview, MetaExtras extras)
+    private static void WritePreview(Utf8JsonWriter json, TopicPreview preview, MetaExtras extras)
     {
-        json.WriteStartObject();
-        json.WriteNumber("keys", count.Keys);
-        json.WriteNumber("metas", count.Metas);
         json.WriteStartObject("users");
         foreach (var (index, (key, presences)) in preview.Entries.Index())
             PhoenixJson.WriteEntry(json, key, presences, extras, preview.Fields?.GetValueOrDefault(key), index);
         json.WriteEndObject();
-        json.WriteEndObject();
-    }
-
-    private static void WriteNames(Utf8JsonWriter json, string member, IEnumerable<string> names)
-    {
-        json.WriteStartArray(member);
-        foreach (var name in names)
-            json.WriteStringValue(name);
-        json.WriteEndArray();
     }
 
     private FeedMessage Encode(string? topic, FeedMetrics metrics)
     {
-        var message = FeedMessage.ViewChange(_sharedIds[0], topic, extras => new PresencePayload(json => Write(json, extras)));
+        var message = FeedMessage.ViewChange(_sharedIds[0], topic, (json, extras, _) => Write(json, extras));
         metrics.Encoded(message);
         return message;
     }
@@ -96,9 +84,9 @@ internal sealed class ViewFrame(ViewChange change)
         if (change.IsReset || change.SetRows.Any() || change.Counts.Length > 0)
             WriteSet(json, extras);
         if (change.Removed.Any())
-            WriteNames(json, "remove", change.Removed);
+            PresencePayload.WriteKeys(json, "remove", change.Removed);
         if (change.Order is { } order)
-            WriteNames(json, "order", order);
+            PresencePayload.WriteKeys(json, "order", order);
         if (change.Total is { } total)
             json.WriteNumber("total", total);
         if (change.HasMore is { } hasMore)
@@ -114,14 +102,14 @@ internal sealed class ViewFrame(ViewChange change)
     {
         json.WriteStartObject("set");
         foreach (var row in change.SetRows)
-            PhoenixJson.WriteEntry(json, row.Key, row.After, extras, row.Fields);
+            PhoenixJson.WriteEntry(json, row.Key, row.After, extras, row.Fields, index: null);
         foreach (var count in change.Counts)
         {
-            json.WritePropertyName(count.Topic);
+            json.WriteStartObject(count.Topic);
+            PresencePayload.WriteCount(json, count.After);
             if (count.PreviewAfter is { } preview)
-                WritePreview(json, count.After, preview, extras);
-            else
-                PresencePayload.WriteCount(json, count.After);
+                WritePreview(json, preview, extras);
+            json.WriteEndObject();
         }
 
         json.WriteEndObject();

@@ -5,6 +5,9 @@ namespace PresenceTracker.SignalR.Feeds;
 /// <summary>Parses a client's view query. Member names ignore case, and a null member counts as absent.</summary>
 internal static class ViewQueryJson
 {
+    private const string Expected =
+        "Expected {topic, keys}, {topic, limit, offset?, search?, prefix?, group?, anchor?, anchorRow?} or {topics, preview?}.";
+
     private static readonly string[] OptionalPageMembers = ["offset", "prefix", "search", "group", "anchor", "anchorrow"];
 
     /// <exception cref="PresenceException">The query is invalid or exceeds a limit.</exception>
@@ -30,15 +33,14 @@ internal static class ViewQueryJson
     {
         var parsed = Parse(query);
         if (parsed.Search is not null && !(allowExtendedQueries && allowWordSearch))
-            throw Refusal
-                .Invalid("For search, the hub must pass allowExtendedQueries and allowWordSearch to WatchViewAsync.")
-                .ToException();
+            throw NotAllowed("search", "allowExtendedQueries and allowWordSearch");
 
         return allowExtendedQueries || !parsed.IsExtended
             ? parsed
-            : throw Refusal
-                .Invalid("For prefix, group, anchor and preview, the hub must pass allowExtendedQueries to WatchViewAsync.")
-                .ToException();
+            : throw NotAllowed("prefix, group, anchor and preview", "allowExtendedQueries");
+
+        static PresenceRefusedException NotAllowed(string members, string arguments) =>
+            Refusal.Invalid($"For {members}, the hub must pass {arguments} to WatchViewAsync.").ToException();
     }
 
     private static ViewQuery Parse(SortedList<string, JsonProperty> members) =>
@@ -93,10 +95,5 @@ internal static class ViewQueryJson
             : throw Invalid($"'{member.Name}' is not a 32-bit integer");
 
     private static PresenceRefusedException Invalid(string cause) =>
-        Refusal
-            .Invalid(
-                $"Invalid view query: {cause}. "
-                    + "Expected {topic, keys}, {topic, limit, offset?, search?, prefix?, group?, anchor?, anchorRow?} or {topics, preview?}."
-            )
-            .ToException();
+        Refusal.Invalid($"Invalid view query: {cause}. {Expected}").ToException();
 }

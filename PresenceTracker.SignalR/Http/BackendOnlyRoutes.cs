@@ -14,14 +14,7 @@ internal static class BackendOnlyRoutes
     private static readonly object Metadata = new();
 
     public static RouteGroupBuilder AddTo(IEndpointRouteBuilder api) =>
-        api.MapGroup("")
-            .WithMetadata(Metadata)
-            .AddEndpointFilter(
-                (call, next) =>
-                    IsBackend(call.HttpContext)
-                        ? next(call)
-                        : throw new PresenceRefusedException("This route requires an API key. Set the option PresenceApiOptions.ApiKey.")
-            );
+        api.MapGroup("").WithMetadata(Metadata).AddEndpointFilter(RequireBackend);
 
     /// <summary>Whether the endpoint is in this group, and would reject the request.</summary>
     public static bool Rejects(Endpoint endpoint, HttpContext context) => endpoint.Metadata.Contains(Metadata) && !IsBackend(context);
@@ -29,6 +22,11 @@ internal static class BackendOnlyRoutes
     /// <summary>Whether the metadata is that of an endpoint in this group, and no request can pass.</summary>
     public static bool RejectsAll(IEnumerable<object> metadata, PresenceApiOptions options) =>
         metadata.Contains(Metadata) && options is { ApiKey: null, HasOpenAdminPage: false };
+
+    private static ValueTask<object?> RequireBackend(EndpointFilterInvocationContext call, EndpointFilterDelegate next) =>
+        IsBackend(call.HttpContext)
+            ? next(call)
+            : throw new PresenceRefusedException("This route requires an API key. Set the option PresenceApiOptions.ApiKey.");
 
     private static bool IsBackend(HttpContext context)
     {

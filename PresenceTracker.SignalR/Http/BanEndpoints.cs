@@ -30,7 +30,6 @@ internal static class BanEndpoints
             .WithSummary("Lifts a key's ban from the given topic. If no topic is given, lifts the ban that covers all topics.");
     }
 
-    /// <summary>Returns the active bans of the keys that match.</summary>
     public static IEnumerable<BanRow> Find(Func<string, bool> matches, Tracker tracker) =>
         tracker
             .FindBans(matches)
@@ -55,12 +54,7 @@ internal static class BanEndpoints
     {
         if (!int.TryParse(seconds, NumberStyles.None, CultureInfo.InvariantCulture, out var duration) || duration == 0)
         {
-            throw new LimitExceededException(
-                "seconds",
-                seconds ?? "missing",
-                $"a whole number from 1 to {int.MaxValue}",
-                "the parameter seconds"
-            );
+            throw QueryParameters.Invalid("seconds", seconds ?? "missing", $"a whole number from 1 to {int.MaxValue}");
         }
 
         // A node that does not answer now enforces the ban as soon as it learns of it.

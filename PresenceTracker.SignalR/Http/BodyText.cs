@@ -28,30 +28,17 @@ internal static class BodyText
         ([0xFE, 0xFF], [0, null], new UnicodeEncoding(bigEndian: true, byteOrderMark: false, throwOnInvalidBytes: true)),
     ];
 
-    /// <param name="bytesMax">
-    /// The limit for a compressed body, both before and after decompression. For an uncompressed body, the caller enforces the limit.
-    /// </param>
+    /// <param name="limit">Applies to a compressed body, before and after decompression. Otherwise the caller enforces it.</param>
     /// <exception cref="BadHttpRequestException">The body uses an unsupported compression format.</exception>
     /// <exception cref="LimitExceededException">The body is compressed and exceeds the limit.</exception>
-    public static async Task<PipeReader> OpenAsync(HttpContext context, int bytesMax, string limit, string option)
+    public static async Task<PipeReader> OpenAsync(HttpContext context, BodyLimit limit)
     {
         var reader = context.Request.BodyReader;
         var start = await PeekAsync(reader, context.RequestAborted).ConfigureAwait(false);
         if (start is [0x1F, 0x8B, ..])
         {
-            // Check the decompressed size first, to reject a gzip bomb. That takes milliseconds; parsing takes 100 times as long.
-            var compressed = await RequestBody.ReadAsync(reader, context, bytesMax, limit, option).ConfigureAwait(false);
-            if (DeclaredSizeExceeds(compressed, bytesMax))
-            {
-                var size = $"{compressed.Length} bytes of gzip that are truncated or declare more than {bytesMax} bytes of content";
-                throw RequestBody.Exceeded(limit, size, bytesMax, option);
-            }
-
-            if (await LengthExceedsAsync(Decompress(compressed), bytesMax, context.RequestAborted).ConfigureAwait(false))
-            {
-                throw RequestBody.Exceeded(limit, $"{compressed.Length} bytes that decompress to more than {bytesMax}", bytesMax, option);
-            }
-
+            var compressed = await RequestBody.ReadAsync(reader, context, limit).ConfigureAwait(false);
+            await CheckDecompressedSizeAsync(compressed, limit, context.RequestAborted).ConfigureAwait(false);
             reader = ReaderOf(Decompress(compressed), context);
             start = await PeekAsync(reader, context.RequestAborted).ConfigureAwait(false);
         }
@@ -98,23 +85,7 @@ internal static class BodyText
         };
 
     // A proxy may decompress the body without removing Content-Encoding, so check whether the body looks like JSON.
-    private static bool IsText(byte[] start) =>
-        start
-            is []
-                or [
-                    (byte)'{'
-                    or (byte)'['
-                    or (byte)'"'
-                    or (byte)' '
-                    or (byte)'\t'
-                    or (byte)'\r'
-                    or (byte)'\n'
-                    or 0xEF
-                    or 0xFE
-                    or 0xFF
-                    or 0,
-                    ..,
-                ];
+    private static bool IsText(byte[] start) => start is [] or [0xEF or 0xFE or 0xFF or 0, ..] || "{[\" \t\r\n"u8.Contains(start[0]);
 
     private static GZipStream Decompress(byte[] compressed) => new(new MemoryStream(compressed), CompressionMode.Decompress);
 
@@ -125,18 +96,22 @@ internal static class BodyText
         && length > bytesMax
         && length <= (long)compressed.Length * CompressionRatioMax;
 
-    private static async Task<bool> LengthExceedsAsync(Stream stream, int bytesMax, CancellationToken cancellationToken)
+    // Rejects a gzip bomb before it is parsed. This takes milliseconds; parsing takes 100 times as long.
+    private static async Task CheckDecompressedSizeAsync(byte[] compressed, BodyLimit limit, CancellationToken cancellationToken)
     {
-        var decompressed = stream;
-        await using var decompressedLifetime = decompressed.ConfigureAwait(false);
-        var buffer = new byte[BufferBytes];
-        var left = (long)bytesMax;
-        while (left >= 0 && await decompressed.ReadAsync(buffer, cancellationToken).ConfigureAwait(false) is > 0 and var read)
-        {
-            left -= read;
-        }
+        var (size, bytesMax) = (compressed.Length, limit.BytesMax);
+        if (DeclaredSizeExceeds(compressed, bytesMax))
+            throw limit.Exceeded($"{size} bytes of gzip that are truncated or declare more than {bytesMax} bytes of content");
 
-        return left < 0;
+        using var decompressed = Decompress(compressed);
+        var buffer = new byte[BufferBytes];
+        var total = 0L;
+        while (await decompressed.ReadAsync(buffer, cancellationToken).ConfigureAwait(false) is > 0 and var read)
+        {
+            total += read;
+            if (total > bytesMax)
+                throw limit.Exceeded($"{size} bytes that decompress to more than {bytesMax}");
+        }
     }
 
     // Only the wrapping stream is disposed. The request's own reader stays open, because the server still uses it.

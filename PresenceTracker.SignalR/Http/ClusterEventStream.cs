@@ -144,10 +144,8 @@ internal sealed class ClusterEventStream(EventSubscription events, StreamClient 
             async (_, token) => await session.Policy.CheckListAsync(session.Requester, topic, token).ConfigureAwait(false),
             Reads: true
         );
-        return await session
-            .CallAsync(new(SlotKind.Requests), request, refusal => accessCache.Add(topic, refusal is null))
-            .ConfigureAwait(false)
-            is true;
+        var reply = session.CallAsync(new(SlotKind.Requests), request, refusal => accessCache.Add(topic, refusal is null));
+        return await reply.ConfigureAwait(false) is true;
     }
 
     private static void Write(ArrayBufferWriter<byte> frame, PresenceEvent change, KeyChange key, string? name)

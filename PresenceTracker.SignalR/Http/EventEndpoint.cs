@@ -44,21 +44,14 @@ internal static class EventEndpoint
         if (await gate.AdmitAsync(context.RequestAborted).ConfigureAwait(false) is { } rejected)
             return new EventStreamRetry(rejected);
 
-        if (
-            await client.TrySubscribeAsync(topic: null, ClusterEventStream.SourceOf(client.Session, accessCache)).ConfigureAwait(false) is
-            { } retry
-        )
-            return retry;
+        var source = ClusterEventStream.SourceOf(client.Session, accessCache);
+        return await client.TrySubscribeAsync(topic: null, source).ConfigureAwait(false)
+            ?? await slots.OpenAsync(SubscribeAsync).ConfigureAwait(false);
 
-        return await slots
-            .OpenAsync(async () =>
-                new ClusterEventStream(
-                    await tracker.SubscribeEventsAsync(prefix ?? "", context.RequestAborted).ConfigureAwait(false),
-                    client,
-                    accessCache,
-                    slots
-                )
-            )
-            .ConfigureAwait(false);
+        async Task<IResult> SubscribeAsync()
+        {
+            var events = await tracker.SubscribeEventsAsync(prefix ?? "", context.RequestAborted).ConfigureAwait(false);
+            return new ClusterEventStream(events, client, accessCache, slots);
+        }
     }
 }

@@ -37,12 +37,8 @@ internal sealed class EventStream(
         {
             var session = client.Session;
             var sink = new Sink(writer, session, extras, end.Token);
-            var subscriber = new Subscriber(
-                feed ?? await AcquireWhenReadyAsync(writer, end.Token).ConfigureAwait(false),
-                sink,
-                session,
-                feeds.Tracker
-            );
+            var readyFeed = feed ?? await AcquireWhenReadyAsync(writer, end.Token).ConfigureAwait(false);
+            var subscriber = new Subscriber(readyFeed, sink, session);
             try
             {
                 // A node that was not ready did not know the bans when it authorized this request, so check them now.
@@ -98,7 +94,6 @@ internal sealed class EventStream(
         }
     }
 
-    /// <summary>Prepares the response for streaming.</summary>
     public static void Begin(HttpContext context)
     {
         context.Response.ContentType = ContentType;
@@ -119,34 +114,28 @@ internal sealed class EventStream(
         do
         {
             await writer.WriteAsync(EventFrames.KeepAlive, end).ConfigureAwait(false);
-            await ((Task)tracker.Ready.WaitAsync(EventStreamWriter.KeepAliveInterval, time, end)).ConfigureAwait(
-                ConfigureAwaitOptions.SuppressThrowing
-            );
+            Task waiting = tracker.Ready.WaitAsync(EventStreamWriter.KeepAliveInterval, time, end);
+            await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         } while (!tracker.Ready.IsCompleted && !end.IsCancellationRequested && time.GetElapsedTime(began) < ReadyTimeout);
         await tracker.Ready.WaitAsync(TimeSpan.Zero, time, end).ConfigureAwait(false);
         return await feeds.AcquireAsync(topic).ConfigureAwait(false);
     }
 
     private static bool IsEnd(Exception failure) =>
-        failure
-            is OperationCanceledException
-                or TimeoutException
-                or IOException
-                or TrackerStoppedException
-                or ShardUnavailableException
-                or PresenceRefusedException;
+        failure is OperationCanceledException or TimeoutException or IOException
+        || failure is TrackerStoppedException or ShardUnavailableException or PresenceRefusedException;
 
     /// <summary>Backends expect every change, so a stream is not batched, and has the queue limit of a tracker subscription.</summary>
-    private sealed class Subscriber(TopicFeed feed, Sink sink, ClientSession session, Tracker tracker)
+    private sealed class Subscriber(TopicFeed feed, Sink sink, ClientSession session)
         : ListSubscriber(feed, sink, session.Outbox, session.HiddenKeys)
     {
         public override bool IsBatched => false;
 
-        protected override int QueuedMax => tracker.Settings.SubscriberQueue;
+        protected override int QueuedMax => session.Tracker.Settings.SubscriberQueue;
 
         protected override FeedMessage StateOf(FeedSnapshot snapshot) => snapshot.StreamedState;
 
-        protected override void OnLagged() => tracker.Metrics.SubscriberLagged();
+        protected override void OnLagged() => session.Tracker.Metrics.SubscriberLagged();
     }
 
     private sealed class Sink(EventStreamWriter writer, ClientSession session, MetaExtras extras, CancellationToken end)

@@ -1,4 +1,3 @@
-using System.Globalization;
 using Microsoft.Extensions.Options;
 
 namespace PresenceTracker.SignalR.Http;
@@ -18,12 +17,8 @@ internal sealed class EventStreamSlots(IOptions<PresenceApiOptions> options)
         if (Interlocked.Increment(ref _openStreams) > max)
         {
             Release();
-            return new EventStreamRetry(
-                new Refusal(
-                    PresenceErrorCode.Overloaded,
-                    $"Too many event streams. Allowed: at most {max} (option: {nameof(PresenceApiOptions.EventStreamsMax)})."
-                )
-            );
+            var reason = $"Too many event streams. Allowed: at most {max} (option: {nameof(PresenceApiOptions.EventStreamsMax)}).";
+            return new EventStreamRetry(new Refusal(PresenceErrorCode.Overloaded, reason));
         }
 
         try
@@ -58,7 +53,7 @@ internal sealed class EventStreamRetry(Refusal refusal) : IResult
     public Task ExecuteAsync(HttpContext httpContext)
     {
         EventStream.Begin(httpContext);
-        var retry = Random.Shared.Next(RetryMillisecondsMin, RetryMillisecondsMax).ToString(CultureInfo.InvariantCulture);
+        var retry = Random.Shared.Next(RetryMillisecondsMin, RetryMillisecondsMax);
         var reason = refusal.Message.ReplaceLineEndings(" ");
         return httpContext.Response.WriteAsync($": {refusal.Code}: {reason}\nretry: {retry}\n\n", httpContext.RequestAborted);
     }

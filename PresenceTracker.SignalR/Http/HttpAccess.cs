@@ -11,12 +11,11 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
 
     public static bool IsAdminPage(HttpContext context) => context.GetEndpoint()?.Metadata.Contains(AdminPageMetadata) == true;
 
-    public static PresenceCaller CallerOf(HttpContext context) =>
-        new(
-            context.Connection.Id,
-            context.RequestServices.GetRequiredService<SessionRegistry>().Options.UserIdOf(context.User),
-            context.User
-        );
+    public static PresenceCaller CallerOf(HttpContext context)
+    {
+        var options = context.RequestServices.GetRequiredService<SessionRegistry>().Options;
+        return new(context.Connection.Id, options.UserIdOf(context.User), context.User);
+    }
 
     public bool HasApiKey(HttpContext context) => ApiKey.IsInHeader(context.Request, options.Value);
 

@@ -18,8 +18,12 @@ internal sealed class JsonItems
     /// <summary>Enough for a topic, a key and a meta of maximum size, even if every character of the topic and key is escaped.</summary>
     public const int ItemBytesMax = 16 * 1024;
 
+    private const string BodyLimitName = "body";
     private const string ItemLimit = "presence";
     private const int ErrorCharactersMax = 300;
+
+    /// <summary>The limit for the decompressed body, enough for several hundred thousand presences.</summary>
+    public static readonly BodyLimit Limit = new(BodyLimitName, 64 * 1024 * 1024, "none");
 
     // Depth is effectively unlimited, because this reader only finds where each value ends.
     private static readonly JsonReaderState InitialState = new(
@@ -31,8 +35,6 @@ internal sealed class JsonItems
     private bool _hasItems;
     private bool _isSkippingLine;
 
-    private JsonItems() { }
-
     /// <exception cref="LimitExceededException">
     /// The body or a multi-line item is too long. Earlier items have already been returned.
     /// </exception>
@@ -41,7 +43,6 @@ internal sealed class JsonItems
     /// </exception>
     public static async IAsyncEnumerable<JsonItem> ReadAsync(
         PipeReader reader,
-        long bodyBytesMax,
         [EnumeratorCancellation] CancellationToken cancellationToken
     )
     {
@@ -53,9 +54,9 @@ internal sealed class JsonItems
             var rest = read.Buffer;
             try
             {
-                if (bodyBytes + rest.Length > bodyBytesMax)
+                if (bodyBytes + rest.Length > Limit.BytesMax)
                 {
-                    throw RequestBody.Exceeded(RequestBody.BodyLimit, $"more than {bodyBytesMax} bytes", bodyBytesMax, "none");
+                    throw Limit.Exceeded();
                 }
 
                 while (items.ReadNext(ref rest, read.IsCompleted) is { } item)
@@ -79,7 +80,7 @@ internal sealed class JsonItems
 
     /// <summary>Whether the exception comes from reading the body, as opposed to tracking its items.</summary>
     public static bool IsBodyError(Exception error) =>
-        error is BadHttpRequestException or LimitExceededException { Limit: RequestBody.BodyLimit or ItemLimit }
+        error is BadHttpRequestException or LimitExceededException { Limit: BodyLimitName or ItemLimit }
         || BodyText.DescribeError(error) is not null;
 
     /// <summary>Returns the parser's message, or only the position if the message quotes a long part of the body.</summary>

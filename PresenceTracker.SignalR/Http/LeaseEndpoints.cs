@@ -38,19 +38,18 @@ internal static class LeaseEndpoints
     )
     {
         var leaseOwner = LeaseOwner.Parse(lease, owner);
-        var meta = await RequestBody.ReadMetaAsync(context, tracker.Settings.MetaBytesMax).ConfigureAwait(false);
+        var limit = new BodyLimit("meta", tracker.Settings.MetaBytesMax, "presence.limits.meta");
+        var body = await RequestBody.ReadTextAsync(context, limit).ConfigureAwait(false);
+        var meta = body.Length > 0 ? Metas.Parse(body) : Meta.Empty;
         await access.WaitForBansAsync(context).ConfigureAwait(false);
         Bans.Check(tracker, topic.Value, key.Value);
-        meta = await policy
-            .StampMetaAsync(HttpAccess.CallerOf(context), topic.Value, key.Value, meta, context.RequestAborted)
-            .ConfigureAwait(false);
+        var (caller, aborted) = (HttpAccess.CallerOf(context), context.RequestAborted);
+        meta = await policy.StampMetaAsync(caller, topic.Value, key.Value, meta, aborted).ConfigureAwait(false);
         var isInvisible =
-            TopicEndpoints.IsSet(invisible, "invisible")
-            || await policy
-                .IsInvisibleAsync(HttpAccess.CallerOf(context), topic.Value, key.Value, context.RequestAborted)
-                .ConfigureAwait(false);
+            QueryParameters.IsSet(invisible, "invisible")
+            || await policy.IsInvisibleAsync(caller, topic.Value, key.Value, aborted).ConfigureAwait(false);
         var request = new TrackRequest(topic.Value, key.Value, leaseOwner, meta) { IsInvisible = isInvisible };
-        var result = await tracker.TrackOrUpdateAsync(request, context.RequestAborted).ConfigureAwait(false);
+        var result = await tracker.TrackOrUpdateAsync(request, aborted).ConfigureAwait(false);
         return TypedResults.Ok(new TrackedRef(result.Ref!));
     }
 
@@ -60,27 +59,26 @@ internal static class LeaseEndpoints
         string? owner,
         Tracker tracker,
         HttpAccess access,
-        HttpResponse response,
-        CancellationToken cancellationToken
+        HttpContext context
     )
     {
         // Rejects reserved topics. Bans are stored as presences in one of them, so untracking there would lift a ban.
-        if (!access.HasApiKey(response.HttpContext))
+        if (!access.HasApiKey(context))
             Bans.Check(tracker, topic.Value, key: null);
-        var leaseOwner = LeaseOwner.Named(owner);
-        var result = await tracker.UntrackAsync(topic.Value, key.Value, leaseOwner, cancellationToken).ConfigureAwait(false);
+        var leaseOwner = LeaseOwner.Parse(lease: null, owner);
+        var result = await tracker.UntrackAsync(topic.Value, key.Value, leaseOwner, context.RequestAborted).ConfigureAwait(false);
         return result.Status switch
         {
             TrackStatus.NotTracked => new Refusal(
                 PresenceErrorCode.NotFound,
                 $"The owner {leaseOwner.Id} has no presence for this key in this topic."
-            ).ToProblem(response),
+            ).ToProblem(context.Response),
 
             // The presence may have been removed anyway, in which case the retry returns 404.
             TrackStatus.Unanswered => new Refusal(
                 PresenceErrorCode.Timeout,
                 "The node that holds the presence did not answer within 1 s. Retry the request."
-            ).ToProblem(response),
+            ).ToProblem(context.Response),
             _ => TypedResults.NoContent(),
         };
     }

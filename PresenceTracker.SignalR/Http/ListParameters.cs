@@ -37,18 +37,17 @@ internal readonly record struct ListParameters(string[]? Keys, string? Offset, s
 
     private static string[] SplitKeys(string[] values, int keyBytesMax, int keysMax)
     {
-        string[] keys =
-        [
-            .. values.SelectMany(value => value.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)),
-        ];
+        var keys = values
+            .SelectMany(value => value.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries))
+            .ToArray();
         SessionLimits.CheckCount("keys of a request", keys.Length, keysMax, nameof(PresenceHubOptions.KeysMax));
 
         // A key can contain commas and spaces, and URL builders escape a separator in the same way. So each whole value is looked up too.
         return [.. keys, .. values.Where(value => value != "" && Encoding.UTF8.GetByteCount(value) <= keyBytesMax)];
     }
 
-    private static int Parse(string? value, string parameter) =>
+    private static int Parse(string value, string parameter) =>
         int.TryParse(value, NumberStyles.Integer, CultureInfo.InvariantCulture, out var number)
             ? number
-            : throw new LimitExceededException(parameter, $"'{Excerpt.Of(value ?? "")}'", "a 32-bit integer", $"the parameter {parameter}");
+            : throw QueryParameters.Invalid(parameter, $"'{Excerpt.Of(value)}'", "a 32-bit integer");
 }

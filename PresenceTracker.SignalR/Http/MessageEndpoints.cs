@@ -34,10 +34,8 @@ internal static class MessageEndpoints
         limiter?.BeginUpload();
         try
         {
-            var bytesMax = tracker.Settings.MessageBytesMax;
-            payload = await RequestBody
-                .ReadTextAsync(context, bytesMax, RequestBody.MessageLimit, "presence.messages.size")
-                .ConfigureAwait(false);
+            var limit = new BodyLimit("message", tracker.Settings.MessageBytesMax, "presence.messages.size");
+            payload = await RequestBody.ReadTextAsync(context, limit).ConfigureAwait(false);
         }
         finally
         {
@@ -47,9 +45,8 @@ internal static class MessageEndpoints
         // Authorize after the upload. Otherwise a caller could prolong it, and send after a ban or after its token has expired.
         limiter?.TakeBytes(payload.Length);
         var authorizedSender = await access.CheckSendAsync(context, topic.Value, kind, sender).ConfigureAwait(false);
-        await tracker
-            .PublishAsync(new TopicMessage(topic.Value, kind, payload, authorizedSender), context.RequestAborted)
-            .ConfigureAwait(false);
+        var message = new TopicMessage(topic.Value, kind, payload, authorizedSender);
+        await tracker.PublishAsync(message, context.RequestAborted).ConfigureAwait(false);
         return TypedResults.NoContent();
     }
 }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using Microsoft.AspNetCore.Builder;
@@ -52,8 +51,7 @@ internal static class OperatorEndpoints
             .WithName(namePrefix + "FindPresences")
             .WithMetadata(OverridableRoutes.Metadata)
             .WithSummary("Finds presences by any combination of key, owner and topic. Each result includes its owner and node.");
-        Delegate end = skipAuthorizer ? EndAsync : EndAsCallerAsync;
-        api.MapDelete("presences", end)
+        api.MapDelete("presences", EndAsync)
             .AddEndpointFilter<ReadyFilter>()
             .WithName(namePrefix + "EndPresences")
             .WithMetadata(OverridableRoutes.Metadata)
@@ -70,14 +68,13 @@ internal static class OperatorEndpoints
         HttpContext context
     )
     {
-        var withInvisible = TopicEndpoints.IsSet(invisible, "invisible");
+        var withInvisible = QueryParameters.IsSet(invisible, "invisible");
         if (withInvisible && !access.HasApiKey(context))
             throw new PresenceRefusedException("Listing invisible presences requires the API key.");
 
-        var found = await access
-            .ReadPresencesAsync(context, topic, Find(topic, key, owner, tracker, allowTopicOnly: true))
-            .ConfigureAwait(false);
-        return Rows([.. found.Where(presence => withInvisible || !presence.IsInvisible)]);
+        var found = Find(topic, key, owner, tracker, allowTopicOnly: true);
+        var visible = await access.ReadPresencesAsync(context, topic, found).ConfigureAwait(false);
+        return Rows([.. visible.Where(presence => withInvisible || !presence.IsInvisible)]);
     }
 
     private static Ok<PresenceRows> List(string? topic, string? key, string? owner, Tracker tracker) =>
@@ -86,9 +83,7 @@ internal static class OperatorEndpoints
     private static Ok<PresenceRows> Rows(IReadOnlyCollection<Presence> found) =>
         TypedResults.Ok(new PresenceRows(found.Count, [.. found.Take(ListedMax).Select(PresenceRow.Of)]));
 
-    // Where no API key is configured any user can call this, and must not be able to lift a ban. Bans are stored as presences in a reserved
-    // topic, which Bans.Check rejects.
-    private static Task<Results<Ok<EndedPresences>, ProblemHttpResult>> EndAsCallerAsync(
+    private static async Task<Results<Ok<EndedPresences>, ProblemHttpResult>> EndAsync(
         string? topic,
         string? key,
         string? owner,
@@ -99,42 +94,28 @@ internal static class OperatorEndpoints
         HttpContext context
     )
     {
-        foreach (var presence in access.HasApiKey(context) ? [] : Find(topic, key, owner, tracker, allowTopicOnly: false))
+        // Where no API key is configured any user can call this, and must not be able to lift a ban. Bans are stored as presences in a
+        // reserved topic, which Bans.Check rejects.
+        var isOperator = HttpAccess.IsAdminPage(context) || access.HasApiKey(context);
+        foreach (var presence in isOperator ? [] : Find(topic, key, owner, tracker, allowTopicOnly: false))
         {
             Bans.Check(tracker, presence.Topic, key: null);
         }
 
-        return EndAsync(topic, key, owner, reason, disconnect, tracker, context.Response, context.RequestAborted);
-    }
-
-    private static async Task<Results<Ok<EndedPresences>, ProblemHttpResult>> EndAsync(
-        string? topic,
-        string? key,
-        string? owner,
-        string? reason,
-        string? disconnect,
-        Tracker tracker,
-        HttpResponse response,
-        CancellationToken cancellationToken
-    )
-    {
-        var closesConnections = TopicEndpoints.IsSet(disconnect, "disconnect");
+        var closesConnections = QueryParameters.IsSet(disconnect, "disconnect");
         var found = Find(topic, key, owner, tracker, allowTopicOnly: false);
         var result =
             closesConnections && key is not null && topic is null && owner is null
-                ? await tracker.DisconnectAsync(key, reason ?? "", cancellationToken).ConfigureAwait(false)
-                : await tracker.RemoveAsync(found, reason ?? "", closesConnections, cancellationToken).ConfigureAwait(false);
+                ? await tracker.DisconnectAsync(key, reason ?? "", context.RequestAborted).ConfigureAwait(false)
+                : await tracker.RemoveAsync(found, reason ?? "", closesConnections, context.RequestAborted).ConfigureAwait(false);
         if (result.Unanswered.Count == 0)
             return TypedResults.Ok(new EndedPresences(result.Count));
 
         var unanswered = result.Unanswered.Select(node => node.Address).ToList();
-        var detail = string.Create(
-            CultureInfo.InvariantCulture,
-            $"{result.Count} ended. "
-                + $"These nodes did not answer within 1 s, or run a release that is too old: {string.Join(", ", unanswered)}."
-        );
+        var nodes = string.Join(", ", unanswered);
+        var detail = $"{result.Count} ended. These nodes did not answer within 1 s, or run a release that is too old: {nodes}.";
         return new Refusal(PresenceErrorCode.Timeout, detail)
-            .ToProblem(response)
+            .ToProblem(context.Response)
             .With("ended", result.Count)
             .With("unanswered", unanswered);
     }
@@ -143,12 +124,9 @@ internal static class OperatorEndpoints
     /// <param name="allowTopicOnly">Whether a topic alone is enough.</param>
     private static IReadOnlyCollection<Presence> Find(string? topic, string? key, string? owner, Tracker tracker, bool allowTopicOnly)
     {
-        // An empty filter is usually an unset variable, and must not match everything.
-        foreach (var (name, value) in new[] { ("topic", topic), ("key", key), ("owner", owner) })
-        {
-            if (value is "")
-                throw new LimitExceededException(name, "empty", "at least one character, or no parameter", $"the parameter {name}");
-        }
+        QueryParameters.CheckNotEmpty(topic, "topic");
+        QueryParameters.CheckNotEmpty(key, "key");
+        QueryParameters.CheckNotEmpty(owner, "owner");
 
         // Also accept a lease owner's name without its prefix, as it appears in track requests.
         var lease = "lease:" + owner;

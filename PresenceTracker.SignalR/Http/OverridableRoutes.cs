@@ -28,10 +28,8 @@ internal sealed class OverridableRoutes : MatcherPolicy, IEndpointSelectorPolicy
             // A request that we would only reject also goes to a less specific route, as it did before ours existed.
             var own = candidates[ours].Endpoint;
             var yieldsToAny = BackendOnlyRoutes.Rejects(own, httpContext);
-            var others = Enumerable
-                .Range(0, candidates.Count)
-                .Where(candidates.IsValidCandidate)
-                .Select(other => candidates[other].Endpoint);
+            var valid = Enumerable.Range(0, candidates.Count).Where(candidates.IsValidCandidate);
+            var others = valid.Select(other => candidates[other].Endpoint);
             if (others.Any(other => !IsOverridable(other) && (yieldsToAny || IsAsSpecific(other, own))))
                 candidates.SetValidity(ours, false);
         }

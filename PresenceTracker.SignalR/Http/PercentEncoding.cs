@@ -16,28 +16,16 @@ internal static class PercentEncoding
         var bytes = ArrayPool<byte>.Shared.Rent(Encoding.UTF8.GetMaxByteCount(encoded.Length));
         try
         {
+            // Decodes in place, because an escape is longer than its byte.
             var length = 0;
-            while (!encoded.IsEmpty)
+            for (var rest = bytes.AsSpan(0, StrictUtf8.GetBytes(encoded, bytes)); !rest.IsEmpty; length++)
             {
-                var escape = encoded.IndexOf('%');
-                var plain = escape < 0 ? encoded : encoded[..escape];
-                length += StrictUtf8.GetBytes(plain, bytes.AsSpan(length));
-                encoded = encoded[plain.Length..];
-                if (encoded.IsEmpty)
-                {
-                    break;
-                }
-
-                if (
-                    encoded.Length < 3
-                    || !byte.TryParse(encoded[1..3], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out bytes[length])
-                )
-                {
+                var (value, isEscape) = (rest[0], rest[0] == '%');
+                if (isEscape && (rest.Length < 3 || !byte.TryParse(rest[1..3], NumberStyles.AllowHexSpecifier, provider: null, out value)))
                     return false;
-                }
 
-                length++;
-                encoded = encoded[3..];
+                bytes[length] = value;
+                rest = rest[(isEscape ? 3 : 1)..];
             }
 
             text = StrictUtf8.GetString(bytes, 0, length);

@@ -56,10 +56,8 @@ public static class PresenceApiEndpoints
     // For routes that the authorizer does not decide.
     private static async ValueTask<object?> CheckCallerAsync(EndpointFilterInvocationContext context, EndpointFilterDelegate next)
     {
-        await context
-            .HttpContext.RequestServices.GetRequiredService<HttpAccess>()
-            .CheckCallerAsync(context.HttpContext)
-            .ConfigureAwait(false);
+        var http = context.HttpContext;
+        await http.RequestServices.GetRequiredService<HttpAccess>().CheckCallerAsync(http).ConfigureAwait(false);
         return await next(context).ConfigureAwait(false);
     }
 }

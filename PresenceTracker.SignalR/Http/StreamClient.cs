@@ -1,34 +1,27 @@
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>The session of an HTTP request. An event stream cannot unsubscribe from a single topic, so any revocation closes it.</summary>
-internal sealed class StreamClient : ISessionClient
+internal sealed class StreamClient(
+    SessionRegistry sessions,
+    AccessPolicy policy,
+    PresenceCaller caller,
+    Credentials credentials,
+    CancellationToken aborted
+) : ISessionClient
 {
     // Not disposed: it has no timer, and the session may be closed after the request has ended.
     private readonly CancellationTokenSource _closed = new();
 
-    public StreamClient(
-        SessionRegistry sessions,
-        AccessPolicy policy,
-        PresenceCaller caller,
-        Credentials credentials,
-        CancellationToken aborted
-    )
-    {
-        (Caller, Credentials, Aborted) = (caller, credentials, aborted);
-
-        // An id of its own, because several streams can share an HTTP/2 connection.
-        Session = new ClientSession(sessions, Guid.NewGuid().ToString("N"), this, policy);
-    }
-
-    public ClientSession Session { get; }
+    // An id of its own, because several streams can share an HTTP/2 connection.
+    public ClientSession Session => field ??= new(sessions, Guid.NewGuid().ToString("N"), this, policy);
 
     public ClientKind Kind => ClientKind.EventStream;
 
-    public PresenceCaller Caller { get; }
+    public PresenceCaller Caller => caller;
 
-    public Credentials Credentials { get; }
+    public Credentials Credentials => credentials;
 
-    public CancellationToken Aborted { get; }
+    public CancellationToken Aborted => aborted;
 
     /// <summary>Canceled when the session is closed.</summary>
     public CancellationToken Closed => _closed.Token;

@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -58,42 +57,23 @@ internal static class TopicEndpoints
     )
     {
         var (name, extras) = (NameOf(topic, tracker), ExtrasOf(nodes, since));
-        var query = new ListParameters(keys, offset, limit, prefix, search, group).ToQuery(
-            name,
-            feeds.Options,
-            api.Value,
-            tracker.Settings
-        );
+        var parameters = new ListParameters(keys, offset, limit, prefix, search, group);
+        var query = parameters.ToQuery(name, feeds.Options, api.Value, tracker.Settings);
         var hidden = await access.ReadTopicAsync(context, name, query).ConfigureAwait(false);
         if (query is not null)
             return await ListViewAsync(feeds.Resolve(query), hidden, extras, feeds, context).ConfigureAwait(false);
 
         var view = hidden.Filter(tracker.List(name));
-        var fields = await feeds.Enricher.FetchAsync(view.Topic, view.Keys).ConfigureAwait(false);
-        if (PhoenixJson.EstimateBytes(view) > BufferedListBytesMax)
+        var format = new ListFormat(await feeds.Enricher.FetchAsync(view.Topic, view.Keys).ConfigureAwait(false), extras);
+        return PhoenixJson.EstimateBytes(view) > BufferedListBytesMax
+            ? TypedResults.Stream(WriteChunksAsync, "application/json")
+            : TypedResults.Bytes(JsonText.Of(json => PhoenixJson.WriteState(json, view, format)), "application/json");
+
+        async Task WriteChunksAsync(Stream body)
         {
-            return TypedResults.Stream(
-                async stream =>
-                {
-                    foreach (var chunk in PhoenixJson.StateChunks(view, extras, fields))
-                    {
-                        if (context.RequestAborted.IsCancellationRequested)
-                            break;
-
-                        await stream.WriteAsync(chunk).ConfigureAwait(false);
-                    }
-                },
-                "application/json"
-            );
+            foreach (var chunk in PhoenixJson.StateChunks(view, format).TakeWhile(_ => !context.RequestAborted.IsCancellationRequested))
+                await body.WriteAsync(chunk).ConfigureAwait(false);
         }
-
-        var body = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(body, PhoenixJson.WriterOptions))
-        {
-            PhoenixJson.WriteState(json, view, extras, fields);
-        }
-
-        return TypedResults.Bytes(body.WrittenMemory, "application/json");
     }
 
     private static async Task<IResult> ListViewAsync(
@@ -149,24 +129,22 @@ internal static class TopicEndpoints
         HttpContext context
     )
     {
-        var (name, extras, withMessages) = (NameOf(topic, tracker), ExtrasOf(nodes, since), IsSet(messages, "messages"));
+        var (name, extras, withMessages) = (NameOf(topic, tracker), ExtrasOf(nodes, since), QueryParameters.IsSet(messages, "messages"));
         if (await gate.AdmitAsync(context.RequestAborted).ConfigureAwait(false) is { } rejected)
         {
             return new EventStreamRetry(rejected);
         }
 
         var client = access.OpenStream(context);
-        if (await client.TrySubscribeAsync(name, new FeedSource()).ConfigureAwait(false) is { } retry)
-            return retry;
+        return await client.TrySubscribeAsync(name, new FeedSource()).ConfigureAwait(false)
+            ?? await slots.OpenAsync(SubscribeAsync).ConfigureAwait(false);
 
-        return await slots
-            .OpenAsync(async () =>
-            {
-                // Subscribe before the response starts, so that a failure can be reported. On a node that is not ready, the stream waits.
-                var feed = tracker.Ready.IsCompleted ? await feeds.AcquireAsync(name).ConfigureAwait(false) : null;
-                return new EventStream(feeds, name, feed, extras, withMessages, client, slots);
-            })
-            .ConfigureAwait(false);
+        // Subscribe before the response starts, so that a failure can be reported. On a node that is not ready, the stream waits.
+        async Task<IResult> SubscribeAsync()
+        {
+            var feed = tracker.Ready.IsCompleted ? await feeds.AcquireAsync(name).ConfigureAwait(false) : null;
+            return new EventStream(feeds, name, feed, extras, withMessages, client, slots);
+        }
     }
 
     // Rejects an invalid topic, because an empty result would hide the mistake.
@@ -177,18 +155,8 @@ internal static class TopicEndpoints
     }
 
     private static MetaExtras ExtrasOf(string? nodes, string? since) =>
-        (IsSet(nodes, "nodes") ? MetaExtras.Node : MetaExtras.None) | (IsSet(since, "since") ? MetaExtras.Since : MetaExtras.None);
-
-    /// <summary>
-    /// Parses a Boolean parameter that is bound as text, so that the error for an invalid value can list the allowed values.
-    /// </summary>
-    public static bool IsSet(string? value, string parameter) =>
-        value is not null
-        && (
-            bool.TryParse(value, out var isSet)
-                ? isSet
-                : throw new LimitExceededException(parameter, value, "true or false", $"the parameter {parameter}")
-        );
+        (QueryParameters.IsSet(nodes, "nodes") ? MetaExtras.Node : MetaExtras.None)
+        | (QueryParameters.IsSet(since, "since") ? MetaExtras.Since : MetaExtras.None);
 }
 
 /// <summary>The OpenAPI schema of one key in a presence_state. <see cref="Phoenix.PhoenixJson"/> writes the actual JSON.</summary>

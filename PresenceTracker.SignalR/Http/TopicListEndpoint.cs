@@ -33,7 +33,7 @@ internal static class TopicListEndpoint
         HttpContext context
     )
     {
-        var topicsMax = LimitOf(limit);
+        var topicsMax = limit is null ? TopicsMax : ParseLimit(limit);
         var hidden = await access.HiddenKeysAsync(context).ConfigureAwait(false);
 
         // Reserved topics and those whose keys must all appear offline to the caller are left out. Fetch extra ones, because a short page
@@ -55,10 +55,10 @@ internal static class TopicListEndpoint
         return TypedResults.Ok(new TopicPage([.. topics.Take(topicsMax)]));
     }
 
-    private static int LimitOf(string? limit) =>
-        limit is null ? TopicsMax
-        : int.TryParse(limit, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number is >= 1 and <= TopicsMax ? number
-        : throw new LimitExceededException("limit", limit, $"1 to {TopicsMax}", "the parameter limit");
+    private static int ParseLimit(string limit) =>
+        int.TryParse(limit, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number is >= 1 and <= TopicsMax
+            ? number
+            : throw QueryParameters.Invalid("limit", limit, $"1 to {TopicsMax}");
 }
 
 /// <param name="Topics">In ordinal order.</param>

@@ -32,18 +32,11 @@ internal static class PhoenixJson
     public static JsonWriterOptions WriterOptions { get; } = new() { Encoder = new PlainJsonEncoder() };
 
     /// <summary>Writes all presences of a topic: <c>{key: {"metas": [meta]}}</c>.</summary>
-    /// <param name="fields">The fields to write next to each key's metas.</param>
-    /// <param name="escapeKeys">Whether keys are escaped for Phoenix clients: see <see cref="PrototypeNames.Escape"/>.</param>
-    public static void WriteState(
-        Utf8JsonWriter json,
-        TopicView view,
-        MetaExtras extras = MetaExtras.None,
-        IReadOnlyDictionary<string, Meta>? fields = null,
-        bool escapeKeys = false
-    ) => WriteKeys(json, view.Select(presence => new PhoenixMeta(presence)), extras, fields, escapeKeys);
+    public static void WriteState(Utf8JsonWriter json, TopicView view, ListFormat format) =>
+        WriteKeys(json, view.Select(presence => new PhoenixMeta(presence)), format);
 
     /// <summary>Encodes a state piece by piece, so that a slow reader holds one piece. Each is valid until the next is requested.</summary>
-    public static IEnumerable<ReadOnlyMemory<byte>> StateChunks(TopicView view, MetaExtras extras, IReadOnlyDictionary<string, Meta> fields)
+    public static IEnumerable<ReadOnlyMemory<byte>> StateChunks(TopicView view, ListFormat format)
     {
         var buffer = new ArrayBufferWriter<byte>(ChunkBytes + (ChunkBytes / 2));
         using var json = new Utf8JsonWriter(buffer, WriterOptions);
@@ -51,7 +44,7 @@ internal static class PhoenixJson
         string? key = null;
         foreach (var presence in view)
         {
-            WriteNext(json, ref key, new PhoenixMeta(presence), extras, fields, escapeKeys: false);
+            WriteNext(json, ref key, new PhoenixMeta(presence), format);
             if (buffer.WrittenCount + json.BytesPending < ChunkBytes)
                 continue;
 
@@ -61,7 +54,7 @@ internal static class PhoenixJson
         }
 
         if (key is not null)
-            EndKey(json, fields?.GetValueOrDefault(key));
+            EndKey(json, format.Fields.GetValueOrDefault(key));
         json.WriteEndObject();
         json.Flush();
         yield return buffer.WrittenMemory;
@@ -72,34 +65,20 @@ internal static class PhoenixJson
         presences.Sum(presence => (long)presence.Meta.Utf8.Length + PresenceOverheadBytes);
 
     /// <summary>What changed: <c>{"joins": state, "leaves": state}</c>, both always present.</summary>
-    /// <inheritdoc cref="WriteState"/>
-    public static void WriteDiff(
-        Utf8JsonWriter json,
-        PhoenixDiff diff,
-        MetaExtras extras = MetaExtras.None,
-        IReadOnlyDictionary<string, Meta>? fields = null,
-        bool escapeKeys = false
-    )
+    public static void WriteDiff(Utf8JsonWriter json, PhoenixDiff diff, ListFormat format)
     {
         json.WriteStartObject();
         json.WritePropertyName("joins"u8);
-        WriteKeys(json, diff.Joins, extras, fields, escapeKeys);
+        WriteKeys(json, diff.Joins, format);
         json.WritePropertyName("leaves"u8);
-        WriteKeys(json, diff.Leaves, extras, fields, escapeKeys);
+        WriteKeys(json, diff.Leaves, format);
         json.WriteEndObject();
     }
 
     /// <summary>Writes one member of a state: <c>key: {"metas": [meta]}</c>.</summary>
     /// <param name="fields">The fields to write next to the metas.</param>
     /// <param name="index">The key's position in the sorted topic, for <c>phx_index</c>.</param>
-    public static void WriteEntry(
-        Utf8JsonWriter json,
-        string key,
-        KeyPresences presences,
-        MetaExtras extras,
-        Meta? fields,
-        int? index = null
-    )
+    public static void WriteEntry(Utf8JsonWriter json, string key, KeyPresences presences, MetaExtras extras, Meta? fields, int? index)
     {
         json.WriteStartObject(key);
         if (index is { } position)
@@ -111,47 +90,34 @@ internal static class PhoenixJson
     }
 
     /// <param name="metas">Must be grouped by key.</param>
-    private static void WriteKeys(
-        Utf8JsonWriter json,
-        IEnumerable<PhoenixMeta> metas,
-        MetaExtras extras,
-        IReadOnlyDictionary<string, Meta>? fields,
-        bool escapeKeys
-    )
+    private static void WriteKeys(Utf8JsonWriter json, IEnumerable<PhoenixMeta> metas, ListFormat format)
     {
         json.WriteStartObject();
         string? key = null;
         foreach (var meta in metas)
         {
-            WriteNext(json, ref key, meta, extras, fields, escapeKeys);
+            WriteNext(json, ref key, meta, format);
         }
 
         if (key is not null)
-            EndKey(json, fields?.GetValueOrDefault(key));
+            EndKey(json, format.Fields.GetValueOrDefault(key));
         json.WriteEndObject();
     }
 
     /// <param name="key">The key whose object is open; null before the first.</param>
-    private static void WriteNext(
-        Utf8JsonWriter json,
-        ref string? key,
-        PhoenixMeta meta,
-        MetaExtras extras,
-        IReadOnlyDictionary<string, Meta>? fields,
-        bool escapeKeys
-    )
+    private static void WriteNext(Utf8JsonWriter json, ref string? key, PhoenixMeta meta, ListFormat format)
     {
         var (presence, previous) = meta;
         if (presence.Key != key)
         {
             if (key is not null)
-                EndKey(json, fields?.GetValueOrDefault(key));
+                EndKey(json, format.Fields.GetValueOrDefault(key));
             key = presence.Key;
-            json.WriteStartObject(escapeKeys ? PrototypeNames.Escape(key) : key);
+            json.WriteStartObject(format.EscapesKeys ? PrototypeNames.Escape(key) : key);
             json.WriteStartArray(MetasName);
         }
 
-        WriteMeta(json, presence, previous, extras);
+        WriteMeta(json, presence, previous, format.Extras);
     }
 
     private static void EndKey(Utf8JsonWriter json, Meta? fields)
@@ -171,12 +137,8 @@ internal static class PhoenixJson
 
     private static void WriteMeta(Utf8JsonWriter json, Presence presence, Presence? previous, MetaExtras extras)
     {
-        if (
-            extras == MetaExtras.None
-            && IsCompact(presence.Meta.Utf8.Span)
-            && HasPlainRef(presence)
-            && (previous is null || HasPlainRef(previous))
-        )
+        var hasPlainRefs = HasPlainRef(presence) && (previous is null || HasPlainRef(previous));
+        if (extras == MetaExtras.None && hasPlainRefs && IsCompact(presence.Meta.Utf8.Span))
         {
             WriteVerbatim(json, presence, previous);
             return;
@@ -188,13 +150,11 @@ internal static class PhoenixJson
             foreach (var member in meta.RootElement.EnumerateObject())
             {
                 // If the meta has its own phx_node or phx_since, the server's value replaces it.
-                if (
-                    !(extras.HasFlag(MetaExtras.Node) && member.NameEquals(NodeName))
-                    && !(extras.HasFlag(MetaExtras.Since) && member.NameEquals(SinceName))
-                )
-                {
+                var isReplaced =
+                    (extras.HasFlag(MetaExtras.Node) && member.NameEquals(NodeName))
+                    || (extras.HasFlag(MetaExtras.Since) && member.NameEquals(SinceName));
+                if (!isReplaced)
                     member.WriteTo(json);
-                }
             }
         }
 
@@ -267,6 +227,11 @@ internal static class PhoenixJson
         return true;
     }
 }
+
+/// <summary>How a state or a diff is written for a client.</summary>
+/// <param name="Fields">The enricher's fields, which are written next to each key's metas.</param>
+/// <param name="EscapesKeys">Whether keys are escaped for Phoenix clients: see <see cref="PrototypeNames.Escape"/>.</param>
+internal readonly record struct ListFormat(IReadOnlyDictionary<string, Meta> Fields, MetaExtras Extras, bool EscapesKeys = false);
 
 /// <summary>Optional fields that a client can request next to the <c>phx_ref</c> of each meta.</summary>
 [Flags]

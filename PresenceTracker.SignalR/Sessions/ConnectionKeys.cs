@@ -119,6 +119,6 @@ internal sealed class ConnectionKeys(ClientSession session, IFeedClient client)
             keys?.Start();
         }
 
-        public Task EndAsync() => keys?.DisposeAsync().AsTask() ?? source.EndAsync();
+        public Task EndAsync() => keys?.EndAsync() ?? source.EndAsync();
     }
 }

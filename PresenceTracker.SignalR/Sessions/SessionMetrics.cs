@@ -1,51 +1,41 @@
 using System.Diagnostics.Metrics;
+using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>The metrics of client sessions and their budgets. Thread-safe.</summary>
-internal sealed class SessionMetrics : IDisposable
+internal sealed class SessionMetrics : EndpointMetrics
 {
-    private readonly KeyValuePair<string, object?> _node;
-    private readonly Meter _meter;
     private readonly Counter<long> _refused;
     private readonly Counter<long> _ended;
     private readonly Counter<long> _missed;
 
     public SessionMetrics(string node, SessionRegistry registry)
+        : base(node)
     {
-        _node = new("node", node);
-        _meter = new Meter(new MeterOptions("PresenceTracker") { Tags = [_node] });
-        _refused = _meter.CreateCounter<long>(
-            "presence.clients.refused",
-            "{request}",
-            "Client requests that were rejected, by error code."
-        );
-        _ended = _meter.CreateCounter<long>(
-            "presence.clients.ended",
-            "{subscription}",
-            "Subscriptions and connections that the server ended, by error code."
-        );
-        _missed = _meter.CreateCounter<long>("presence.clients.missed", "{message}", "Messages that were dropped for slow clients.");
-        _meter.CreateObservableGauge("presence.clients.sessions", () => Sessions(registry), "{session}", "Connected clients, by endpoint.");
-        _meter.CreateObservableGauge(
+        _refused = Counter("presence.clients.refused", "{request}", "Client requests that were rejected, by error code.");
+        _ended = Counter("presence.clients.ended", "{subscription}", "Subscriptions and connections that the server ended, by error code.");
+        _missed = Counter("presence.clients.missed", "{message}", "Messages that were dropped for slow clients.");
+        Meter.CreateObservableGauge("presence.clients.sessions", () => Sessions(registry), "{session}", "Connected clients, by endpoint.");
+        Meter.CreateObservableGauge(
             "presence.clients.queued",
             () => Queued(registry.Budget),
             "By",
             "Memory used by data that is queued for clients, by kind."
         );
-        _meter.CreateObservableGauge(
+        Gauge(
             "presence.clients.queued.max",
-            () => new Measurement<long>(registry.All.Select(session => session.Outbox.Bytes).DefaultIfEmpty().Max(), _node),
+            () => registry.All.Select(session => session.Outbox.Bytes).DefaultIfEmpty().Max(),
             "By",
             "The size of the largest send queue among this node's client connections."
         );
-        _meter.CreateObservableGauge(
+        Gauge<long>(
             "presence.clients.stalled",
-            () => new Measurement<long>(registry.Budget.Stalls.StalledCount, _node),
+            () => registry.Budget.Stalls.StalledCount,
             "{session}",
             "Client connections that have queued data but have stopped reading it."
         );
-        _meter.CreateObservableGauge(
+        Meter.CreateObservableGauge(
             "presence.clients.memory",
             () => MemoryByKind(registry),
             "By",
@@ -53,31 +43,27 @@ internal sealed class SessionMetrics : IDisposable
         );
     }
 
-    public void Refused(PresenceErrorCode code) => _refused.Add(1, _node, new("code", code.ToString()));
+    public void Refused(PresenceErrorCode code) => _refused.Add(1, Node, new("code", code.ToString()));
 
-    public void Ended(PresenceErrorCode code) => _ended.Add(1, _node, new("code", code.ToString()));
+    public void Ended(PresenceErrorCode code) => _ended.Add(1, Node, new("code", code.ToString()));
 
-    public void Missed(int count) => _missed.Add(count, _node);
-
-    public void Dispose() => _meter.Dispose();
+    public void Missed(int count) => _missed.Add(count, Node);
 
     private IEnumerable<Measurement<long>> Sessions(SessionRegistry registry)
     {
         var counts = registry.All.CountBy(session => session.Kind).ToDictionary();
-        return Enum.GetValues<ClientKind>().Select(kind => Of(counts.GetValueOrDefault(kind), kind.ToString()));
+        return Enum.GetValues<ClientKind>().Select(kind => OfKind(kind.ToString(), counts.GetValueOrDefault(kind)));
     }
 
     private Measurement<long>[] Queued(SendBudget budget) =>
-        [Of(budget.Messages.Bytes, "Messages"), Of(budget.Presence.Bytes, "Presence"), Of(budget.Copies.Bytes, "Copies")];
+        [OfKind("Messages", budget.Messages.Bytes), OfKind("Presence", budget.Presence.Bytes), OfKind("Copies", budget.Copies.Bytes)];
 
     private Measurement<long>[] MemoryByKind(SessionRegistry registry) =>
         [
-            Of(registry.Uploads.Bytes, "Uploads"),
-            Of(registry.PolledFrames.Bytes, "LongPolling"),
-            Of(registry.Senders.Bytes, "RateLimiters"),
-            Of(registry.AuthorizerResults.Bytes, "AuthorizerResults"),
-            Of(registry.Unauthenticated.Bytes, "Unauthenticated"),
+            OfKind("Uploads", registry.Uploads.Bytes),
+            OfKind("LongPolling", registry.PolledFrames.Bytes),
+            OfKind("RateLimiters", registry.Senders.Bytes),
+            OfKind("AuthorizerResults", registry.AuthorizerResults.Bytes),
+            OfKind("Unauthenticated", registry.Unauthenticated.Bytes),
         ];
-
-    private Measurement<long> Of(long value, string kind) => new(value, _node, new KeyValuePair<string, object?>("kind", kind));
 }

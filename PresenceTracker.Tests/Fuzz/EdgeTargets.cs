@@ -296,7 +296,7 @@ internal sealed class EdgeTargets
         );
         try
         {
-            await foreach (var item in JsonItems.ReadAsync(body, BulkEndpoint.BodyBytesMax, CancellationToken.None))
+            await foreach (var item in JsonItems.ReadAsync(body, CancellationToken.None))
             {
                 lines.Add(item.Line);
             }
