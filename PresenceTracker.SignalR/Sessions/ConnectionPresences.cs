@@ -32,8 +32,8 @@ internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds f
         using var activity = request.Key is null ? null : PresenceActivities.Source.StartActivity("presence.join", ActivityKind.Server);
         activity?.SetTag("presence.topic", request.Topic);
         var list = new FeedSource((attempt, _) => OpenListAsync(attempt, attempt.Change.Next!.JoinedWith!.Value));
-        return (Grant)
-            (await CallAsync(request.Topic, request with { List = request.Feed == FeedKind.None ? null : list }).ConfigureAwait(false))!;
+        var call = request with { List = request.Feed == FeedKind.None ? null : list };
+        return (Grant)(await CallAsync(request.Topic, call).ConfigureAwait(false))!;
     }
 
     /// <param name="key">Null for the id of the authenticated user.</param>
@@ -48,10 +48,8 @@ internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds f
     {
         key ??= Client.Caller.UserId
             ?? throw new PresenceRefusedException($"The argument {LegacyFragments.NoUser}.", PresenceErrorCode.Unauthenticated);
-        return (
-            await JoinAsync(new(topic, key, meta, origin == CallOrigin.ServerTracking ? null : feed) { Origin = origin })
-                .ConfigureAwait(false)
-        ).Ref!;
+        var call = new JoinCall(topic, key, meta, origin == CallOrigin.ServerTracking ? null : feed) { Origin = origin };
+        return (await JoinAsync(call).ConfigureAwait(false)).Ref!;
     }
 
     /// <inheritdoc cref="TrackCall" path="/summary"/>
@@ -139,16 +137,16 @@ internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds f
     public Grant? GrantOf(string topic) => Session.Driver.GrantOf(SlotId.OfTopic(topic));
 
     /// <summary>Opens the topic's list or counts. The feed is silent for a client that may only publish.</summary>
-    public async Task<ITopicFollower> OpenListAsync(Attempt attempt, FeedKind kind) =>
-        attempt.Answer.ReadRefusal is not null || kind == FeedKind.None ? NoFeed.Instance
-        : kind == FeedKind.Members
-            ? new ListSubscriber(
-                await feeds.AcquireAsync(attempt.Slot.Id.Name).ConfigureAwait(false),
-                Client,
-                Session.Outbox,
-                Session.HiddenKeys
-            )
-        : new ViewSender(id: null, ViewQuery.ForCounts([attempt.Slot.Id.Name]), Session.HiddenKeys, feeds, Client, Session.Outbox);
+    public async Task<ITopicFollower> OpenListAsync(Attempt attempt, FeedKind kind)
+    {
+        if (attempt.Answer.ReadRefusal is not null || kind == FeedKind.None)
+            return NoFeed.Instance;
+
+        var topic = attempt.Slot.Id.Name;
+        return kind == FeedKind.Members
+            ? new ListSubscriber(await feeds.AcquireAsync(topic).ConfigureAwait(false), Client, Session.Outbox, Session.HiddenKeys)
+            : new ViewSender(id: null, ViewQuery.ForCounts([topic]), Session.HiddenKeys, feeds, Client, Session.Outbox);
+    }
 
     /// <summary>The client has a new token. Reauthorizes its subscriptions, and applies the token's fields to its metas.</summary>
     public async Task IdentityChangedAsync()

@@ -58,9 +58,8 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
                 return admission;
 
             admission.Dispose();
-            closed.UnionWith(
-                (await connections.ClosedAsync(exceeded.Others, cancellationToken).ConfigureAwait(false)).Select(presence => presence.Owner)
-            );
+            var ended = await connections.ClosedAsync(exceeded.Others, cancellationToken).ConfigureAwait(false);
+            closed.UnionWith(ended.Select(presence => presence.Owner));
             if (FindExceededLimit(request, closed) is null)
                 continue;
 
@@ -183,12 +182,7 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
         }
 
         var own = present.Where(presence => presence.IsOwnedBy(owner.Id));
-        var topics = others
-            .Concat(own)
-            .Select(presence => presence.Topic)
-            .Distinct(StringComparer.Ordinal)
-            .Where(other => other != topic)
-            .Count();
+        var topics = others.Concat(own).Select(presence => presence.Topic).Distinct(StringComparer.Ordinal).Count(other => other != topic);
         return options.TopicsPerKeyMax is { } topicsMax && topics >= topicsMax
             ? new ExceededLimit("topics of a key", topicsMax, nameof(PresenceHubOptions.TopicsPerKeyMax), others)
             : null;

@@ -28,9 +28,8 @@ internal sealed class MessageSend(
             session.Limits.TakeMessage(json.Length);
         session.Tracker.Settings.CheckTopic(topic);
         session.Tracker.Settings.CheckMessage(name, sender: null, json.Length);
-        await (
-            (Task)(await session.CallAsync(slot, new RequestCall(topic, AuthorizeAsync), PublishAsync).ConfigureAwait(false))!
-        ).ConfigureAwait(false);
+        var publishing = await session.CallAsync(slot, new RequestCall(topic, AuthorizeAsync), PublishAsync).ConfigureAwait(false);
+        await ((Task)publishing!).ConfigureAwait(false);
     }
 
     /// <returns>The message; null if it is withheld because its sender is invisible.</returns>
@@ -46,26 +45,21 @@ internal sealed class MessageSend(
         (await Policy.CheckSendAsync(session.Requester, topic, key, name, token).ConfigureAwait(false))?.Throw();
         Bans.Check(session.Tracker, topic, key);
 
+        if (key is null || !session.Registry.Messages.RevealsSender(name))
+            return new TopicMessage(topic, name, json, key);
+
         // The receivers' nodes check this too, but may not know the presence yet.
-        var isWithheld =
-            key is not null
-            && session.Registry.Messages.RevealsSender(name)
-            && (
-                presence?.Answer.IsInvisible
-                ?? await session.Authorizer.IsInvisibleAsync(session.Client.Caller, topic, key, token).ConfigureAwait(false)
-            );
-        return isWithheld ? null : new TopicMessage(topic, name, json, key);
+        var isInvisible = presence?.Answer.IsInvisible
+            ?? await session.Authorizer.IsInvisibleAsync(session.Client.Caller, topic, key, token).ConfigureAwait(false);
+        return isInvisible ? null : new TopicMessage(topic, name, json, key);
     }
 
     private async ValueTask<string?> FindKeyAsync(string? preferred, CancellationToken token)
     {
         foreach (var key in preferred is null ? [] : new[] { preferred, session.Client.Caller.UserId ?? preferred }.Distinct())
         {
-            if (
-                await Policy.CheckJoinAsync(session.Requester, topic, key, token).ConfigureAwait(false)
-                is null
-                    or { Scope: GrantScope.PublishOnly }
-            )
+            var refusal = await Policy.CheckJoinAsync(session.Requester, topic, key, token).ConfigureAwait(false);
+            if (refusal is null or { Scope: GrantScope.PublishOnly })
                 return key;
         }
 

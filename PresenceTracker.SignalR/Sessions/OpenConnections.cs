@@ -1,3 +1,5 @@
+using PresenceTracker.Protocol.Identity;
+
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>
@@ -21,21 +23,16 @@ internal sealed class OpenConnections(Tracker tracker, SessionRegistry sessions)
     /// <returns>Those of the presences whose connection has ended, or whose node does not answer.</returns>
     public async Task<IEnumerable<Presence>> ClosedAsync(IEnumerable<Presence> presences, CancellationToken cancellationToken)
     {
-        var closed = await Task.WhenAll(
-                presences
-                    .Where(HasConnection)
-                    .GroupBy(presence => presence.Node)
-                    .Select(async ofNode =>
-                    {
-                        var ids = ofNode.Select(IdOf).Distinct().ToArray();
-                        var open = await _queries
-                            .AskAsync(ofNode.Key, new(ids), sessions.Options.OpenConnectionsTimeout, cancellationToken)
-                            .ConfigureAwait(false);
-                        return ofNode.Where(presence => open?.Ids.Contains(IdOf(presence)) != true);
-                    })
-            )
-            .ConfigureAwait(false);
-        return closed.SelectMany(presence => presence);
+        var byNode = presences.Where(HasConnection).GroupBy(presence => presence.Node);
+        var closed = await Task.WhenAll(byNode.Select(ClosedOnNodeAsync)).ConfigureAwait(false);
+        return closed.SelectMany(ofNode => ofNode);
+
+        async Task<IEnumerable<Presence>> ClosedOnNodeAsync(IGrouping<NodeId, Presence> ofNode)
+        {
+            var (query, timeout) = (new Query([.. ofNode.Select(IdOf).Distinct()]), sessions.Options.OpenConnectionsTimeout);
+            var open = await _queries.AskAsync(ofNode.Key, query, timeout, cancellationToken).ConfigureAwait(false);
+            return ofNode.Where(presence => open?.Ids.Contains(IdOf(presence)) != true);
+        }
     }
 
     /// <summary>Whether a client connection owns the presence, and not a backend.</summary>

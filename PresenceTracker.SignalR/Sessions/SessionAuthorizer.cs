@@ -13,9 +13,8 @@ internal sealed class SessionAuthorizer(ClientSession session)
     {
         var (spec, checks, _) = attempt.Change;
         var (answer, reply) = (attempt.Answer, attempt.Call?.ReplyTo as PendingReply);
-        (
-            await Bans.WaitUntilLoadedAsync(session.Tracker, mayActFirst: attempt.Call is not RequestCall, token).ConfigureAwait(false)
-        )?.Throw();
+        var mayActFirst = attempt.Call is not RequestCall;
+        (await Bans.WaitUntilLoadedAsync(session.Tracker, mayActFirst, token).ConfigureAwait(false))?.Throw();
         if (attempt.Call is RequestCall request)
             return new AuthorizerAnswer { Result = await request.Authorize(attempt.Before, token).ConfigureAwait(false) };
 
@@ -77,11 +76,8 @@ internal sealed class SessionAuthorizer(ClientSession session)
     private async ValueTask<AuthorizerAnswer> CheckRightsAsync(Attempt attempt, CancellationToken token)
     {
         var (spec, checks, answer) = (attempt.Change.Next!, attempt.Change.Checks, attempt.Answer);
-        var (policy, requester, topic) = (
-            spec.Messages is null ? session.Policy : session.Policy.ForMessages,
-            session.Requester,
-            spec.Topic!
-        );
+        var policy = spec.Messages is null ? session.Policy : session.Policy.ForMessages;
+        var (requester, topic) = (session.Requester, spec.Topic!);
         if (spec.List is { Authorize: not null } source)
             return await SearchAsync(end => source.Authorize(attempt, end), token).ConfigureAwait(false);
 
@@ -103,10 +99,8 @@ internal sealed class SessionAuthorizer(ClientSession session)
         if ((checks & (Checks.List | Checks.Read)) == 0)
             return answer;
 
-        var read =
-            checks.HasFlag(Checks.List) || join is not null
-                ? await policy.CheckListAsync(requester, topic, token).ConfigureAwait(false)
-                : null;
+        var needsListCheck = checks.HasFlag(Checks.List) || join is not null;
+        var read = needsListCheck ? await policy.CheckListAsync(requester, topic, token).ConfigureAwait(false) : null;
         if (read is not null && !await MayStayWithoutReadingAsync(attempt, join, token).ConfigureAwait(false))
             (join ?? read).Throw();
 

@@ -26,15 +26,9 @@ internal sealed class UserInspector
         var nodes = _sessions.Tracker.Nodes;
         var answers = await Task.WhenAll(nodes.Select(node => AskAsync(node, key, cancellationToken))).ConfigureAwait(false);
         var all = answers.OfType<Findings>().ToList();
-        return (
-            Limit(
-                key,
-                all.Sum(found => found.Count),
-                all.SelectMany(found => found.Connections),
-                all.SelectMany(found => found.Rejections)
-            ),
-            [.. nodes.Where((_, index) => answers[index] is null).Select(node => node.Node.Address).Distinct()]
-        );
+        var (connections, rejections) = (all.SelectMany(found => found.Connections), all.SelectMany(found => found.Rejections));
+        var unanswered = nodes.Where((_, index) => answers[index] is null).Select(node => node.Node.Address).Distinct();
+        return (Limit(key, all.Sum(found => found.Count), connections, rejections), [.. unanswered]);
     }
 
     // Any client can ask for a key, and must not push that user's own entries out of the report.
@@ -100,9 +94,8 @@ internal sealed class UserInspector
     {
         public Task StartAsync(CancellationToken cancellationToken)
         {
-            services
-                .GetService<IHostApplicationLifetime>()
-                ?.ApplicationStarted.Register(() => services.GetRequiredService<UserInspector>());
+            var started = services.GetService<IHostApplicationLifetime>()?.ApplicationStarted;
+            started?.Register(() => services.GetRequiredService<UserInspector>());
             return Task.CompletedTask;
         }
 
