@@ -17,6 +17,14 @@ internal static class PerformancePage
 
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
 
+    private static readonly (string Header, Func<ScenarioLine, string> CellOf)[] Columns =
+    [
+        ("Measure", line => line.What),
+        ("Result", line => $"{LineText.Number(line.Ours)}{line.Unit}"),
+        ("Compared with", line => string.Join("<br>", line.Peers.Select(peer => $"{peer.Name} {LineText.Number(peer.Value)}{line.Unit}"))),
+        ("Target", line => string.Join("<br>", line.Targets.Select(target => TextOf(target, line)))),
+    ];
+
     public static void Write(
         DirectoryInfo folder,
         IEnumerable<Scenario> scenarios,
@@ -34,10 +42,10 @@ internal static class PerformancePage
             .Select(scenario => (scenario, JsonSerializer.Deserialize<List<ScenarioLine>>(File.ReadAllText(FileOf(figures, scenario)))!))
             .ToList();
         var page = new StringBuilder(ReadPart("Introduction.md"));
-        page.Append("\n## Summary\n\n| Benchmark | Main measure | Result | Compared with | Targets met |\n|---|---|---|---|---|\n");
+        page.Append("\n## Benchmarks\n\n| Benchmark | Name | Targets met |\n|---|---|---|\n");
         foreach (var (scenario, lines) in results)
         {
-            AddSummary(page, scenario, lines);
+            AddToIndex(page, scenario, lines);
         }
 
         page.Append($"\n{ReadPart("Running.md")}");
@@ -50,25 +58,19 @@ internal static class PerformancePage
         File.WriteAllText(Path.Combine(folder.FullName, FileName), page.ToString());
     }
 
-    // The main measure is the first one that has a target.
-    private static void AddSummary(StringBuilder page, Scenario scenario, IReadOnlyList<ScenarioLine> lines)
+    private static void AddToIndex(StringBuilder page, Scenario scenario, IReadOnlyList<ScenarioLine> lines)
     {
-        var main = lines.FirstOrDefault(line => !line.Targets.IsEmpty) ?? lines[0];
         var targets = lines.SelectMany(line => line.Targets).ToList();
         var link = $"[{scenario.Title}](#{scenario.Title.ToLowerInvariant().Replace(' ', '-')})";
-        var met = targets.Count == 0 ? "" : $"{targets.Count(target => target.IsMet)} of {targets.Count}";
-        page.Append($"| {link} | {CellsOf(main)} | {met} |\n");
+        var met = targets.Count(target => target.IsMet);
+        var verdict = met == targets.Count ? "all" : $"{met} of {targets.Count}";
+        page.Append($"| {link} | `{scenario.Name}` | {(targets.Count == 0 ? "" : verdict)} |\n");
     }
 
     private static void Add(StringBuilder page, Scenario scenario, IReadOnlyList<ScenarioLine> lines, DirectoryInfo figures)
     {
-        page.Append($"\n## {scenario.Title}\n\n{scenario.Method} Run it with `--only {scenario.Name}`.\n\n");
-        page.Append("| Measure | Result | Compared with | Target |\n|---|---|---|---|\n");
-        foreach (var line in lines)
-        {
-            var targets = line.Targets.Select(target => target.IsMet ? TextOf(target) : $"**{TextOf(target)} missed**");
-            page.Append($"| {CellsOf(line)} | {string.Join("<br>", targets)} |\n");
-        }
+        page.Append($"\n## {scenario.Title}\n\n{scenario.Method}\n\n");
+        AddTable(page, lines);
 
         foreach (var plot in PerformancePlots.Of(scenario.Name, lines))
         {
@@ -77,14 +79,25 @@ internal static class PerformancePage
         }
     }
 
-    private static string CellsOf(ScenarioLine line)
+    // Omits the columns that are empty in every row.
+    private static void AddTable(StringBuilder page, IReadOnlyList<ScenarioLine> lines)
     {
-        var peers = line.Peers.Select(peer => $"{peer.Name} {LineText.Number(peer.Value)}{line.Unit}");
-        return $"{line.What} | {LineText.Number(line.Ours)}{line.Unit} | {string.Join("<br>", peers)}";
+        var columns = Columns.Where(column => lines.Any(line => column.CellOf(line).Length > 0)).ToList();
+        page.Append($"| {string.Join(" | ", columns.Select(column => column.Header))} |\n");
+        page.Append($"|{string.Join("|", columns.Select(_ => "---"))}|\n");
+        foreach (var line in lines)
+        {
+            page.Append($"| {string.Join(" | ", columns.Select(column => column.CellOf(line)))} |\n");
+        }
     }
 
-    private static string TextOf(Target target) =>
-        $"{LineText.Number(target.Measured)} {target.What} ({(target.IsMinimum ? '≥' : '≤')} {LineText.Number(target.Limit)})";
+    // A limit on the result itself does not repeat the result.
+    private static string TextOf(Target target, ScenarioLine line)
+    {
+        var limit = $"{(target.IsMinimum ? '≥' : '≤')} {LineText.Number(target.Limit)}";
+        var text = target.Measured == line.Ours ? $"{limit}{line.Unit}" : $"{LineText.Number(target.Measured)} {target.What} ({limit})";
+        return target.IsMet ? text : $"**{text} missed**";
+    }
 
     private static string FileOf(DirectoryInfo figures, Scenario scenario) => Path.Combine(figures.FullName, $"{scenario.Name}.json");
 

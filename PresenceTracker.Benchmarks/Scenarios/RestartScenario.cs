@@ -21,8 +21,7 @@ internal sealed class RestartScenario(int presences) : Scenario
         $"Three processes each track a third of the presences, in rooms of {RoomSize}, as fast as they can. They have both "
         + "[recommended GC limits](../operations/scaling.md#runtime-settings). One process is then killed with kill -9 and started again "
         + "at the same address. When it is ready, it tracks its third again. Each process samples its view of the others every 5 ms. The "
-        + "run is compared with one that has a tenth of the presences. `--presences` sets the size; the default needs about 12 GB of "
-        + "memory.";
+        + "run is compared with one that has a tenth of the presences.";
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
