@@ -27,36 +27,26 @@ internal sealed class BadNodeMeasurement()
     public override MeasurementReport Run(Action<string> progress)
     {
         var figures = new List<Figure>();
-        var rows = new List<ImmutableArray<string>>();
+        var allMarkedByBadNode = 0;
+        var longestRecovery = 0.0;
         Measure("80 % of its messages lost", 1, (cluster, _) => (from, to) => IsBad(from, to) && cluster.Prng.Chance(Loss));
         Measure("cannot receive for 20 s of 40 s", 8, (cluster, begin) => (_, to) => to == BadSlot && IsOff(cluster.Now - begin));
         Measure("cannot send for 20 s of 40 s", 8, (cluster, begin) => (from, _) => from == BadSlot && IsOff(cluster.Now - begin));
-        return new MeasurementReport(
-            [.. figures],
-            new ResultTable(
-                "Down at healthy nodes in five minutes",
-                [
-                    "the faulty node",
-                    "healthy nodes down",
-                    "the faulty node down, per observer: mean / max",
-                    "by the faulty node: healthy nodes down, per cluster",
-                    "all up again after the end, max",
-                ],
-                [.. rows]
-            )
-        );
+        return new MeasurementReport([.. figures])
+        {
+            Remarks =
+            [
+                $"The faulty node marked {allMarkedByBadNode} healthy nodes down. "
+                    + $"After the fault, all nodes were up again within {Sample.Text(longestRecovery)} s.",
+            ],
+        };
 
         void Measure(string name, int faults, Func<MeasuredCluster, MonotonicTime, Func<int, int, bool>> isLost)
         {
             var (healthy, bad, markedByBadNode, recoverySeconds) = MeasureAll(isLost);
             progress(name);
-            rows.Add([
-                name,
-                $"{healthy}",
-                $"{Sample.Text(bad.Mean)} / {bad.Max:f0}",
-                Sample.Text((double)markedByBadNode / Clusters, 1),
-                $"{Sample.Text(recoverySeconds)} s",
-            ]);
+            allMarkedByBadNode += markedByBadNode;
+            longestRecovery = Math.Max(longestRecovery, recoverySeconds);
             figures.Add(
                 new Figure(
                     $"G10: {name}: healthy nodes down · faulty node down, max per observer",

@@ -30,7 +30,7 @@ internal sealed class BroadcastMeasurement()
 
     private static readonly Setting[] Settings =
     [
-        new("defaults (made for links of a millisecond)", OneTopic, FixedWindow: null, null),
+        new("defaults", OneTopic, FixedWindow: null, null),
         new("digests every 2 s, fan-out 1", SlowLinks, FixedWindow: null, new("3d", 30, 400, 600)),
         new("digests every 2 s, fan-out 1, flush window 1 s", SlowLinks, TimeSpan.FromSeconds(1), new("3e", 20, 1_000, 2_000)),
     ];
@@ -41,15 +41,12 @@ internal sealed class BroadcastMeasurement()
         var rows = new List<ImmutableArray<string>>();
         foreach (var setting in Settings)
         {
-            var (operations, broadcasts, latencies, sent) = Measure(setting);
+            var (operations, latencies, sent) = Measure(setting);
             var perOperation = (double)sent.Messages / operations;
             var median = latencies.Quantile(0.5);
             progress($"{setting.Name}: {Sample.Text(perOperation, 1)} messages per operation");
             rows.Add([
                 setting.Name,
-                $"{operations:n0}",
-                $"{broadcasts:n0}",
-                Sample.Text(perOperation, 1),
                 PerOperation(sent.Of(nameof(GossipMessage.Push))),
                 PerOperation(sent.Of(nameof(GossipMessage.PushAck))),
                 PerOperation(
@@ -61,8 +58,6 @@ internal sealed class BroadcastMeasurement()
                     )
                 ),
                 PerOperation(sent.Of(nameof(GossipMessage.Pull), nameof(GossipMessage.PullReply))),
-                $"{median:f0} ms",
-                $"{latencies.Max:f0} ms",
             ]);
             if (setting.Target is { } target)
             {
@@ -82,26 +77,11 @@ internal sealed class BroadcastMeasurement()
 
         return new MeasurementReport(
             [.. figures],
-            new ResultTable(
-                "Messages per operation, and the latency of broadcasts",
-                [
-                    "options",
-                    "operations",
-                    "broadcasts",
-                    "messages",
-                    "pushes",
-                    "acknowledgements",
-                    "digests",
-                    "pulls and answers",
-                    "median",
-                    "most",
-                ],
-                [.. rows]
-            )
+            new ResultTable("Messages per operation", ["options", "pushes", "acknowledgements", "digests", "pulls and answers"], [.. rows])
         );
     }
 
-    private static (int Operations, int Broadcasts, Sample Latencies, MessageTally Sent) Measure(Setting setting)
+    private static (int Operations, Sample Latencies, MessageTally Sent) Measure(Setting setting)
     {
         var cluster = new MeasuredGossip(
             seed: 3,
@@ -146,7 +126,7 @@ internal sealed class BroadcastMeasurement()
             throw new InvalidOperationException($"{latencies.Count} of {broadcasts} broadcasts have reached every node");
         }
 
-        return (operations, broadcasts, new Sample(latencies), cluster.Sent);
+        return (operations, new Sample(latencies), cluster.Sent);
     }
 
     private sealed record Setting(string Name, GossipOptions Gossip, TimeSpan? FixedWindow, ChallengeTarget? Target);

@@ -30,7 +30,11 @@ internal sealed class ChangeSizeMeasurement()
             foreach (var change in Changes)
             {
                 var (pushed, repaired) = (BytesOf(pushes, change), BytesOf(repairs, change));
-                rows.Add([$"{state:n0}", $"{change:n0}", $"{pushed:n0}", Sample.Text((double)pushed / change, 0), $"{repaired:n0}"]);
+                if (change == 1 || state == States[^1])
+                {
+                    rows.Add([$"{state:n0}", $"{change:n0}", $"{pushed:n0}", $"{repaired:n0}"]);
+                }
+
                 if (change == 1)
                 {
                     oneChange.Add((state, pushed, repaired, joined));
@@ -56,7 +60,7 @@ internal sealed class ChangeSizeMeasurement()
                     growth <= 1.1
                 ),
             ],
-            new ResultTable("Bytes", ["presences", "changes", "pushed", "per change", "repaired by digests"], [.. rows])
+            new ResultTable("Bytes", ["presences", "changes", "pushed", "repaired by digests"], [.. rows])
         )
         {
             Plots =

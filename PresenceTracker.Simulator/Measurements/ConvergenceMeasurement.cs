@@ -10,8 +10,9 @@ internal sealed class ConvergenceMeasurement()
             + "Each node runs "
             + "its own rounds with jitter. They never stop, because the next change arrives within one interval. "
             + "There are 1,000 changes each "
-            + "for 3, 10 and 50 nodes, and fewer for other sizes. Loss is modeled in two ways. As in the theory, a quarter of all contacts "
-            + "fail. In the harder case, each message is lost with that probability, and an exchange needs four to six messages."
+            + "for 3, 10 and 50 nodes, and fewer for other sizes. The theory assumes synchronous rounds with random partners. "
+            + "Loss is modeled in two ways. As in the theory, a quarter of all contacts "
+            + "fail. In the harder case, each message is lost with that probability."
     )
 {
     private const double LossRate = 0.25;
@@ -28,21 +29,20 @@ internal sealed class ConvergenceMeasurement()
     private const string LostMessages =
         "an exchange has four to six messages, but the target comes from a model that loses whole contacts.";
 
-    // The reference values come from a model with random partners: mean and p99, without loss and with 25% of exchanges lost.
+    // The reference values come from a model with random partners: the p99 without loss and with 25% of exchanges lost.
     private static readonly Setting[] Settings =
     [
-        new(3, 1_000, 1.1, 2, 1.3, 2, null),
-        new(10, 1_000, 2.5, 3, 2.9, 4, (4, 5)),
-        new(25, 400, 3.3, 4, 4.0, 5, null),
-        new(50, 1_000, 4.0, 5, 4.7, 6, (5, 7)),
-        new(100, 200, 4.5, 5, 5.4, 6, null),
-        new(1_000, 50, 6.2, 7, 7.7, 9, (7, 9)),
+        new(3, 1_000, 2, 2, null),
+        new(10, 1_000, 3, 4, (4, 5)),
+        new(25, 400, 4, 5, null),
+        new(50, 1_000, 5, 6, (5, 7)),
+        new(100, 200, 5, 6, null),
+        new(1_000, 50, 7, 9, (7, 9)),
     ];
 
     public override MeasurementReport Run(Action<string> progress)
     {
         var figures = new List<Figure>();
-        var rows = new List<ImmutableArray<string>>();
         var lines = new[] { new List<(double, double)>(), [], [], [], [] };
         foreach (var setting in Settings)
         {
@@ -50,15 +50,6 @@ internal sealed class ConvergenceMeasurement()
             progress(
                 $"{setting.Nodes} nodes: {Text(healthy)}; a quarter of the contacts lost {Text(contacts)}, of the messages {Text(messages)}"
             );
-            rows.Add([
-                $"{setting.Nodes:n0}",
-                $"{healthy.Count:n0}",
-                Text(healthy),
-                $"{setting.Mean} / {setting.P99}",
-                Text(contacts),
-                $"{setting.LossyMean} / {setting.LossyP99}",
-                Text(messages),
-            ]);
             double[] plotted = [P99(healthy), setting.P99, P99(contacts), setting.LossyP99, P99(messages)];
             for (var i = 0; i < plotted.Length; i++)
             {
@@ -90,14 +81,7 @@ internal sealed class ConvergenceMeasurement()
             }
         }
 
-        return new MeasurementReport(
-            [.. figures],
-            new ResultTable(
-                "Rounds, mean / p99 / max; theory is mean / p99 for synchronous rounds with random partners",
-                ["nodes", "changes when healthy", "healthy", "theory", "25 % of contacts lost", "theory", "25 % of messages lost"],
-                [.. rows]
-            )
-        )
+        return new MeasurementReport([.. figures])
         {
             Plots =
             [
@@ -158,13 +142,5 @@ internal sealed class ConvergenceMeasurement()
     private static string Text(Sample sample) =>
         $"{Sample.Text(sample.Mean)} / {Sample.Text(sample.Quantile(0.99))} / {Sample.Text(sample.Max)}";
 
-    private sealed record Setting(
-        int Nodes,
-        int Changes,
-        double Mean,
-        int P99,
-        double LossyMean,
-        int LossyP99,
-        (int Healthy, int LossRate)? Targets
-    );
+    private sealed record Setting(int Nodes, int Changes, int P99, int LossyP99, (int Healthy, int LossRate)? Targets);
 }

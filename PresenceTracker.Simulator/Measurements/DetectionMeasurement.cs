@@ -53,11 +53,8 @@ internal sealed class DetectionMeasurement()
             rows.Add([
                 $"{setting.Nodes}, {setting.Kind}",
                 $"{deaths.Count:n0}",
-                Of(deaths, death => death.Probed).Summary(),
                 Of(deaths, death => death.Suspected).Summary(),
-                Of(deaths, death => death.SuspectedEverywhere).Summary(),
                 Of(deaths, death => death.Confirmed).Summary(),
-                Of(deaths, death => death.Gone).Summary(),
                 gone.Summary(),
             ]);
             if (setting is { Nodes: 50, IsSilent: true })
@@ -69,7 +66,7 @@ internal sealed class DetectionMeasurement()
             {
                 figures.Add(
                     new Figure(
-                        $"G7: one of {setting.Nodes} nodes {setting.Kind}, to leaves on all others, p99",
+                        $"G7: one of {setting.Nodes} nodes {setting.Kind}, gone everywhere, p99",
                         $"{Sample.Text(gone.Quantile(0.99))} s",
                         $"≤ {target} s",
                         $"≈ {setting.Memberlist} s (memberlist), 13.5–31.5 s (Phoenix)",
@@ -83,7 +80,7 @@ internal sealed class DetectionMeasurement()
                 var limit = (Swim.ProtocolPeriod * ((setting.Nodes == 3 ? 4 : 5) + 1)) + Swim.SuspicionMin(setting.Nodes);
                 figures.Add(
                     new Figure(
-                        $"one of {setting.Nodes} nodes silent, to leaves on all others, p99",
+                        $"one of {setting.Nodes} nodes silent, gone everywhere, p99",
                         $"{Sample.Text(gone.Quantile(0.99))} s",
                         $"≤ {Sample.Text(limit.TotalSeconds)} s",
                         "first probe within 4 or 5 periods (SWIM), suspicion, its shortest time",
@@ -100,7 +97,7 @@ internal sealed class DetectionMeasurement()
             [.. figures],
             new ResultTable(
                 "Seconds after a node fails: median / p99 / max",
-                ["nodes", "deaths", "first probe", "first suspicion", "suspected by all", "confirmed", "first gone", "gone everywhere"],
+                ["nodes", "deaths", "first suspicion", "confirmed", "gone everywhere"],
                 [.. rows]
             )
         )
@@ -176,12 +173,9 @@ internal sealed class DetectionMeasurement()
         var dead = dying.Monitor.Self.Node;
         var accusersNeeded = Swim.ConfirmationsMax(setting.Nodes) + 1;
         var accusers = new SortedSet<string>(StringComparer.Ordinal);
-        var suspecting = 0;
         TimeSpan? probed = null;
         TimeSpan? suspected = null;
-        TimeSpan? suspectedEverywhere = null;
         TimeSpan? confirmed = null;
-        TimeSpan? gone = null;
         cluster.Sent = (from, to, message) =>
         {
             var passed = cluster.Now - died;
@@ -205,25 +199,10 @@ internal sealed class DetectionMeasurement()
             if (effect is MembershipEffect.NodeSuspected(var suspect) && suspect == dead)
             {
                 suspected ??= passed;
-                if (++suspecting == setting.Nodes - 1)
-                {
-                    suspectedEverywhere = passed;
-                }
-            }
-            else if (effect is MembershipEffect.NodeDown(var down) && down == dead)
-            {
-                gone ??= passed;
             }
         };
         var everywhere = cluster.Kill(dying, setting.IsSilent);
-        return new Death(
-            probed!.Value,
-            suspected!.Value,
-            suspectedEverywhere ?? everywhere,
-            confirmed ?? everywhere,
-            gone!.Value,
-            everywhere
-        );
+        return new Death(probed!.Value, suspected!.Value, confirmed ?? everywhere, everywhere);
     }
 
     private static ImmutableArray<MemberUpdate> UpdatesIn(MembershipMessage message) =>
@@ -240,14 +219,7 @@ internal sealed class DetectionMeasurement()
     /// <summary>
     /// The time from a failure to each stage of its detection. A stage that was not observed gets the time of the last stage.
     /// </summary>
-    private sealed record Death(
-        TimeSpan Probed,
-        TimeSpan Suspected,
-        TimeSpan SuspectedEverywhere,
-        TimeSpan Confirmed,
-        TimeSpan Gone,
-        TimeSpan GoneEverywhere
-    );
+    private sealed record Death(TimeSpan Probed, TimeSpan Suspected, TimeSpan Confirmed, TimeSpan GoneEverywhere);
 
     /// <param name="Target">The target for the p99, in seconds.</param>
     /// <param name="Memberlist">The detection time of HashiCorp's memberlist, calculated from its defaults.</param>

@@ -34,28 +34,13 @@ internal sealed class LargeClusterRoundMeasurement()
         }
 
         mesh.Advance(Settling);
-        yield return Measure(
-            mesh,
-            $"G1: rounds to all {nodes:n0} nodes over the overlay, healthy, p99 of {Changes}",
-            healthyTarget,
-            progress
-        );
+        yield return Measure(mesh, $"G1: rounds to all {nodes:n0} nodes, healthy, p99 of {Changes}", healthyTarget, progress);
 
         mesh.ContactLoss = LossRate;
-        yield return Measure(
-            mesh,
-            $"G2: rounds to all {nodes:n0} nodes over the overlay, 25 % of contacts lost, p99 of {Changes}",
-            lossyTarget,
-            progress
-        );
+        yield return Measure(mesh, $"G2: rounds to all {nodes:n0} nodes, 25 % of contacts lost, p99 of {Changes}", lossyTarget, progress);
 
         mesh.Loss = LossRate;
-        yield return Measure(
-            mesh,
-            $"G2: rounds to all {nodes:n0} nodes over the overlay, 25 % of messages lost, p99 of {Changes}",
-            lossyTarget,
-            progress
-        );
+        yield return Measure(mesh, $"G2: rounds to all {nodes:n0} nodes, 25 % of messages lost, p99 of {Changes}", lossyTarget, progress);
     }
 
     private static Figure Measure(GossipMesh mesh, string what, int target, Action<string> progress)

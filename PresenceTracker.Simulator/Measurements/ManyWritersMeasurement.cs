@@ -71,11 +71,11 @@ internal sealed class ManyWritersMeasurement()
                 ),
             ],
             new ResultTable(
-                "Messages that the mean node sends",
+                "The most frequent messages that the mean node sends",
                 ["message", "per second", "KB per second"],
                 [
                     .. load
-                        .Sent.Kinds.Where(kind => load.Sent.Of(kind) * perNodeAndSecond >= 1)
+                        .Sent.Kinds.Where(kind => load.Sent.Of(kind) * perNodeAndSecond >= 10)
                         .Select(kind =>
                             ImmutableArray.Create(
                                 kind,

@@ -79,16 +79,12 @@ internal sealed class OverlayMeasurement()
         jobs.AddRange(healing.Select((killed, index) => new Action(() => healed[index] = Heal(CreateOverlay(cycles), killed))));
         Parallel.ForEach(jobs, new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount }, work => work());
         progress("all overlays are done");
-        return new MeasurementReport(
-            [
-                .. failures.Select(failure => FigureOf(failure, "detected on sending")),
-                .. closed.Select(failure => FigureOf(failure, "connections close")),
-                .. healed.Select(FigureOf),
-                .. FiguresOf(graph!),
-            ],
-            Table(failures, "with dead nodes detected on sending"),
-            Table(closed, "their connections close")
-        )
+        return new MeasurementReport([
+            .. failures.Select(failure => FigureOf(failure, "detected on sending")),
+            .. closed.Select(failure => FigureOf(failure, "connections close")),
+            .. healed.Select(FigureOf),
+            .. FiguresOf(graph!),
+        ])
         {
             Remarks = [$"Mean shortest path: {Sample.Text(graph!.MeanHops)} (paper: 6.39)."],
         };
@@ -154,22 +150,6 @@ internal sealed class OverlayMeasurement()
             ),
             new("G14: nodes in one component", $"{graph.Component:n0}", $"{Nodes:n0}", "—", graph.Component == Nodes),
         ];
-
-    private static ResultTable Table(IEnumerable<Failure> failures, string how) =>
-        new(
-            $"Reliability after a mass failure, {how}",
-            ["killed", $"of {Messages:n0} messages", "of the first 10", "of the last 100"],
-            [
-                .. failures.Select(failure =>
-                    ImmutableArray.Create(
-                        $"{failure.Killed} %",
-                        Percent(failure.Reliability),
-                        Percent(failure.First),
-                        Percent(failure.Last)
-                    )
-                ),
-            ]
-        );
 
     private static OverlayMesh CreateOverlay(int cycles, BroadcastOptions? broadcast = null)
     {

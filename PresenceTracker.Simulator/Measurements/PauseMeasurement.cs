@@ -21,18 +21,12 @@ internal sealed class PauseMeasurement()
     public override MeasurementReport Run(Action<string> progress)
     {
         var figures = new List<Figure>();
-        var rows = new List<ImmutableArray<string>>();
+        var longestRecovery = 0.0;
         foreach (var seconds in Lengths)
         {
             var (downs, otherDowns, removed, recoverySeconds) = Measure(TimeSpan.FromSeconds(seconds));
             progress($"{seconds} s: {downs} times down");
-            rows.Add([
-                $"{seconds} s",
-                $"{downs}",
-                $"{otherDowns}",
-                $"{removed}",
-                $"{Sample.Text(recoverySeconds.Quantile(0.5))} / {Sample.Text(recoverySeconds.Max)}",
-            ]);
+            longestRecovery = Math.Max(longestRecovery, recoverySeconds.Max);
             figures.Add(
                 new Figure(
                     $"G11: pauses of {seconds} s: times down on others · others down · removed",
@@ -44,14 +38,10 @@ internal sealed class PauseMeasurement()
             );
         }
 
-        return new MeasurementReport(
-            [.. figures],
-            new ResultTable(
-                "A hundred pauses each of one of ten nodes; at most 900 times down",
-                ["pause", "down on others", "others down", "removed", "all up again after its end, s: median / max"],
-                [.. rows]
-            )
-        );
+        return new MeasurementReport([.. figures])
+        {
+            Remarks = [$"After each pause, all nodes were up again within {Sample.Text(longestRecovery)} s."],
+        };
     }
 
     private static (int Downs, int OtherDowns, int Removed, Sample RecoverySeconds) Measure(TimeSpan pause)

@@ -19,7 +19,7 @@ internal sealed class RedundancyMeasurement()
     private const int EventsPerNode = 100;
     private const double FullMeshTarget = 1.05;
     private const double OverlayTarget = 1.3;
-    private const string Partial = "overlay of 4 neighbors";
+    private const string Partial = "partial mesh";
     private const string Reference = "1.00 (delta with both optimisations); 46.7 (classic delta)";
 
     private static readonly TimeSpan EventInterval = TimeSpan.FromSeconds(1);
@@ -27,64 +27,46 @@ internal sealed class RedundancyMeasurement()
 
     private static readonly Setting[] Settings =
     [
-        new("full mesh", Milliseconds: 0.5, Loss: 0),
+        new("full mesh", Milliseconds: 0.5, Loss: 0, FullMeshTarget),
         new("full mesh", Milliseconds: 10, Loss: 0),
         new("full mesh", Milliseconds: 100, Loss: 0),
         new("full mesh", Milliseconds: 0.5, Loss: 0.05),
-        new(Partial, Milliseconds: 0.5, Loss: 0),
-        new(Partial, Milliseconds: 10, Loss: 0),
-        new(Partial, Milliseconds: 100, Loss: 0),
+        new(Partial, Milliseconds: 0.5, Loss: 0, OverlayTarget),
+        new(Partial, Milliseconds: 10, Loss: 0, OverlayTarget),
+        new(Partial, Milliseconds: 100, Loss: 0, OverlayTarget),
         new(Partial, Milliseconds: 0.5, Loss: 0.05),
     ];
 
     public override MeasurementReport Run(Action<string> progress)
     {
+        var figures = new List<Figure>();
         var rows = new List<ImmutableArray<string>>();
-        var ratios = new List<double>();
         foreach (var setting in Settings)
         {
-            var (ratio, cluster) = Measure(setting);
-            progress($"{setting.Describe()}: {Sample.Text(ratio, 3)}");
-            ratios.Add(ratio);
-            rows.Add([
-                setting.Describe(),
-                $"{cluster.DotsReceived:n0}",
-                $"{DotsWanted:n0}",
-                Sample.Text(ratio, 3),
-                $"{cluster.Sent.Of(nameof(GossipMessage.Pull)):n0}",
-            ]);
-        }
-
-        return new MeasurementReport(
-            [
-                new Figure(
-                    "G16: dots received / new, full mesh",
-                    Sample.Text(ratios[0], 3),
-                    $"≤ {FullMeshTarget}",
-                    Reference,
-                    ratios[0] <= FullMeshTarget
-                ),
-                .. Settings
-                    .Zip(ratios)
-                    .Where(each => each.First is { Topology: Partial, Loss: 0 })
-                    .Select(each => new Figure(
-                        $"G16: dots received / new, partial mesh, links of {each.First.Milliseconds} ms",
-                        Sample.Text(each.Second, 3),
-                        $"≤ {OverlayTarget}",
-                        Reference,
-                        each.Second <= OverlayTarget
-                    )
+            var ratio = Measure(setting);
+            var text = Sample.Text(ratio, 3);
+            progress($"{setting.Describe()}: {text}");
+            if (setting.Target is { } target)
+            {
+                figures.Add(
+                    new Figure($"G16: {setting.Describe()}", text, $"≤ {target}", Reference, ratio <= target)
                     {
                         WhyMissed = "data that is announced while still in transit is requested, and arrives twice.",
-                    }),
-            ],
-            new ResultTable("Dots", ["setting", "dots received", "new", "ratio", "pulls"], [.. rows])
-        );
+                    }
+                );
+            }
+            else
+            {
+                rows.Add([setting.Describe(), text]);
+            }
+        }
+
+        return new MeasurementReport([.. figures], new ResultTable("Without a target", ["setting", "measured"], [.. rows]));
     }
 
     private static long DotsWanted => (long)Nodes * EventsPerNode * (Nodes - 1);
 
-    private static (double Ratio, MeasuredGossip Cluster) Measure(Setting setting)
+    private static double Measure(Setting setting)
     {
         var topology =
             setting.Topology == Partial
@@ -107,7 +89,6 @@ internal sealed class RedundancyMeasurement()
         };
         cluster.Advance(Settling);
         cluster.DotsReceived = 0;
-        cluster.Sent.Clear();
         foreach (var node in cluster.Nodes)
         {
             for (var number = 0; number < EventsPerNode; number++)
@@ -118,11 +99,11 @@ internal sealed class RedundancyMeasurement()
 
         cluster.Advance((EventInterval * EventsPerNode) + Settling);
         return cluster.Nodes.All(node => node.Shards[0].View.Topics.Sum(topic => topic.MetaCount) == Nodes * EventsPerNode)
-            ? ((double)cluster.DotsReceived / DotsWanted, cluster)
+            ? (double)cluster.DotsReceived / DotsWanted
             : throw new InvalidOperationException($"{setting.Describe()}: some node lacks a dot {Settling} after the last event");
     }
 
-    private sealed record Setting(string Topology, double Milliseconds, double Loss)
+    private sealed record Setting(string Topology, double Milliseconds, double Loss, double? Target = null)
     {
         public string Describe() =>
             FormattableString.Invariant(

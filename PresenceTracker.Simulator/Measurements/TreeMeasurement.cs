@@ -85,18 +85,7 @@ internal sealed class TreeMeasurement()
             ],
             new ResultTable(
                 "Cost of one change, per node",
-                [
-                    "nodes",
-                    "senders",
-                    "payloads",
-                    "control messages",
-                    "messages",
-                    "bytes",
-                    "hops, mean",
-                    "hops, max",
-                    "redundancy",
-                    "redundancy without the tree",
-                ],
+                ["nodes", "senders", "payloads", "control messages", "bytes", "hops, mean", "hops, max"],
                 [.. costs.SelectMany(cost => new[] { Row(cost, "one", cost.OneSender), Row(cost, "100", cost.ManySenders) })]
             )
         );
@@ -108,12 +97,9 @@ internal sealed class TreeMeasurement()
             senders,
             Sample.Text(traffic.PayloadsPerNode, 3),
             Sample.Text(traffic.ControlPerNode, 3),
-            Sample.Text(traffic.MessagesPerNode, 3),
             Sample.Text(traffic.BytesPerNode, 0),
             Sample.Text(traffic.HopsMean, 1),
             $"{traffic.HopsMax}",
-            Sample.Text(traffic.Redundancy, 4),
-            Sample.Text(cost.FloodRedundancy, 4),
         ];
 
     private static Cost Measure(int nodes)

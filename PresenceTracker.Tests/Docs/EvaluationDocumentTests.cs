@@ -10,8 +10,6 @@ public sealed class EvaluationDocumentTests
     private const string RegenerateCommand =
         "dotnet run --project PresenceTracker.Simulator -c Release -- measure all --write docs/internals";
 
-    private const string Simulator = "--project PresenceTracker.Simulator";
-
     // The ids of the design goals for which the page must show a result.
     private static readonly string[] ProtocolGoals =
     [
@@ -86,7 +84,7 @@ public sealed class EvaluationDocumentTests
             Assert.True(
                 filter.Success
                     ? names.Any(name => name.Contains(filter.Groups[1].Value, StringComparison.Ordinal))
-                    : row[2].Contains(Simulator, StringComparison.Ordinal),
+                    : Regex.IsMatch(row[2], "^`(swarm|measure|mutants)[ `]"),
                 row[2]
             );
             Assert.NotEqual("", row[3].Trim());
