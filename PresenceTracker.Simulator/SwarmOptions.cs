@@ -3,6 +3,11 @@ using System.Globalization;
 namespace PresenceTracker.Simulator;
 
 /// <summary>The settings of one run, generated from its seed.</summary>
+/// <remarks>
+/// A quarter of the seeds use the overlay, and about half report events to a receiver that can fail. Every tenth seed has few faults,
+/// because a reset event would erase earlier errors in reporting. Every twentieth is a rolling restart without faults, which must lose no
+/// last-seen time and cause no notice of missed messages.
+/// </remarks>
 internal sealed record SwarmOptions
 {
     // The smallest message limit that fits one presence of the workload.

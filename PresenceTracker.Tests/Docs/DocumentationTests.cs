@@ -127,7 +127,7 @@ public sealed class DocumentationTests
     }
 
     [Fact]
-    public void Every_test_folder_is_documented()
+    public void Every_test_folder_mirrors_a_source_folder_or_is_documented()
     {
         var page = Repository.Read("docs", "internals", "testing.md");
         var tests = Path.Combine(Root, "PresenceTracker.Tests");
@@ -138,7 +138,14 @@ public sealed class DocumentationTests
             .ToList();
 
         Assert.Contains("Docs", folders);
-        Assert.Equal([], folders.Where(folder => !page.Contains($"| `{folder}` |", StringComparison.Ordinal)).ToArray());
+        Assert.Equal(
+            [],
+            folders.Where(folder => !MirrorsSource(folder) && !page.Contains($"| `{folder}` |", StringComparison.Ordinal)).ToArray()
+        );
+
+        // Source folders are documented in the source layout, which the next test checks.
+        static bool MirrorsSource(string folder) =>
+            Directory.Exists(Path.Combine(Root, $"PresenceTracker.{folder}".Replace(".Library", "", StringComparison.Ordinal)));
     }
 
     [Fact]

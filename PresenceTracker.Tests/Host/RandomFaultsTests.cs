@@ -11,7 +11,10 @@ namespace PresenceTracker.Tests.Host;
 /// Kills, pauses, restarts and partitions Hosts under load, and checks the history of their HTTP responses. The seed determines the
 /// faults and requests, but not their timing relative to the processes.
 /// </summary>
-/// <remarks>A ghost is a presence that stays listed after it has ended.</remarks>
+/// <remarks>
+/// The rules exempt a Host during a fault and for 5 s afterwards. A run of 300 s or more fails if less than 60% of the time was checked, or
+/// less than 60% of the writes were acknowledged. A ghost is a presence that stays listed after it has ended.
+/// </remarks>
 [Collection(ProcessCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 [HasLongForm]

@@ -4,6 +4,9 @@ namespace PresenceTracker.Tests.Timeouts;
 /// A base for tests of complete nodes and web servers with default settings, in memory and on <see cref="VirtualTime"/>. These tests run
 /// alone, because the clock waits for the whole thread pool to be idle.
 /// </summary>
+/// <remarks>
+/// A test must not block a pool thread or wait for I/O. Nodes still make random choices, so assert only bounds that hold for every choice.
+/// </remarks>
 [Collection(VirtualNodesCollection.Name)]
 public abstract class VirtualNodesTest : IAsyncLifetime
 {

@@ -171,7 +171,10 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
     /// <summary>
     /// Whether this thread is inside the factory of the application's actor system. Resolving the system there would run the factory again.
     /// </summary>
-    /// <remarks>No public API reveals this, so it inspects the stack. See "The host process" in docs/internals/architecture.md.</remarks>
+    /// <remarks>
+    /// Applications written for earlier releases may resolve the tracker there. The container does not report a resolution in progress, and
+    /// wrapping the registration would work only if AddAkka is called before AddPresenceTracker, so this inspects the stack.
+    /// </remarks>
     private bool IsInsideSystemFactory()
     {
         // Compares tokens, because a method of a generic type has a different MethodInfo on the stack. Dynamic methods have no token.
