@@ -34,12 +34,12 @@ internal static class JavaScriptClient
     }
 }
 
-/// <summary>Third-party clients from npm, installed in this folder by the first test that needs them.</summary>
+/// <summary>Third-party clients from npm, installed in <c>Scripts</c> by the first test that needs them.</summary>
 internal static class ThirdPartyClients
 {
     private static readonly Lazy<Task> Installed = new(InstallAsync);
 
-    public static string Folder { get; } = Path.Combine(Repository.Root, "PresenceTracker.Tests", "Clients");
+    public static string Folder { get; } = Path.Combine(Repository.Root, "PresenceTracker.Tests", "Clients", "Scripts");
 
     public static Task InstalledAsync() => Installed.Value;
 

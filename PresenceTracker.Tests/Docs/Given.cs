@@ -4,7 +4,7 @@ using PresenceTracker.Handlers;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.Tests.Blazor;
-using PresenceTracker.Tests.Clients;
+using PresenceTracker.Tests.Clients.Gateway;
 
 namespace PresenceTracker.Tests.Docs;
 

@@ -1,5 +1,5 @@
 using System.Reflection;
-using PresenceTracker.Tests.Clients;
+using PresenceTracker.Tests.Clients.Gateway;
 
 namespace PresenceTracker.Tests.Docs;
 

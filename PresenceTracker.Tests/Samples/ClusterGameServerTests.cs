@@ -1,4 +1,4 @@
-using PresenceTracker.Tests.Clients;
+using PresenceTracker.Tests.Clients.Gateway;
 
 namespace PresenceTracker.Tests.Samples;
 

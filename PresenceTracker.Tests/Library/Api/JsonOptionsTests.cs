@@ -4,7 +4,7 @@ using Microsoft.Extensions.Hosting;
 using PresenceTracker.AkkaCluster;
 using PresenceTracker.Gateway;
 using PresenceTracker.Messages;
-using PresenceTracker.Tests.Clients;
+using PresenceTracker.Tests.Clients.Gateway;
 
 namespace PresenceTracker.Tests.Library.Api;
 
