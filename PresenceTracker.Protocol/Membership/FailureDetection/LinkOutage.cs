@@ -11,7 +11,9 @@ internal sealed class LinkOutage
     // The members may reconnect later than this node. This is the longest default retry delay of StackExchange.Redis.
     private static readonly TimeSpan ReconnectGrace = TimeSpan.FromSeconds(10);
 
-    private (MonotonicTime Latest, MonotonicTime Expected)? _holdEnd;
+    // Null if there was no loss, or no member to hold.
+    private MonotonicTime? _lostAt;
+    private MonotonicTime _graceEnd;
     private bool? _isUp;
 
     /// <summary>Whether such a server carries the traffic, rather than direct connections.</summary>
@@ -20,29 +22,27 @@ internal sealed class LinkOutage
     public bool IsDown => _isUp == false;
 
     /// <summary>Whether this node keeps silent members as they are.</summary>
-    public bool Holds(MonotonicTime now) => _holdEnd is { } end && now < end.Expected && now < end.Latest;
+    public bool Holds(MonotonicTime now) => _lostAt is { } lostAt && now < lostAt + HoldMax && (IsDown || now < _graceEnd);
 
     /// <summary>
     /// Whether to rely on this member's reports of failures during a hold. A member that has joined or returned since the outage began
     /// may have been cut off itself, and then reports live nodes as down.
     /// </summary>
-    public bool IsWitness(Member member) =>
-        _holdEnd is { } end && member.State != MemberState.Down && member.JoinedAt + HoldMax < end.Latest;
+    public bool IsWitness(Member member) => member.State != MemberState.Down && _lostAt is { } lostAt && member.JoinedAt < lostAt;
 
     /// <param name="hasMembers">Whether there is anything to hold. A node that is starting has not lost its link.</param>
     public void Begin(MonotonicTime now, bool hasMembers)
     {
-        _isUp = false;
-
         // A second loss within a hold does not extend it. Otherwise an unstable link would keep dead members listed forever.
-        var latest = Holds(now) ? _holdEnd!.Value.Latest : now + HoldMax;
-        _holdEnd = hasMembers ? (latest, latest) : null;
+        var lostAt = Holds(now) ? _lostAt : now;
+        _lostAt = hasMembers ? lostAt : null;
+        _isUp = false;
     }
 
     public void End(MonotonicTime now)
     {
-        if (IsDown && _holdEnd is { } end)
-            _holdEnd = (end.Latest, now + ReconnectGrace);
+        if (IsDown)
+            _graceEnd = now + ReconnectGrace;
         _isUp = true;
     }
 }

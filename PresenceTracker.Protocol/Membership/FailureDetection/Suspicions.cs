@@ -57,9 +57,7 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
         if (refutation < member.Record.Refutation)
             return;
 
-        var isConfirmed = state.Outage.Holds(step.Now)
-            ? state.Members.TryGet(reporter, out var witness) && state.Outage.IsWitness(witness)
-            : IsAccusedByThisNode(member);
+        var isConfirmed = state.Outage.Holds(step.Now) ? IsWitnessed(member, reporter) : IsAccusedByThisNode(member);
         if (member.State == MemberState.Down || isConfirmed)
         {
             DeclareDown(member, refutation, step);
@@ -169,6 +167,13 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     }
 
     private bool IsAccusedByThisNode(Member member) => member.Suspicion?.HasAccuser(state.Self.Address) == true;
+
+    // The seeds are the nodes that announce themselves on the server. A witness can be wrong about those: in a failover, it may have been
+    // alone with the previous primary.
+    private bool IsWitnessed(Member member, string reporter) =>
+        state.Members.TryGet(reporter, out var witness)
+        && state.Outage.IsWitness(witness)
+        && !(state.Addresses.TryGet(member.Address, out var contact) && contact.IsSeed);
 
     private void Begin(Member member, string accuser, MembershipStep step)
     {

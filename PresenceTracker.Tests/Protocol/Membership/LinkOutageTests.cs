@@ -64,7 +64,7 @@ public sealed class LinkOutageTests
         cluster.Run((seconds - 3) * Second);
 
         cluster.Heal();
-        cut.Feed(new MembershipInput.LinkChanged(IsUp: true));
+        Reconnect(cut, witness);
         cluster.Run(3 * Second);
 
         Assert.Equal([dead.Address], witness.MembersIn(MemberState.Down));
@@ -89,6 +89,27 @@ public sealed class LinkOutageTests
         Assert.All(others.SelectMany(node => node.Events).OfType<MembershipEffect.NodeDown>(), down =>
             Assert.Equal(cluster.Nodes[0].Address, down.Node.Address)
         );
+        Assert.True(cluster.AllSeeEachOther());
+    }
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void A_node_that_was_alone_with_the_previous_primary_does_not_make_the_others_mark_each_other_down(ulong seed)
+    {
+        var cluster = Start(seed);
+        var (late, one, other) = (cluster.Nodes[0], cluster.Nodes[1], cluster.Nodes[2]);
+        cluster.Isolate(late);
+        cluster.Nodes[1..].ForEach(node => node.Feed(new MembershipInput.LinkChanged(IsUp: false)));
+        cluster.Run(15 * Second);
+        Reconnect(one, other);
+        Reconnect(other, one);
+        cluster.Run(3 * Second);
+        Assert.Equal(2, late.MembersIn(MemberState.Down).Count());
+
+        cluster.Heal();
+        cluster.Run(30 * Second);
+
+        Assert.Empty(one.Events.Concat(other.Events).OfType<MembershipEffect.NodeDown>());
         Assert.True(cluster.AllSeeEachOther());
     }
 
@@ -150,6 +171,12 @@ public sealed class LinkOutageTests
         cluster.Run(10 * Second);
         Assert.True(cluster.AllSeeEachOther());
         return cluster;
+    }
+
+    private static void Reconnect(VirtualNode node, VirtualNode announced)
+    {
+        node.Feed(new MembershipInput.LinkChanged(IsUp: true));
+        node.Feed(new MembershipInput.SeedsChanged([announced.Address]));
     }
 
     private static void Lose(VirtualCluster cluster, List<VirtualNode> nodes)
