@@ -243,9 +243,12 @@ internal static partial class HostApplication
             errors.AddRange(error.Failures.Select(failure => $"{failure} (section {HostOption.Section}:hub)"));
         }
 
-        var endpoints = configuration.GetSection("Kestrel:Endpoints").GetChildren().Select(endpoint => endpoint.GetSection("Certificate"));
+        var ofEndpoints = configuration
+            .GetSection("Kestrel:Endpoints")
+            .GetChildren()
+            .Select(endpoint => endpoint.GetSection("Certificate"));
         errors.AddRange(
-            from certificate in configuration.GetSection("Kestrel:Certificates").GetChildren().Concat(endpoints)
+            from certificate in configuration.GetSection("Kestrel:Certificates").GetChildren().Concat(ofEndpoints)
             where certificate["Path"] is { Length: > 0 }
             let file = Path.Combine(AppContext.BaseDirectory, certificate["Path"]!)
             where !File.Exists(file)

@@ -30,7 +30,7 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
     private const string None = "none";
     private const string Off = "off";
 
-    // The options below, in the order of their declaration.
+    // Declare adds the options below to this list, so it must be initialized before them, and All after them.
     private static readonly List<HostOption> ServerOptions = [];
 
     public static readonly HostOption Urls = Declare(

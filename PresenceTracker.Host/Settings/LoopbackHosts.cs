@@ -3,7 +3,7 @@ using PresenceTracker.Configuration;
 
 namespace PresenceTracker.Host.Settings;
 
-/// <summary>Validates the URLs that the Host serves, and determines whether only this machine can reach them.</summary>
+/// <summary>Validates and completes the URLs that the Host serves, and determines whether only this machine can reach them.</summary>
 internal static class LoopbackHosts
 {
     private const string Ipv4Any = "://0.0.0.0";
@@ -11,7 +11,7 @@ internal static class LoopbackHosts
     // The host names that a browser uses for its own machine.
     private static readonly string[] Names = ["localhost", "127.0.0.1", "[::1]"];
 
-    /// <summary>Returns why Kestrel cannot serve the URL, or null if it can. The other methods require a valid URL.</summary>
+    /// <summary>Returns why Kestrel cannot serve the URL, or null if it can.</summary>
     private static string? ValidateUrl(string url)
     {
         try

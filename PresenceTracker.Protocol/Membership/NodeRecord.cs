@@ -28,7 +28,16 @@ public sealed record NodeRecord(NodeId Node, ulong Refutation, ImmutableArray<Sh
     public ReplicaId ReplicaOf(int shard) => new(Node, shard, EpochOf(shard).Epoch);
 
     /// <summary>Returns the shard's current epoch.</summary>
-    public ShardEpoch EpochOf(int shard) => Epochs.FirstOrDefault(epoch => epoch.Shard == shard, new ShardEpoch(shard, 0, 0));
+    public ShardEpoch EpochOf(int shard)
+    {
+        foreach (var epoch in Epochs)
+        {
+            if (epoch.Shard == shard)
+                return epoch;
+        }
+
+        return new ShardEpoch(shard, 0, 0);
+    }
 
     /// <summary>Returns a copy of the record with that epoch; null if the shard is already in that epoch or a later one.</summary>
     public NodeRecord? With(ShardEpoch epoch) =>

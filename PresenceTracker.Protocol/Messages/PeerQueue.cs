@@ -307,6 +307,7 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
         _totalEnqueuedBytes = _totalDequeuedBytes;
         foreach (var content in kept)
         {
+            // The number identifies a waiting sender, and none waits for an unresponsive peer.
             Add(number: 0, content, effects);
         }
     }

@@ -70,12 +70,19 @@ internal sealed class SeedAliases(ImmutableArray<string> seeds, string self, int
 
         var port = int.Parse(seed.AsSpan(seed.LastIndexOf(':') + 1), CultureInfo.InvariantCulture);
         List<IPAddress> found = [.. addresses];
-        var isOwnName = IsOwnName(found, port);
-        var isSelf = isOwnName || found.RemoveAll(address => AliasOf(address, port) == self) > 0;
-        if (isSelf)
+        var isSelf = true;
+        if (IsOwnName(found, port))
         {
-            // If the name includes this node, an address of the other family is probably this machine too, such as ::1 for localhost.
-            found.RemoveAll(address => isOwnName || address.AddressFamily != _ownAddress!.AddressFamily);
+            found.Clear();
+        }
+        else if (found.RemoveAll(address => AliasOf(address, port) == self) > 0)
+        {
+            // The name includes this node. An address of the other family is probably this machine too, such as ::1 for localhost.
+            found.RemoveAll(address => address.AddressFamily != _ownAddress!.AddressFamily);
+        }
+        else
+        {
+            isSelf = false;
         }
 
         // Skip scoped addresses such as fe80::1%2, which no node advertises.

@@ -19,7 +19,8 @@ namespace PresenceTracker.Wire;
 internal abstract record Envelope : IDeadLetterSuppression, INoSerializationVerificationNeeded
 {
     /// <summary>
-    /// The receiver's traffic counters. They travel with the envelope, because only the serializer knows the encoded length.
+    /// The receiver's traffic counters. They travel with the envelope, because only the serializer knows the encoded length. The sender
+    /// sets them, so an envelope must be sent only once.
     /// </summary>
     internal PeerTraffic? Traffic { get; set; }
 

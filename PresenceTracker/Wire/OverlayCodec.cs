@@ -67,6 +67,7 @@ internal static class OverlayCodec
         };
     }
 
+    // The message is decoded before the sender, so that its error is the one that is reported.
     private static MessageKind Kind<T>(string manifest, FieldIndex.Decoder<T> decode)
         where T : OverlayMessage =>
         MessageKind.Of<T>(manifest, (in fields) => new OverlayEnvelope(Message: decode(fields), From: NamesCodec.DecodeSender(fields)));

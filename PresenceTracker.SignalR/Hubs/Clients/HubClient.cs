@@ -32,13 +32,13 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
     {
         (Connection, _tracker) = (connection, tracker);
         Identity = new HubIdentity(this, credentials, sessions.Options);
-        var request = connection.GetHttpContext();
-        _upgrade = request?.Features.Get<IHttpUpgradeFeature>() as DirectUpgrade;
-        WantsMessageIds = request?.Request.Query.ContainsKey("presence_client") == true;
-        WantsJoinTimes = bool.TryParse(request?.Request.Query["since"], out var wants) && wants;
+        var http = connection.GetHttpContext();
+        _upgrade = http?.Features.Get<IHttpUpgradeFeature>() as DirectUpgrade;
+        WantsMessageIds = http?.Request.Query.ContainsKey("presence_client") == true;
+        WantsJoinTimes = bool.TryParse(http?.Request.Query["since"], out var wants) && wants;
         Presences = new ConnectionPresences(sessions, feeds, policy, this);
         _activity?.Live?.Session = () => Session;
-        if (bool.TryParse(request?.Request.Query["presence_move"], out var canMove) && canMove)
+        if (bool.TryParse(http?.Request.Query["presence_move"], out var canMove) && canMove)
             _activity?.Live?.AskToMove = AskToMove;
     }
 

@@ -91,7 +91,7 @@ internal sealed partial class HubTokenValidator(HttpContext connect)
         if (policy is not null && _endpoint.Metadata.GetMetadata<IAllowAnonymous>() is null)
         {
             var evaluator = services.GetRequiredService<IPolicyEvaluator>();
-            if (await evaluator.AuthorizeAsync(policy, result, request, request).ConfigureAwait(false) is { Succeeded: false })
+            if (await evaluator.AuthorizeAsync(policy, result, request, request).ConfigureAwait(false) is not { Succeeded: true })
                 throw Forbidden.ToException();
         }
 
