@@ -137,8 +137,8 @@ internal static class PhoenixJson
 
     private static void WriteMeta(Utf8JsonWriter json, Presence presence, Presence? previous, MetaExtras extras)
     {
-        var hasPlainRefs = HasPlainRef(presence) && (previous is null || HasPlainRef(previous));
-        if (extras == MetaExtras.None && hasPlainRefs && IsCompact(presence.Meta.Utf8.Span))
+        var needsOnlyPlainRefs = extras == MetaExtras.None && HasPlainRef(presence) && (previous is null || HasPlainRef(previous));
+        if (needsOnlyPlainRefs && IsCompact(presence.Meta.Utf8.Span))
         {
             WriteVerbatim(json, presence, previous);
             return;
