@@ -22,7 +22,7 @@ namespace PresenceTracker.Protocol.Bans;
 /// <param name="nextRef">Returns a ref (unique version id) that no presence has yet.</param>
 internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, BanValue> sync, Func<string> nextRef)
 {
-    // The reason with which this class ends a lease. Any other explicit end of a lease is an unban.
+    // The reason with which this class ends a lease, so that the end does not count as an unban.
     private const string Superseded = "superseded by a later decision";
 
     // The registers that differ from their leases, each with the time at which either last changed.
@@ -33,15 +33,16 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
     /// <summary>The bans topic as of the last diff.</summary>
     public TopicView View { get; set; } = TopicView.Empty(BanLease.Topic);
 
-    /// <summary>The registers that may differ from their leases.</summary>
     public IReadOnlyCollection<BanKey> Differing => _differing.Keys;
 
-    /// <summary>Whether a moderator on a node of release 0.2, an operator or the application has ended the lease.</summary>
+    /// <summary>
+    /// Whether the ban was lifted by ending its lease: explicitly (as release 0.2 unbans), or because its owner, an actor or a connection,
+    /// has ended. An expiry, a takeover or the loss of a node is not an unban.
+    /// </summary>
     public static bool IsUnban(PresenceEvent change) =>
         change is { LeaveReason: LeaveReason.Untracked or LeaveReason.Removed or LeaveReason.OwnerDied or LeaveReason.ConnectionLost }
         && change.ReasonText != Superseded;
 
-    /// <summary>Whether the register holds a ban that no lease lists.</summary>
     public bool IsMissing(BanKey key, long now) => IsMissing(table[key], LeasesOf(key), now);
 
     /// <summary>Writes a ban or unban that was made on this node to the bans topic.</summary>
@@ -115,6 +116,7 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
     {
         var isOverwritable = IsOverwritable(lease);
         var isTakenOver = isOverwritable && table[lease.Key].Until > now;
+        // Only a real lease has a term. An application can also list a ban under an actor or a connection.
         var isLegacyLease = lease.Presence.Term > 0 && sync.IsOfEarlierRelease(lease.Presence.Node);
         if (IsOwn(lease) && !isOverwritable)
             _writes.Add(EndOf(lease.Presence.Id));

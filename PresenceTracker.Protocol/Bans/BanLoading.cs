@@ -18,7 +18,7 @@ internal sealed class BanLoading(TableSync<BanKey, BanValue> sync, BanListing li
     private bool _isTransferOverdue;
     private bool _isLoaded;
 
-    // The registers whose leases have yet to be listed; null until the table is complete.
+    // The bans that the bans topic does not list yet; null until the table is complete.
     private Queue<BanKey>? _unlisted;
 
     /// <summary>Call this after the part has handled the message.</summary>

@@ -53,7 +53,6 @@ internal sealed class LookupSet<TItem>(IEqualityComparer<TItem> comparer)
 
     public int Count => _items.Count;
 
-    /// <returns>True if the set had no equal item.</returns>
     public bool Add(TItem item) => _items.Add(item);
 
     public bool Remove(TItem item) => _items.Remove(item);

@@ -5,7 +5,8 @@ namespace PresenceTracker.Protocol.LastSeen;
 internal sealed record HandoverBegan(int Shards);
 
 /// <summary>
-/// Asks a stopping node's shard for the presences that no staying node will report: its own, and the held ones of departed nodes.
+/// Asks a stopping node's shard for the presences that no staying node will report: its own, and those of departed nodes that are still in
+/// their leave grace.
 /// </summary>
 /// <param name="Staying">The process ids of the other live nodes.</param>
 internal sealed record DeparturesRequested(ImmutableSortedSet<ulong> Staying)

@@ -92,7 +92,7 @@ public sealed class LastSeenBacklog(int keysMax, bool isShared)
         Enqueue(entry);
     }
 
-    /// <summary>Handles a change of the table. If the key is still online here, its mark is written again, with a higher rank.</summary>
+    /// <summary>Queues a key's new departure. If the key is still online here, its mark is written again, so that the mark wins.</summary>
     internal void OnChanged(string key, LastSeenValue departure, bool isFromStore)
     {
         if (!_entries.TryGet(key, out var entry))
@@ -159,7 +159,7 @@ public sealed class LastSeenBacklog(int keysMax, bool isShared)
         /// <summary>Its place among the pending or the marked entries; null while it is being written.</summary>
         public LinkedListNode<Entry>? Place { get; set; }
 
-        /// <summary>Above every earlier departure, whatever the clocks of other nodes say.</summary>
+        /// <summary>Of two nodes' rows, the higher rank wins. This exceeds every known departure, whatever the clocks say.</summary>
         public long MarkRank => Math.Clamp(Departure.Rank + 1, ListedAt, UtcTicks.Max);
 
         public bool CanBeDropped => Presences == 0 && !MayBeStored;

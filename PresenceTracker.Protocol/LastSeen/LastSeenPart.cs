@@ -12,7 +12,10 @@ namespace PresenceTracker.Protocol.LastSeen;
 /// node shares the times that it observed for them only if the user's own node sends no report. Before a node leaves, it reports
 /// the presences that it still has, and waits until its neighbors have its whole table.
 /// </summary>
-/// <remarks>Not thread-safe. Shards call <see cref="Record"/> and readers call <see cref="Find"/>, so callers need a lock.</remarks>
+/// <remarks>
+/// Not thread-safe. Shards call <see cref="Record"/> and readers call <see cref="Find"/>, so callers need a lock. Of two departures, the
+/// one with the higher <em>rank</em> wins: a time at which the key was certainly still listed.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LastSeenPart
 {

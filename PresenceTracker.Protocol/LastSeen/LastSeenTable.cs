@@ -2,7 +2,7 @@ using PresenceTracker.Protocol.Tables;
 
 namespace PresenceTracker.Protocol.LastSeen;
 
-/// <summary>The latest departure of each key. When the table is full, it forgets the half of the keys that left first.</summary>
+/// <summary>The latest departure of each key. Above twice <paramref name="keysMin"/> keys, it forgets the half that left first.</summary>
 internal sealed class LastSeenTable(int keysMin, LastSeenBacklog? backlog = null)
 {
     /// <summary>Stands for the store, in place of a peer's process id.</summary>
@@ -13,7 +13,6 @@ internal sealed class LastSeenTable(int keysMin, LastSeenBacklog? backlog = null
 
     public ReplicatedTable<string, LastSeenValue> Rows { get; } = new(LastSeenValue.Max);
 
-    /// <returns>The default value if the key is unknown.</returns>
     public LastSeenValue this[string key] => Rows.TryGet(key, out var departure) ? departure : default;
 
     /// <param name="source">The process id of the peer that sent the departure; 0 if it is from this node.</param>
@@ -29,6 +28,7 @@ internal sealed class LastSeenTable(int keysMin, LastSeenBacklog? backlog = null
         // later sign of life.
         if (departure.MasksLaterSignOfLife(known) || known.MasksLaterSignOfLife(departure))
             Rows.Merge(key, new LastSeenValue(Math.Max(known.Rank, departure.Rank), Math.Max(known.At, departure.At)), 0);
+        // A tombstone (At = 0) also erases a later timeout of an owner that was already gone when the key was erased.
         if (departure.ErasesLaterTimeout(known) || known.ErasesLaterTimeout(departure))
             Rows.Merge(key, new LastSeenValue(Math.Max(known.Rank, departure.Rank), At: 0), 0);
         if (backlog is not null && this[key] is var merged && merged != known)

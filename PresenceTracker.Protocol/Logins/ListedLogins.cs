@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Logins;
 
-/// <summary>The logins of each client ID that have a presence in any topic. A key can have too many presences to scan.</summary>
+/// <summary>Counts the listed presences of each login (session) by client ID, to find a client's connections without a scan.</summary>
 internal sealed class ListedLogins
 {
     private readonly LookupTable<ulong, (LoginId Id, int Presences)[]> _byClient = new();

@@ -3,7 +3,7 @@ using PresenceTracker.Protocol.Tables;
 namespace PresenceTracker.Protocol.Logins;
 
 /// <summary>What a connection states about itself when it logs in. The client chooses these values, so they are not trusted.</summary>
-/// <param name="Stamp">The stamp of the client's previous connection; 0 if it has none.</param>
+/// <param name="Stamp">The stamp (the timestamp that orders a key's logins) of the client's previous connection; 0 if none.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LoginClaim(ClientAttempt Attempt, long Stamp = 0);
 

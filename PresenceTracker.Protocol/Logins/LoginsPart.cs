@@ -58,6 +58,7 @@ public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource sou
         }
     }
 
+    /// <summary>Closes a connection whose client has reconnected, once the new connection has stopped taking over its presences.</summary>
     private void CloseAfterTakeover(LoginInput.Superseded check, IPartContext context)
     {
         var login = check.Login;

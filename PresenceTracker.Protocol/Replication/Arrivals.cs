@@ -1,6 +1,10 @@
 namespace PresenceTracker.Protocol.Replication;
 
-/// <summary>Reports one shard's arrivals to the <see cref="DepartureHold"/> of each node that is suspect, down or gone.</summary>
+/// <summary>
+/// Records one shard's <em>arrivals</em>: joins of a key that another node already lists in the topic. If that node has departed (is
+/// suspect, down or gone), its user has reconnected. The node's <see cref="DepartureHold"/> counts these arrivals, and keeps the node's
+/// remaining users listed while more arrive, so that they do not appear offline.
+/// </summary>
 internal sealed class Arrivals
 {
     private const int RecentMax = 10_000;
@@ -20,7 +24,8 @@ internal sealed class Arrivals
             _recent.Dequeue();
     }
 
-    /// <summary>Records that the key of a listed presence has joined on another node.</summary>
+    /// <summary>Records that the key of <paramref name="earlier"/>, a listed presence, has joined on another node.</summary>
+    /// <param name="isHeld">Whether it is in its leave grace, so that the hold has counted its user as missing.</param>
     /// <returns>Whether the presence's node has departed.</returns>
     public bool Add(Presence earlier, bool isHeld)
     {
@@ -36,7 +41,8 @@ internal sealed class Arrivals
         return false;
     }
 
-    /// <returns>The node's presences whose users arrived before its departure was noticed. They may have been updated or ended.</returns>
+    /// <summary>Starts reporting to the hold, including recent arrivals. Forgets other holds that are past their time limit.</summary>
+    /// <returns>The node's presences whose users have already arrived. The caller unlists them, unless they have ended since.</returns>
     public List<Presence> Begin(DepartureHold hold)
     {
         if (_byProcess.GetValueOrDefault(hold.Process) == hold)

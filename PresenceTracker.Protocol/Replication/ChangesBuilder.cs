@@ -85,9 +85,7 @@ internal static class ChangesBuilder
         return part.To;
     }
 
-    /// <summary>
-    /// Builds the delta from <paramref name="from"/>. If it would grow too large, it ends early and is as of its own end.
-    /// </summary>
+    /// <summary>Builds the next delta. If it would grow too large, it ends early and is as of its own end.</summary>
     private static ReplicaChanges DeltaFrom(ReplicaState replica, ulong from, ulong version, int bytesMax)
     {
         // Fetches one more removal than fits, to detect that the delta must be cut.

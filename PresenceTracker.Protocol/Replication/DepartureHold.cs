@@ -62,7 +62,7 @@ public sealed class DepartureHold
             _ => null,
         };
 
-    /// <summary>Counts a presence that a shard has begun to hold.</summary>
+    /// <summary>Counts a presence that a shard keeps listed although its node is gone, and whose user has yet to arrive.</summary>
     internal void AddMissing()
     {
         lock (_lock)
@@ -83,7 +83,8 @@ public sealed class DepartureHold
         }
     }
 
-    // Goes back in time, because the number of missing presences is known only once the node is down.
+    // Finds the first and last second with more than a trickle. The hold ends one pause after the last, and that pause grows with the time
+    // between them. Goes back in time, because the number of missing presences is known only once the node is down.
     private int? EndSecond()
     {
         var (missing, first) = (_missing, LookbackSeconds);

@@ -19,7 +19,6 @@ internal sealed class EntriesByDot
     public Presence? Get(ulong dot) =>
         _pages.Count > 0 && _pages[PageOf(dot)] is var page && page.IndexOf(dot) is var index and >= 0 ? page.Items[index] : null;
 
-    /// <returns>True if the entry was added; false if its dot already exists.</returns>
     public bool Add(Presence entry)
     {
         if (_pages.Count == 0)
@@ -52,7 +51,6 @@ internal sealed class EntriesByDot
         return true;
     }
 
-    /// <returns>Whether an entry with that dot existed.</returns>
     public bool Remove(ulong dot)
     {
         var number = PageOf(dot);

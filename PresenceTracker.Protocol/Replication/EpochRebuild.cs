@@ -21,13 +21,11 @@ internal sealed class EpochRebuild(PresenceSet set, PublishedState before, Repli
     /// <summary>Whether a write must wait, either for the rebuild or behind earlier writes that still wait.</summary>
     public bool MustWait => !_isFinished || _waiting.Count > 0;
 
-    /// <summary>The shard has been notified of every node that is up.</summary>
     public bool KnowsLiveNodes { get; set; }
 
     /// <summary>The shard has all local presences.</summary>
     public bool IsReplayed { get; set; }
 
-    /// <summary>The rebuild has timed out.</summary>
     public bool HasTimedOut { get; set; }
 
     /// <summary>Whether this epoch has everything that the previous epoch published, or the rebuild has timed out.</summary>
@@ -55,7 +53,6 @@ internal sealed class EpochRebuild(PresenceSet set, PublishedState before, Repli
         }
     }
 
-    /// <returns>True if the write was queued; false if the queue has no room for its operations.</returns>
     public bool TryEnqueue(ReplicationInput.Write write)
     {
         if (write.MayBeRejected)

@@ -47,7 +47,6 @@ internal sealed class Holds
     /// <summary>The held presences with this id. There are several only if several nodes held it.</summary>
     public KeyPresences WithId(PresenceId id) => _byId.Find(id);
 
-    /// <summary>How many presences of a key in a topic are held.</summary>
     public int CountOf(string topic, string key) => _countByKey.Count > 0 && _countByKey.TryGet((topic, key), out var count) ? count : 0;
 
     /// <returns>The reason with which the presence would have left at the deadline; null if it was not held.</returns>

@@ -2,7 +2,10 @@ using PresenceTracker.Protocol.Logins;
 
 namespace PresenceTracker.Protocol.Replication;
 
-/// <summary>The listed presence of each client that has an ID, by topic and endpoint. A key can have too many presences to scan.</summary>
+/// <summary>
+/// Indexes the listed presences by topic and client, so that a reconnect (a later <em>attempt</em> of a client that has an ID) finds the
+/// presence of its previous connection. A key can have too many presences to scan.
+/// </summary>
 internal sealed class ListedAttempts
 {
     private readonly LookupSet<Presence> _listed = new(

@@ -6,7 +6,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// If several nodes hold the same lease, each node ends its own presence once it lists a newer one.
 /// If a client has an ID, each topic lists only its latest connection attempt.
 /// </summary>
-/// <remarks>A dot is the sequence number of the operation that last wrote a presence.</remarks>
+/// <remarks>A user <em>arrives</em> when their key joins on another node. A dot numbers the operation that last wrote a presence.</remarks>
 /// <param name="self">Identifies the presences that this run of the local shard writes.</param>
 /// <param name="version">The initial version of the topic views.</param>
 /// <param name="untrackOwn">Untracks a local presence that ends without a caller's request, so that the peers learn of the end.</param>
@@ -45,7 +45,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     /// Lists a presence. It replaces held presences of the same topic, key and visibility, except those in their leave grace that are
     /// leases or belong to the same remote process.
     /// </summary>
-    /// <param name="isNew">False if the presence was listed before, so that it is not an arrival.</param>
+    /// <param name="isNew">False if the presence was listed before, so that it cannot be a user who has reconnected.</param>
     public void Join(Presence presence, bool isNew = true)
     {
         if (_attempts.HasLaterThan(presence))

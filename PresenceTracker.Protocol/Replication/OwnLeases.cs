@@ -16,7 +16,6 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
     /// <summary>When the local lease was tracked or renewed last; 0 if there is none.</summary>
     public MonotonicTime RenewedAt(PresenceId id) => _renewedAt.TryGet(id, out var at) ? at : default;
 
-    /// <summary>Forgets the renewal time of a presence that is no longer on this node.</summary>
     public void Forget(PresenceId id) => _renewedAt.Remove(id);
 
     /// <summary>

@@ -36,9 +36,7 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
     /// </summary>
     public List<(Presence Presence, LeaveReason Reason, string? Text)> Leaving { get; init; } = [];
 
-    /// <summary>
-    /// The highest version of the replica that any message has named. The replica is caught up once its context reaches this version.
-    /// </summary>
+    /// <summary>The highest version of the replica that any message has named.</summary>
     public ulong LatestVersion { get; set; }
 
     /// <summary>
@@ -71,7 +69,6 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
         : _byId.TryGet(id, out var presence) ? presence
         : null;
 
-    /// <summary>The entry with the same id.</summary>
     public Presence? Get(Presence sameId) => _byId.TryGet(sameId, out var presence) ? presence : null;
 
     public Presence? Get(ulong dot) => _entries.Get(dot);

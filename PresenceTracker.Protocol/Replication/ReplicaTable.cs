@@ -90,7 +90,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     /// <summary>A node that was down stays hidden until <see cref="ShowWhenCaughtUp"/> is called.</summary>
     public void NodeReturned(NodeRecord node) => Reactivate(node, wasDown: true);
 
-    /// <summary>Lists the presences that arrivals have replaced during a suspicion. A stale replica does that when it is shown.</summary>
+    /// <summary>Relists a formerly suspect node's users who joined elsewhere meanwhile. A stale replica does that when shown.</summary>
     public void NodeTrusted(NodeId node)
     {
         if (!OfNode(node).Exists(replica => replica.Visibility.IsStale))

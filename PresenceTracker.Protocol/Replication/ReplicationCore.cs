@@ -254,7 +254,6 @@ public sealed class ReplicationCore
             _queuedWritesTimer = Schedule(new ReplicationTimer.QueuedWritesDue(_tokens.Next()), TimeSpan.Zero, effects);
     }
 
-    /// <returns>The timer's token.</returns>
     private static ulong Schedule(ReplicationTimer timer, TimeSpan after, List<ReplicationEffect> effects)
     {
         effects.Add(new ReplicationEffect.ScheduleTimer(timer, after));

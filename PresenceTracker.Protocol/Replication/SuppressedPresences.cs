@@ -21,7 +21,7 @@ internal sealed class SuppressedPresences
     /// </summary>
     public void Add(Presence presence) => _current.Add(presence);
 
-    /// <summary>Adds a presence whose user has arrived on another node. It stays until its node is hidden, or responds again.</summary>
+    /// <summary>Adds a presence whose user has reconnected elsewhere. It stays until its node is down, or responds again.</summary>
     public void AddReplaced(Presence presence) => _replaced.Add(presence);
 
     public bool Contains(Presence presence) => _current.Contains(presence) || _earlier.Contains(presence) || _replaced.Contains(presence);

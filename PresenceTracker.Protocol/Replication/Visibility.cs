@@ -15,16 +15,12 @@ internal sealed class Visibility(bool isShown)
 
     private bool _isAway;
 
-    /// <summary>
-    /// Every entry with a dot up to here is shown. The maximum value means that all present and future entries are shown.
-    /// </summary>
+    /// <summary>Every entry with a dot up to here is shown. The maximum value means all present and future entries.</summary>
     public ulong ShownThrough { get; set; } = isShown ? ulong.MaxValue : 0;
 
     public VisibilityDirection Direction { get; private set; } = VisibilityDirection.None;
 
-    /// <summary>
-    /// The leave reason of the hidden entries. It can change, because a node that was declared down may still announce that it left.
-    /// </summary>
+    /// <summary>Why the hidden entries left. It can change, because a node that was declared down may still announce a leave.</summary>
     public LeaveReason Reason { get; private set; }
 
     /// <summary>Whether the replica is dropped once everything is hidden.</summary>
@@ -33,9 +29,7 @@ internal sealed class Visibility(bool isShown)
     /// <summary>Whether the replica may still have presences that ended while its node was down.</summary>
     public bool IsStale { get; set; }
 
-    /// <summary>
-    /// The replica is shown once its context reaches this value, so that a returning node does not briefly show its old state.
-    /// </summary>
+    /// <summary>The context from which the replica is shown, so that a returning node does not briefly show its old state.</summary>
     public ulong? ShowAt { get; set; }
 
     /// <summary>The older replica that is shown instead until this replica is complete. It may have been dropped by now.</summary>

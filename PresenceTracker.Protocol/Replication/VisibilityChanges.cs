@@ -44,9 +44,7 @@ internal static class VisibilityChanges
         replica.InLeaveGraceAtReturn = [];
     }
 
-    /// <summary>
-    /// Hides the presences whose entries were removed but which readers still see, because their replica is being hidden.
-    /// </summary>
+    /// <summary>For a replica that is being hidden, hides the presences that readers see although their entries were removed.</summary>
     public static void HideDepartures(ReplicaState replica, Listing listing, MonotonicTime now)
     {
         EndLeaving(replica, listing);

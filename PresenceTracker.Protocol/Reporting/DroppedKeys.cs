@@ -41,7 +41,7 @@ internal sealed class DroppedKeys
         return dropped;
     }
 
-    /// <summary>Rejected retries get smaller, so that one event which the receiver never accepts does not block the others.</summary>
+    /// <summary>Halves the next retry, so that one event which the receiver never accepts does not block the others.</summary>
     public void Rejected(int batchSize, MonotonicTime retryAt) => (_batchMax, _retryAt) = (Math.Max(1, batchSize / 2), retryAt);
 
     public void Accepted()

@@ -58,9 +58,7 @@ internal sealed class EventBacklog(Func<KeyEvent, KeyEvent> withUniqueId, Unstab
         Remove(node);
     }
 
-    /// <summary>
-    /// Makes the queued events count as waiting since this time or longer, because older events are about to be appended.
-    /// </summary>
+    /// <summary>Makes the queued events count as waiting since this time or longer, before older events are appended.</summary>
     public void Backdate(MonotonicTime since)
     {
         if (_inFlightSince > since)

@@ -106,10 +106,8 @@ internal sealed class FollowedKeys(
             PlanCorrection(key);
     }
 
-    /// <summary>Plans a correction of the event's key.</summary>
     public void PlanCorrection(KeyEvent seen) => PlanCorrection(Find(seen.Presence) ?? Touch(seen));
 
-    /// <summary>Plans a correction of every followed key.</summary>
     public void PlanCorrectionOfAll()
     {
         foreach (var key in _byAge)

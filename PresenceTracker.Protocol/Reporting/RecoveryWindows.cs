@@ -42,6 +42,7 @@ internal sealed class RecoveryWindows(ReportingOptions options, ReportingClock c
         stability.KeepAdvancing(clock.Now);
     }
 
+    /// <summary>Call this after reporting every key. Unlike <see cref="KeepFollowingAllKeys"/>, it also records that time.</summary>
     public void FollowAllKeys(TimeSpan duration)
     {
         KeepFollowingAllKeys(duration);

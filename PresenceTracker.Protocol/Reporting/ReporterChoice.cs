@@ -18,6 +18,7 @@ internal sealed class ReporterChoice(
     RecoveryWindows recovery
 )
 {
+    /// <summary>Returns the topic's owner, or the next in rank if the owner may never see the event.</summary>
     public Reporter? ReporterOf(KeyEvent seen, Reporter? owner, MonotonicTime now) =>
         owner is null || IsSureToSee(owner, seen, now) ? owner : FirstReporterSureToSee(seen, now);
 

@@ -9,7 +9,8 @@ namespace PresenceTracker.Protocol.Reporting;
 /// </summary>
 /// <remarks>
 /// Each reporter announces itself with a presence, its <em>registration</em>, whose meta is its status. The <em>owner</em> of a topic sends
-/// that topic's events. It is chosen by rendezvous hashing, so nodes with the same list choose the same owner without a message.
+/// that topic's events. It is chosen by rendezvous hashing, so nodes with the same list choose the same owner without a message. Only a
+/// reporter with <c>ActiveSince</c> (since when this node assigns events to it) can own topics. A missing reporter has none.
 /// <see cref="ReporterMonitor"/> keeps the table up to date.
 /// </remarks>
 internal sealed class ReporterTable(NodeDirectory directory, ReportingClock clock, MemberHistory members, Stability stability)
@@ -25,7 +26,6 @@ internal sealed class ReporterTable(NodeDirectory directory, ReportingClock cloc
     /// <summary><see cref="StartedAt"/> in Unix milliseconds.</summary>
     public long StartedAtUnix { get; private set; }
 
-    /// <summary>Whether this node is about to leave.</summary>
     public bool IsStopping { get; set; }
 
     /// <summary>Whether a reporter that started before this node has ever known the same reporters and members as this node.</summary>
@@ -63,6 +63,7 @@ internal sealed class ReporterTable(NodeDirectory directory, ReportingClock cloc
     /// <param name="joinedAt">Null if the reporter started before this node.</param>
     public Reporter Add(Presence registration, ReporterStatus status, MonotonicTime? joinedAt)
     {
+        // Release 0.2.0 has only the registration's whole second. Round up, so that presences of that second count as older than it.
         var startedAt = status.StartedAt ?? (registration.SinceUnixSeconds + 1) * 1000;
         return _byProcess[ProcessOf(registration.Node)] = new Reporter(registration.Node, startedAt, status) { JoinedAt = joinedAt };
     }
@@ -91,13 +92,15 @@ internal sealed class ReporterTable(NodeDirectory directory, ReportingClock cloc
     public Reporter? Choose(string topic, Func<Reporter, bool> isCandidate)
     {
         var self = directory.Self;
+        // The ranking hashes addresses, so an ended process at this node's address would tie with this node, and win as the older.
         var others = All.Where(other => other.ActiveSince is not null && other.Node.Address != self.Address && isCandidate(other));
         return Find(ActingNode.Choose(others.Select(other => other.Node).Append(self), topic)!);
     }
 
     /// <summary>
     /// Checks whether all reporters know the same reporters and cluster members. Each publishes a checksum of both sets, its view. While
-    /// the views agree, the stable time advances: the time up to which every reporter has seen every change.
+    /// the views agree, the stable time advances: the time up to which every reporter has seen every change. Then applies the result to the
+    /// member history and the handovers. Call <see cref="AddFailedMembers"/> first, which refreshes the members.
     /// </summary>
     public void CompareViews()
     {
@@ -105,11 +108,12 @@ internal sealed class ReporterTable(NodeDirectory directory, ReportingClock cloc
         var listed = Listed.ToList();
         var self = ProcessOf(directory.Self);
         var others = listed.Aggregate(0UL, (sum, reporter) => sum ^ ProcessOf(reporter.Node));
+        // Both sets omit this node, so add it to get the same checksum on every node.
         var view = StableHash.Of(others ^ self, members.Checksum ^ self);
         stability.Advance(view, listed.ConvertAll(reporter => reporter.Status), now);
 
-        // An older reporter may not have this node's registration yet, or not even have this node as a member. It has then not adjusted to
-        // this node's clock either, so it counts as agreeing only if its clock does not lag by more than the tolerance.
+        // An older reporter may lack this node's registration, or even this node as a member, or publish no view (null, release 0.2.0). It
+        // has then not adjusted to this node's clock either, so it agrees only if its clock lags by no more than the tolerance.
         ulong?[] viewsWithoutSelf = [null, StableHash.Of(others, members.Checksum ^ self), StableHash.Of(others, members.Checksum)];
         foreach (var older in listed.Where(reporter => reporter.JoinedAt is null).Select(reporter => reporter.Status))
         {

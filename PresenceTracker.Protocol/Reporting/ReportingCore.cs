@@ -14,7 +14,7 @@ namespace PresenceTracker.Protocol.Reporting;
 /// <para>Nodes can list different presences for a while, so a report can turn out to be wrong. A node therefore <em>follows</em> each key
 /// that it has reported until every reporter has seen the key's last change, and sends a <em>correction</em>, the key's current state, if
 /// needed. If the affected keys are unknown, one node sends a <em>reset</em>, which voids earlier reports, and then a join for every
-/// presence.</para>
+/// presence. An event normally has an id that all nodes derive, and gets a <em>unique</em> id if it must not be skipped.</para>
 /// <para>The inputs follow the node's lifetime: <c>Started</c>; then changes, ticks and delivery results; <c>Stopping</c> before the node
 /// leaves the cluster; and <c>ReadingEnded</c>, after which it only delivers its backlog.</para>
 /// </remarks>
@@ -210,10 +210,13 @@ public sealed class ReportingCore
     }
 
     /// <summary>Plans a reset if a followed key was forgotten for lack of memory while the receiver may have it wrong.</summary>
+    /// <param name="wasDisputed">Whether another reporter may have reported the key too.</param>
     private void OnKeyEvicted(string topic, bool neededCorrection, bool wasDisputed)
     {
         var mayOwnerOmitChange = !_recovery.FollowsAllKeys && _reporters.IsOwnerCoalescing(topic);
         var mayBeReportedTwice = wasDisputed && _reporters.IsHandingOver;
+        // A repair corrects what was sent while a reporter was unreachable. While one is still missing, the reset can wait: the monitor
+        // plans it when that reporter returns or is given up.
         var isCatchingUp = _recovery.IsRepairing && !_reporters.IsAnyMissing;
         if (neededCorrection || mayOwnerOmitChange || mayBeReportedTwice || isCatchingUp)
             _reset.Plan(ResetCause.TooManyKeys);
@@ -223,6 +226,7 @@ public sealed class ReportingCore
     private void Tick(List<ReportingEffect> effects)
     {
         _hasTicked = true;
+        // Shrink the clock's lead only while statuses are exchanged, because they restore it if another clock is still ahead.
         if (!_stability.IsIdle)
             _clock.Decay();
         _monitor.CheckMembership(probes: effects);
@@ -245,6 +249,7 @@ public sealed class ReportingCore
             .Where(sent => sent.At < _reset.Latest && sent is { ChangesKey: true, IsLeave: false } && !_keys.IsListed(sent.Presence));
         foreach (var came in reopened.Where(came => !_keys.WasReportedWithUniqueId(came.Presence)))
             _keys.PlanCorrection(came);
+        // False means that the keys of failed batches exceeded the memory limit, and will not be retried.
         if (!_dispatch.Complete(shard, isDelivered, Now, effects))
             _reset.Plan(ResetCause.TooManyKeys);
     }
@@ -270,19 +275,18 @@ public sealed class ReportingCore
         _recovery.FollowAllKeys(isFirst ? TimeSpan.Zero : _options.StabilityWait);
     }
 
-    /// <summary>Publishes this node's status to the other reporters, if the status has changed.</summary>
     private void PublishStatus(List<ReportingEffect> effects)
     {
         var oldest = _dispatch.OldestSince;
         _reset.ClearIfDelivered(oldest);
 
-        // The age of the backlog is announced from 5 s on, and rounded up to a power of two, so that the status rarely changes. A stopping
-        // node announces it from 1 s on, because it has no later chance.
+        // The age of the backlog is announced from 5 s on, doubled and rounded up to a power of two, so that it stays an upper bound for a
+        // while and the status rarely changes. A stopping node announces it from 1 s on, because it has no later chance.
         var age = (ulong)(Now - oldest ?? TimeSpan.Zero).TotalSeconds;
         var behind = age < (_reporters.IsStopping ? 1UL : 5UL) ? 0 : (long)BitOperations.RoundUpToPowerOf2(2 * age);
 
         // Nodes of release 0.2.0 keep reporting this node's topics until this node publishes BehindSeconds. Delay that field, so that they
-        // still report the leaves that only they see.
+        // still report the leaves that only they see. Now is zero at the first input.
         var isNew = !_hasTicked || (Now < default(MonotonicTime) + _options.SettleTime && _reporters.HasLegacyReporter);
         var hasCorrections = _status is { IsRepairing: true } && oldest <= _recovery.RepairEndsAt;
         var status = new ReporterStatus(

@@ -12,7 +12,6 @@ internal sealed class ResetPlan(ReportingClock clock)
 
     public ReportingEffect.SendReset? InFlight { get; private set; }
 
-    /// <summary>Whether this node has ever planned a reset.</summary>
     public bool WasEverPlanned { get; private set; }
 
     /// <summary>The time of the latest reset that this node has sent or seen announced, in Unix milliseconds.</summary>
@@ -44,7 +43,6 @@ internal sealed class ResetPlan(ReportingClock clock)
             _planned = null;
     }
 
-    /// <returns>Null unless a reset is due.</returns>
     public ReportingEffect.SendReset? TakeDue()
     {
         if (InFlight is not null || _planned is not var (due, cause, isRetry) || due > clock.Now)

@@ -27,12 +27,10 @@ internal sealed class Stability(ReportingOptions options)
 
     public long Round { get; private set; }
 
-    /// <summary>A checksum of the reporters that this node lists and of its members, including itself.</summary>
+    /// <summary>A checksum of the reporters and the cluster members that this node knows, including itself.</summary>
     public ulong View { get; private set; }
 
-    /// <summary>
-    /// Whether all reporters have the same view, so that they choose the same one for each topic and see the same presences.
-    /// </summary>
+    /// <summary>Whether all reporters have the same view, so that they assign topics alike and see the same presences.</summary>
     public bool IsAgreed { get; private set; }
 
     /// <summary>The stable time; null before the first barrier.</summary>
@@ -58,6 +56,7 @@ internal sealed class Stability(ReportingOptions options)
     /// </summary>
     public void KeepAdvancing(MonotonicTime now) => _neededUntil = now + options.StabilityWait;
 
+    /// <summary>Enters the rounds that the other reporters' statuses allow, and updates the stable time.</summary>
     public void Advance(ulong view, IReadOnlyList<ReporterStatus> listed, MonotonicTime now)
     {
         if (view != View)

@@ -229,12 +229,12 @@ internal sealed class TableSync<TKey, TValue>(
 
         public ulong PageVersion { get; set; }
 
-        /// <summary>How often the page has been resent.</summary>
         public int Retries { get; set; }
 
         /// <summary>Whether the peer has acknowledged a last page. Until then it gets a page even if the table is empty.</summary>
         public bool HasWholeTable { get; set; }
 
+        /// <summary>Whether this node has received any page from the peer.</summary>
         public bool HasSentPage { get; set; }
 
         public bool HasSentLastPage { get; set; }
