@@ -7,6 +7,7 @@ namespace PresenceTracker.Actors;
 /// <remarks>
 /// Besides the ban table, bans are listed as leases in a reserved topic (<c>BanLease</c>). The request includes the key's current leases.
 /// </remarks>
+/// <param name="until">When the ban ends, in UTC ticks; 0 for an unban.</param>
 internal sealed class BanCall(NodeRuntime runtime, BanKey key, long until, string reason)
     : BanRequest(key, until, reason, runtime.ViewOf(BanLease.Topic).Topic(BanLease.Topic).GetByKey(BanLease.KeyPrefix + key.Key))
 {

@@ -40,6 +40,7 @@ internal sealed class BansActor(NodeRuntime runtime) : TableActor(runtime, Part.
 
     protected override void Handle(object message)
     {
+        // A ban that came from the store must not be written back to it.
         _isReadingStore = message is BanStoreInput;
         _part.Receive(message, this);
         Runtime.Bans.Bytes = _part.Bytes;

@@ -59,9 +59,7 @@ internal sealed class NodeRuntime : INodeContext
 
     public PresenceSettings Settings { get; }
 
-    /// <summary>
-    /// The actor that runs a component of the node, such as the bans or a shard. The supervisor sets it before the shards start.
-    /// </summary>
+    /// <summary>The actor that runs a component, such as the bans or a shard. The supervisor sets it before the shards start.</summary>
     public IActorRef this[Part part]
     {
         get =>

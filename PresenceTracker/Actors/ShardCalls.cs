@@ -83,9 +83,7 @@ internal sealed class ShardCalls(NodeRuntime runtime)
         return await TellOwnerGoneAsync(owner, silence: null, extraGrace: default, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>
-    /// Completes when the leave grace of each of the connection's presences has started. Those without a grace have then ended.
-    /// </summary>
+    /// <summary>Completes when the leave grace of each of the connection's presences has started. Those without one have ended.</summary>
     public async Task ConnectionLostAsync(
         string connectionId,
         TimeSpan silence,

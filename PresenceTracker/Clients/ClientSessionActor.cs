@@ -125,9 +125,7 @@ internal sealed class ClientSessionActor : ReceiveActor
     private void Tell(ulong subscriptionId, NewsKind kind, ImmutableArray<PresenceEvent> events, string? refusal = null) =>
         _client.Tell(new ClientEnvelope(new ClientMessage.News(_session, ++_sent, subscriptionId, kind, events, refusal)));
 
-    /// <summary>
-    /// Reads a subscription until it is cancelled, and waits until each chunk of events has been sent before it reads the next.
-    /// </summary>
+    /// <summary>Reads a subscription until it is cancelled, and waits until each chunk has been sent before it reads the next.</summary>
     private async Task ReadAsync(ClientMessage.Follow follow, IActorRef self, CancellationToken cancellation)
     {
         try

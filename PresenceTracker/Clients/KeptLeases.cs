@@ -50,7 +50,6 @@ internal sealed class KeptLeases(TimeSpan leaseDuration)
             _renewals.Enqueue(lease, lease.RenewAt);
     }
 
-    /// <summary>Records the cluster's response to a call.</summary>
     /// <param name="refusal">The reason for a rejection, or null if the call succeeded.</param>
     public void RecordResponse(ClientCall.WriteLease call, string? refusal)
     {

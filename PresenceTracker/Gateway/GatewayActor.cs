@@ -88,9 +88,7 @@ internal sealed class GatewayActor : ReceiveActor
         _forwardings[key] = new Forwarding(Context.WatchWith(actor, new Ended(key)));
     }
 
-    /// <summary>
-    /// Reports the failure. If the subscriber responds by subscribing again, that is not treated as a duplicate subscription.
-    /// </summary>
+    /// <summary>Reports the failure. If the subscriber then subscribes again, that is not treated as a duplicate.</summary>
     private void Fail(Failed failed)
     {
         if (_forwardings.TryGetValue((failed.Subscriber, failed.Request), out var forwarding))

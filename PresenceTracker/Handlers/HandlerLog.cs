@@ -15,7 +15,7 @@ internal static partial class HandlerLog
         }
     }
 
-    /// <summary>Logs why the events of a shard have ended, unless the host or the node was asked to stop.</summary>
+    /// <summary>Logs why a shard's events have ended, unless a stop was requested. Only shard 0 logs a failure of the whole node.</summary>
     public static void Ended(ILogger logger, string handler, int shard, Exception error, Tracker tracker)
     {
         if (error is ShardUnavailableException)

@@ -15,9 +15,7 @@ internal sealed class PresenceHandlerService(
     private IReadOnlyList<EventReporter> _reporters = [];
     private Task _handling = Task.CompletedTask;
 
-    /// <summary>
-    /// Runs before any service's <c>StartAsync</c>, so handlers see those services' changes in any order of registration.
-    /// </summary>
+    /// <summary>Runs before any service's <c>StartAsync</c>, so handlers see their changes in any order of registration.</summary>
     public Task StartingAsync(CancellationToken cancellationToken)
     {
         _reporters = [.. handlers.Where(handler => handler.Scope == PresenceHandlerScope.OneNode).Select(ReporterFor)];

@@ -43,6 +43,7 @@ internal sealed class ReporterRun : IDisposable
     private Stage _stage;
 
     /// <param name="name">The same on all nodes that report to the receiver.</param>
+    /// <param name="restarts">How many earlier runs of this reporter have failed.</param>
     public ReporterRun(Tracker tracker, string name, IEventReceiver receiver, ILogger logger, ReporterMetrics metrics, int restarts)
     {
         (_tracker, _name, _receiver, _logger, _metrics) = (tracker, name, receiver, logger, metrics);

@@ -10,7 +10,10 @@ namespace PresenceTracker.Logins;
 /// The logins of this node, by key and by owner. Callers add and remove them, and <see cref="LoginsPart"/> decides which are replaced.
 /// Thread-safe.
 /// </summary>
-/// <remarks>Each login has a stamp, a logical time that orders the logins of a key across nodes. Its presences carry that stamp.</remarks>
+/// <remarks>
+/// A login is one session of a key. Its presences carry its stamp, a logical time that orders the key's logins across nodes; 0 is none.
+/// An attempt is one connection of a client that has an ID (<c>Client</c> is 0 otherwise). A later attempt supersedes an earlier one.
+/// </remarks>
 /// <param name="presencesOf">Implements <see cref="ILoginSource.PresencesOf"/>.</param>
 internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<Presence>> presencesOf) : ILoginSource
 {
@@ -27,6 +30,7 @@ internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<
     private MonotonicTime Now => new(node.Clock.GetElapsedTime(startingTimestamp: 0).Ticks);
 
     /// <summary>Returns the owner's login of the key, and begins one if there is none.</summary>
+    /// <param name="claim">The attempt and the previous stamp that the client reports. They are not trusted.</param>
     /// <param name="closeSuperseded">Closes the connection after a later attempt has taken over. It must not block.</param>
     public PresenceLogin GetOrAdd(string key, Owner owner, int sessionsMax, LoginClaim claim = default, Action? closeSuperseded = null)
     {

@@ -4,7 +4,10 @@ using PresenceTracker.Wire;
 
 namespace PresenceTracker.Messages;
 
-/// <summary>Encodes a barrier's requests and replies as channel messages. Nodes before 0.5 ignore these channels.</summary>
+/// <summary>
+/// Encodes the requests and replies of a barrier, which waits until the messages in transit to and from a node have been delivered.
+/// They travel as channel messages, behind those messages. Nodes before 0.5 ignore these channels.
+/// </summary>
 internal static class BarrierCodec
 {
     public const string RequestChannel = "presence:barrier";

@@ -11,9 +11,7 @@ internal abstract record DeliveryCommand
     /// <summary>A request to send a message to other nodes.</summary>
     /// <param name="To">The only recipient; null for all nodes.</param>
     /// <param name="Groups">Only nodes with members in any of these groups receive it; null for all nodes.</param>
-    /// <param name="Cost">
-    /// The bytes that the message adds to <see cref="MessageExchange.QueuedBytes"/> while it is in the actor's mailbox.
-    /// </param>
+    /// <param name="Cost">The bytes that it adds to <see cref="MessageExchange.QueuedBytes"/> while it is in the mailbox.</param>
     /// <param name="Answer">Completes when the message is queued for those nodes; null if no caller waits for that.</param>
     public sealed record Send(
         byte[] Content,

@@ -7,6 +7,7 @@ namespace PresenceTracker.Messages;
 /// <summary>Encodes and decodes topic and channel messages. The sender encodes a message once for all recipients.</summary>
 internal static class MessageCodec
 {
+    /// <param name="id">A random number that identifies the message on every node.</param>
     public static byte[] Encode(TopicMessage message, ulong id)
     {
         var encoded = new Schema.Message

@@ -58,7 +58,8 @@ internal sealed class MessageExchange
     /// <param name="groups">Only nodes with members of any of these get it; null for all.</param>
     public Task SendAsync(byte[] content, NodeId? to, IReadOnlyList<ulong>? groups, CancellationToken cancellationToken)
     {
-        // Even without peers, the core must learn of the first publication.
+        // A node without peers skips the send. The exception is its first message to groups, from which the core learns that a peer
+        // that it meets later may have missed messages.
         var hasJoined = HasJoined;
         if (hasJoined && !_hasPeers && to is null && (_hasPublished || groups is null))
             return Task.CompletedTask;

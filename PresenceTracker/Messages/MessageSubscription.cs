@@ -28,7 +28,7 @@ public sealed class MessageSubscription : IAsyncDisposable
     private long _dropped;
     private bool _isDisposed;
 
-    /// <param name="handle">Receives each message in place of the queue; must not throw.</param>
+    /// <param name="handle">Receives each message and its cluster-wide id in place of the queue; must not throw.</param>
     internal MessageSubscription(
         string topic,
         INodeContext node,

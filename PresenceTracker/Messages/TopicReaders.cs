@@ -2,9 +2,7 @@ using System.Collections.Concurrent;
 
 namespace PresenceTracker.Messages;
 
-/// <summary>
-/// The readers of each topic's messages on this node. Thread-safe; the readers of a topic share a lock that is held only briefly.
-/// </summary>
+/// <summary>The readers of each topic's messages on this node. Thread-safe; each topic has a lock that is held only briefly.</summary>
 internal sealed class TopicReaders
 {
     private readonly ConcurrentDictionary<string, Readers> _byTopic = new(StringComparer.Ordinal);

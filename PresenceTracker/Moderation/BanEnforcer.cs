@@ -17,7 +17,8 @@ internal sealed class BanEnforcer(Tracker tracker, NodeRuntime runtime, ILogger 
         return Task.WhenAll(EnforceLoadedAsync(), EnforceChangesAsync());
     }
 
-    // A node that has started during a hold does not list the held presences, so its kick names only the user.
+    // A held presence stays listed for its leave grace after its node is lost. A node that has started since then does not list it, so
+    // its kick names only the user, and this node must remove its own copy.
     private void OnUserRemoved(string key, string reason)
     {
         var held = tracker.GetAllByKey(key).Where(presence => !runtime.Directory.IsLive(presence.Node));

@@ -15,6 +15,6 @@ public sealed record TrackRequest(string Topic, string Key, Owner Owner, Meta Me
     /// </summary>
     public bool? IsInvisible { get; init; }
 
-    /// <summary>The connection of a client that has an ID. A login of the owner takes precedence.</summary>
+    /// <summary>Which connection of a client with an ID tracks the presence. If the owner has a login, its value is used instead.</summary>
     internal ClientAttempt Attempt { get; init; }
 }

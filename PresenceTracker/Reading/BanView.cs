@@ -27,6 +27,7 @@ internal sealed class BanView
     /// <summary>Completes after <see cref="Loaded"/>, when no banned user is listed or subscribed on this node.</summary>
     public TaskCompletionSource Enforced { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    /// <summary>All rows, including unbans and expired bans. Filter them with <see cref="InForce"/>.</summary>
     public IEnumerable<KeyValuePair<BanKey, BanValue>> Registers => _values;
 
     public BanValue this[BanKey key] => _values.GetValueOrDefault(key, BanValue.None);

@@ -3,7 +3,7 @@ namespace PresenceTracker.Reading;
 /// <summary>The published state of all shards, for queries that do not name a topic. Thread-safe.</summary>
 internal sealed class ClusterView(ImmutableArray<ShardView> shards)
 {
-    /// <summary>Returns a page of the topics whose names start with the prefix, in ordinal order.</summary>
+    /// <summary>Returns the first topics with the prefix that sort after <c>after</c> (null for the start), in ordinal order.</summary>
     public IReadOnlyList<TopicView> Topics(string prefix, string? after, int limit)
     {
         ArgumentNullException.ThrowIfNull(prefix);

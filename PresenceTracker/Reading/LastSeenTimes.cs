@@ -107,6 +107,8 @@ internal sealed class LastSeenTimes
     /// <summary>Merges the most recent rows of the store. It locks for each row, so that shards and readers are not delayed.</summary>
     public void Load(List<StoredLastSeen> rows)
     {
+        // A rank is a time that orders the rows of one key. With this many rows, the store may have older ones that were not loaded.
+        // Leave those times to the store, because a peer's outdated copy of one could hide the store's row.
         var offline = rows.Where(row => !row.IsOnline).Select(row => row.Rank).ToList();
         if (offline.Count >= _options.KeysMin)
         {

@@ -38,9 +38,7 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
     /// <summary>For each replica, how many of its operations this view reflects (its causal context).</summary>
     public IReadOnlyDictionary<ReplicaId, ulong> Contexts => _contexts;
 
-    /// <summary>
-    /// The complete published state, from which the shard recovers after a crash. Read it only while nothing is being published.
-    /// </summary>
+    /// <summary>The state from which the shard recovers after a crash. Read it only while nothing is being published.</summary>
     public PublishedState Published => new(Version, Topics, _contexts);
 
     /// <summary>All non-empty topics. Each view is consistent, but the sequence is not a snapshot of the whole shard.</summary>
@@ -72,9 +70,7 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
         }
     }
 
-    /// <returns>
-    /// The keys that joined their first topic or left their last topic in this shard, each with whether it is now present.
-    /// </returns>
+    /// <returns>The keys that joined their first topic or left their last in this shard, each with whether it is now present.</returns>
     public IReadOnlyList<(string Key, bool IsPresent)> Publish(ChangeBatch batch)
     {
         foreach (var diff in batch.Diffs)
@@ -126,9 +122,7 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
         }
     }
 
-    /// <summary>
-    /// Updates the key index. Additions come before removals, so a key that moves to another topic never appears offline.
-    /// </summary>
+    /// <summary>Updates the key index. Additions come first, so a key that moves to another topic never appears offline.</summary>
     private List<(string Key, bool IsPresent)> PublishKeys(ChangeBatch batch)
     {
         // A typical diff adds or removes one key.

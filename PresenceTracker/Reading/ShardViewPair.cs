@@ -2,9 +2,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Reading;
 
-/// <summary>
-/// The visible and the invisible presences of one shard. Only the shard writes them; any thread can read them without a lock.
-/// </summary>
+/// <summary>The visible and the invisible presences of one shard. Only the shard writes; any thread can read without a lock.</summary>
 internal sealed class ShardViewPair(ShardView visible)
 {
     // Set while a batch that changes both views is being published. A presence that changes its visibility is briefly in neither view.

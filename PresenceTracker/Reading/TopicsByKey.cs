@@ -121,9 +121,7 @@ internal sealed class TopicsByKey
 
         public bool IsFull => _used == _entries.Length;
 
-        /// <param name="index">
-        /// The index of the key's entry. For an absent key, the index of a vacant entry with the same hash, or -1.
-        /// </param>
+        /// <param name="index">The index of the key's entry. For an absent key, that of a vacant entry with the same hash, or -1.</param>
         public object? Find(string key, int hash, out int index)
         {
             index = -1;

@@ -28,6 +28,7 @@ internal static class ShutdownAwareReads
         }
         catch (TrackerStoppedException stopped) when (stopped.HostClock is not null)
         {
+            // HostClock is set only if the tracker stopped because the host is shutting down.
             await Task.Delay(WaitTimeout, stopped.HostClock, cancellationToken).ConfigureAwait(false);
             throw;
         }

@@ -2,9 +2,7 @@ using PresenceTracker.Reading;
 
 namespace PresenceTracker.Subscriptions;
 
-/// <summary>
-/// The keys that have watchers. A shard's batch costs one lookup per changed key, regardless of how many keys are watched.
-/// </summary>
+/// <summary>The keys that have watchers. A shard's batch costs one lookup per changed key, however many keys are watched.</summary>
 internal sealed class WatchedKeys(IReadOnlyList<ShardView> views)
 {
     private readonly Dictionary<string, WatchedKey> _keys = new(StringComparer.Ordinal);

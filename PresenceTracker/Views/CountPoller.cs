@@ -55,7 +55,7 @@ internal sealed class CountPoller(ViewSource source)
         }
     }
 
-    /// <summary>Makes the next poll count the viewer's topics again, because its hidden keys have changed.</summary>
+    /// <summary>Makes the next poll count the viewer's topics again, because the keys that are hidden from it have changed.</summary>
     public void Invalidate(Viewer viewer)
     {
         lock (_gate)

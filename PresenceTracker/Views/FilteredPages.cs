@@ -1,7 +1,8 @@
 namespace PresenceTracker.Views;
 
 /// <summary>
-/// The pages with one filter, indexed by position, so that a change visits only the pages that it touches or shifts. Not thread-safe.
+/// The pages with one filter, indexed by position, so that a change visits only the pages that it touches or shifts. A viewer is the
+/// subscriber of a page, and its hidden keys, such as blocked users, appear offline to it. Not thread-safe.
 /// </summary>
 internal sealed class FilteredPages(PageFilter filter, PageCounter counter)
 {
@@ -11,9 +12,11 @@ internal sealed class FilteredPages(PageFilter filter, PageCounter counter)
 
     public IReadOnlyCollection<Viewer> Viewers => _shown.Keys;
 
+    /// <summary>Adds the viewers that are new, and rereads their pages with their current hidden keys.</summary>
     public void Refresh(IEnumerable<Viewer> viewers, SortIndex index, ViewDeliveries deliveries) =>
         Update([.. viewers], index, viewer => viewer.CurrentHiddenKeys, deliveries);
 
+    /// <summary>Updates the rows of the pages that a change affects. Their totals change only in <see cref="Recount"/>.</summary>
     /// <param name="changedKeys">The changed keys that match the filter in either state.</param>
     public void Advance(SortIndex before, SortIndex after, string[] changedKeys, ViewDeliveries deliveries)
     {

@@ -1,6 +1,9 @@
 namespace PresenceTracker.Views;
 
-/// <summary>Keeps a small index of each viewer's hidden keys from one state of a topic to the next. Not thread-safe.</summary>
+/// <summary>
+/// Keeps a small index of the keys that appear offline to a viewer (its hidden keys), so that they can be subtracted from the topic's
+/// counts. A large set is updated from one state of the topic to the next, and a small one is indexed again. Not thread-safe.
+/// </summary>
 internal sealed class HiddenIndexes<TIndex>
     where TIndex : class, ITopicIndex<TIndex>
 {
@@ -17,7 +20,7 @@ internal sealed class HiddenIndexes<TIndex>
             _ => all.Subset(hidden.PresentIn(all.State)),
         };
 
-    /// <summary>Discards the indexes of all other hidden keys, and those that would keep an older state in memory.</summary>
+    /// <summary>Discards the indexes of the sets that are not in use, and those of states before <c>oldestVersion</c>.</summary>
     public void KeepOnly(IEnumerable<HiddenKeys> used, ulong oldestVersion = 0)
     {
         if (_indexes.Count == 0)

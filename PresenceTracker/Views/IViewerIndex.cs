@@ -11,9 +11,7 @@ internal interface IViewerIndex
     /// <param name="before">The state that the viewers show, unless they are new or already show a newer one.</param>
     ValueTask RefreshAsync(Viewer[] viewers, TopicView before, TopicView after, ViewDeliveries deliveries);
 
-    /// <summary>
-    /// Moves all viewers to the next state, except those that already show a newer one than the others (<see cref="Viewer.StateAhead"/>).
-    /// </summary>
+    /// <summary>Moves all viewers to the next state, except those that show a newer one (<see cref="Viewer.StateAhead"/>).</summary>
     ValueTask AdvanceAsync(TopicView before, TopicView after, ViewDeliveries deliveries);
 
     /// <summary>Does nothing if the viewer is not in the index.</summary>

@@ -1,14 +1,14 @@
 namespace PresenceTracker.Views;
 
 /// <summary>
-/// Counts the matches and the groups of pages. A viewer's hidden keys get a small index of their own, whose ranges are subtracted from
-/// those of the topic. Not thread-safe.
+/// Counts the matches and the groups of pages. The keys that appear offline to a viewer (its hidden keys) get a small index of their own,
+/// whose ranges are subtracted from those of the topic. Not thread-safe.
 /// </summary>
 internal sealed class PageCounter(ViewSource source)
 {
     public const int GroupsMax = 100;
 
-    // Indexing fewer keys again is cheaper than comparing two states of a busy topic.
+    // A smaller set of hidden keys is indexed or counted from scratch, which is cheaper than comparing two states of a busy topic.
     public const int UpdatedKeysMin = 100;
 
     private readonly HiddenIndexes<SortIndex> _hiddenIndexes = new();

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Views;
 
-/// <summary>Reads pages from one state of a topic, as if each viewer's hidden keys were offline. Not thread-safe.</summary>
+/// <summary>Reads pages from one state of a topic, without each viewer's hidden keys, such as blocked users. Not thread-safe.</summary>
 internal sealed class PageReader(KeyOrder order)
 {
     // Exceeds the size of any topic, and leaves room to add to it.

@@ -1,12 +1,16 @@
 namespace PresenceTracker.Views;
 
-/// <summary>The pages of one topic with one sort order, divided by filter, so that a search reads only the changes that match it.</summary>
+/// <summary>
+/// Updates the viewers (subscribers) of a topic's pages with one sort order. They are divided by filter, so that a page with a prefix
+/// or a group reads only the changes that match it. One loop makes all calls, one at a time.
+/// </summary>
 internal sealed class PageViewerIndex(ViewSource source, IndexDefinition definition) : IViewerIndex
 {
     private readonly Dictionary<PageFilter, FilteredPages> _byFilter = [];
     private readonly PageCounter _counter = new(source);
     private SortIndex? _index;
 
+    /// <summary>Adds the viewers that are new, and rereads their pages. Each page remembers its rows, so <c>before</c> is unused.</summary>
     public async ValueTask RefreshAsync(Viewer[] viewers, TopicView before, TopicView after, ViewDeliveries deliveries)
     {
         var index = await IndexOfAsync(after).ConfigureAwait(false);
@@ -18,9 +22,11 @@ internal sealed class PageViewerIndex(ViewSource source, IndexDefinition definit
         }
     }
 
+    /// <summary>Moves the viewers that were added earlier to the next state. It visits only the pages that a change can affect.</summary>
     public async ValueTask AdvanceAsync(TopicView before, TopicView after, ViewDeliveries deliveries)
     {
         var previous = await IndexOfAsync(before).ConfigureAwait(false);
+        // Only this method stores the index, because the next call starts from it. The other methods can get a newer state.
         var current = _index = await IndexOfAsync(after).ConfigureAwait(false);
         string[] changedKeys = [.. after.KeysChangedSince(before)];
         SortIndex? oldRows = null;
@@ -39,12 +45,13 @@ internal sealed class PageViewerIndex(ViewSource source, IndexDefinition definit
         }
     }
 
-    /// <summary>Delivers the totals and group counts that have changed.</summary>
+    /// <summary>Delivers the changed totals and group counts. It runs on a timer, because the other methods count only new pages.</summary>
     public async ValueTask RecountAsync(TopicView state, ViewDeliveries deliveries)
     {
         var index = await IndexOfAsync(state).ConfigureAwait(false);
         foreach (var pages in _byFilter.Values)
             pages.Recount(index, deliveries);
+        // The counter caches data for each set of hidden keys (those that appear offline to a viewer). Drop the unused sets.
         _counter.KeepOnly(_byFilter.Values.SelectMany(pages => pages.Viewers).Select(viewer => viewer.CurrentHiddenKeys));
     }
 

@@ -3,8 +3,8 @@ using System.Threading.Channels;
 namespace PresenceTracker.Views;
 
 /// <summary>
-/// Keeps the previews of one viewer up to date. Each viewer has its own loop, so that a long sort or a slow enricher delays only the views
-/// of that topic. Thread-safe.
+/// Keeps one viewer's previews (the first keys of several topics) up to date. Each viewer has its own loop, so that a long sort or a slow
+/// enricher (the application's lookup of extra fields) delays only the views of that topic. Thread-safe.
 /// </summary>
 internal sealed class PreviewFeed(Viewer viewer, ViewSource source)
 {

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace PresenceTracker.Views;
 
-/// <summary>The work that the viewers of previews share during one poll. Thread-safe.</summary>
+/// <summary>Caches the previews (a topic's first keys) and counts of one poll, so that viewers share that work. Thread-safe.</summary>
 internal sealed class PreviewRound(ViewSource source)
 {
     private readonly ConcurrentDictionary<
@@ -35,7 +35,7 @@ internal sealed class PreviewRound(ViewSource source)
     }
 }
 
-/// <summary>What a viewer with these hidden keys sees of one state of a topic.</summary>
+/// <summary>What a viewer sees of one state of a topic. Its hidden keys, such as blocked users, appear offline to it.</summary>
 internal sealed record PolledTopic(TopicView State, HiddenKeys Hidden, TopicCount Count, TopicPreview Preview)
 {
     // Each read of an empty topic returns a new object.

@@ -13,6 +13,7 @@ internal sealed class SearchViewerIndex(ViewSource source, IndexDefinition defin
     {
         var index = await IndexOfAsync(after).ConfigureAwait(false);
         var searcher = new WordSearcher(index, _hiddenIndexes);
+        // The shared matches belong to the state that AdvanceAsync starts from, so those of a newer state must not be stored.
         var isAhead = after != (_index?.State ?? before);
         foreach (var alike in viewers.ToLookup(Register))
         {

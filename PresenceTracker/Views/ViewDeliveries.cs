@@ -39,9 +39,7 @@ internal sealed class ViewDeliveries
             All.Add((viewer, change));
     }
 
-    /// <summary>
-    /// Attaches the extra fields that the application looked up for each key. Call it after the last <see cref="Intern"/>.
-    /// </summary>
+    /// <summary>Attaches the application's extra fields for each key. Call it after the last <see cref="Intern"/>.</summary>
     public void SetFields(IReadOnlyDictionary<string, Meta> fields)
     {
         if (fields.Count == 0)

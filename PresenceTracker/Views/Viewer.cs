@@ -20,12 +20,10 @@ internal abstract class Viewer(ViewEngine engine, ViewQuery query, HiddenKeysSou
 
     public HiddenKeys CurrentHiddenKeys => hidden.Current;
 
-    /// <summary>The hidden keys that its rows reflect; null until it has rows. Only its <see cref="ViewGroup"/> uses this.</summary>
+    /// <summary>The keys hidden from its rows, such as blocked users; null until it has rows. Only its group uses this.</summary>
     public HiddenKeys? AppliedHiddenKeys { get; set; }
 
-    /// <summary>
-    /// The state of the topic that its rows reflect, if that is newer than the state of its <see cref="ViewGroup"/>; otherwise null.
-    /// </summary>
+    /// <summary>The topic state that its rows reflect, if newer than that of its <see cref="ViewGroup"/>; otherwise null.</summary>
     public TopicView? StateAhead { get; set; }
 
     protected bool HasUnreadChange => Volatile.Read(ref _firstUnread) is not null;

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Views;
 
 /// <summary>
-/// Counts a topic for viewers with different hidden keys. It adjusts a viewer's previous count by the keys that have changed, so that one
-/// join does not cause a lookup of every hidden key of every viewer. Not thread-safe.
+/// Counts a topic without each viewer's hidden keys, such as blocked users. It adjusts a viewer's previous count by the changed keys,
+/// so that one join does not cause a lookup of every hidden key of every viewer. Not thread-safe.
 /// </summary>
 internal sealed class VisibleCounter(TopicView before, TopicView after)
 {

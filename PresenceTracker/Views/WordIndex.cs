@@ -1,6 +1,6 @@
 namespace PresenceTracker.Views;
 
-/// <summary>The words of the sort values in one state of a topic. Immutable.</summary>
+/// <summary>The search index of one state of a topic: a sorted row for each word in each key's sort field. Immutable.</summary>
 internal sealed class WordIndex : ITopicIndex<WordIndex>
 {
     private const int BlockBytes = 4 * 1024;
@@ -16,7 +16,6 @@ internal sealed class WordIndex : ITopicIndex<WordIndex>
     /// <summary>Sorts the words of all keys. O(n log n).</summary>
     public static WordIndex Of(TopicView state, IndexDefinition definition) => Build(state, definition, state.Keys);
 
-    /// <summary>Returns an index of those of some distinct keys that are present.</summary>
     public WordIndex Subset(IEnumerable<string> keys) => Build(State, _definition, keys);
 
     public WordIndex At(TopicView other, IEnumerable<string> changedKeys)

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace PresenceTracker.Views;
 
-/// <summary>Tests whether rows belong to visible keys that match a filter. Not thread-safe.</summary>
+/// <summary>Tests whether rows of a word index match a search, and their keys are not hidden from the viewer. Not thread-safe.</summary>
 internal sealed class WordMatcher
 {
     private readonly PageFilter _filter;

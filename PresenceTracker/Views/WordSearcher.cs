@@ -1,6 +1,6 @@
 namespace PresenceTracker.Views;
 
-/// <summary>Searches one state of a topic, exactly as if a viewer's hidden keys were offline. Not thread-safe.</summary>
+/// <summary>Searches one state of a topic as if a viewer's hidden keys, such as blocked users, were offline. Not thread-safe.</summary>
 internal sealed class WordSearcher(WordIndex index, HiddenIndexes<WordIndex> hiddenIndexes)
 {
     public const int MatchesMax = 100;
@@ -66,7 +66,8 @@ internal sealed class WordSearcher(WordIndex index, HiddenIndexes<WordIndex> hid
         return matches;
     }
 
-    // The candidates are the rows of the rarest word. If that word is the whole filter, each is a match, and the first ones are enough.
+    // The candidates are the rows of the rarest word. CandidatesMax bounds the cost of testing them against the rest of the filter.
+    // If that word is the whole filter, each is a match, and the first ones are enough.
     private (WordRange Candidates, CutOff? CutOff) CandidatesOf(PageFilter filter, HiddenKeys hidden)
     {
         var candidates = RarestRange(index, filter);

@@ -22,9 +22,7 @@ internal static class ChangesCodec
 
     private static ReadOnlySpan<byte> ConnectionPrefix => "connection:"u8;
 
-    /// <param name="isBrief">
-    /// Whether the receiver accepts the brief encoding, which abbreviates refs (version ids) and connection ids.
-    /// </param>
+    /// <param name="isBrief">Whether the receiver accepts abbreviated refs (version ids) and connection ids.</param>
     public static ByteString Encode(ReplicaChanges changes, bool isBrief) =>
         isBrief
             ? BriefChanges.GetValue(changes, static changes => EncodeUncached(changes, isBrief: true))

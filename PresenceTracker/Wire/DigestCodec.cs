@@ -13,6 +13,8 @@ namespace PresenceTracker.Wire;
 /// Nodes compare digests to find missed changes. A replica is one shard of one node in one epoch (between two restarts), and its context is
 /// the number of its operations that the sender has applied. Replicas are grouped into buckets: nodes first compare a hash per bucket, and
 /// then the contexts in the buckets that differ. <c>Question</c> is a request id, which the response returns in <c>AnswerTo</c>.
+/// <c>Reply</c> asks for the receiver's contexts, and <c>Synced</c> says that the sender has finished its initial synchronization.
+/// <c>Subject</c> is null, except when the context of one replica is requested or relayed because its node has returned.
 /// </remarks>
 internal static class DigestCodec
 {

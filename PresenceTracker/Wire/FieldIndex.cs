@@ -8,6 +8,7 @@ namespace PresenceTracker.Wire;
 /// </summary>
 internal readonly ref struct FieldIndex
 {
+    // Higher field numbers are skipped as unknown. Raise this before you read such a field.
     private const int FieldMax = 15;
     private const int Repeated = int.MaxValue;
 
