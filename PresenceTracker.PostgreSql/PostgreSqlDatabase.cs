@@ -52,7 +52,7 @@ internal sealed class PostgreSqlDatabase
         (_pool, _source) = (hosts, hosts.WithTargetSession(attributes));
     }
 
-    /// <param name="work">Can run twice.</param>
+    /// <param name="work">Runs a second time, in a new transaction, after a transient error or if the server has become read-only.</param>
     public async Task<T> RunAsync<T>(Func<PostgreSqlTransaction, Task<T>> work, CancellationToken cancellationToken)
     {
         try

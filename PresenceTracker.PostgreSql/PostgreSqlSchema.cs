@@ -13,7 +13,7 @@ internal static class PostgreSqlSchema
 
     private const string ExistingTables = "SELECT tablename FROM pg_tables WHERE schemaname = current_schema() AND tablename = ANY($1)";
 
-    // Fails if a column is missing.
+    // Finds out whether any data table has a row. It names every column, so that it fails if one is missing.
     private const string AnyRow = """
         SELECT 1 WHERE EXISTS (SELECT key, topic, topic_hash, stamp, until, reason, keep_until, unstamped_until FROM presence_bans)
             OR EXISTS (SELECT node, heartbeat FROM presence_nodes) OR EXISTS (SELECT key, rank, at, node FROM presence_last_seen)
@@ -86,7 +86,7 @@ internal static class PostgreSqlSchema
         }
     }
 
-    /// <returns>False if the tables are complete and empty, as an administrator creates them.</returns>
+    /// <returns>Whether presence_schema has its row (version and cluster name). False for an administrator's new, empty tables.</returns>
     private static async Task<bool> HasIdentityAsync(PostgreSqlTransaction transaction, IReadOnlyList<string> tables, string clusterName)
     {
         var store = $"in the database '{transaction.Database}'";

@@ -10,9 +10,13 @@ namespace PresenceTracker;
 public sealed class PostgreSqlTrackerStore : ITrackerStore
 {
     private const int DeletesMax = 10_000;
+
+    // Times are UTC ticks. `stamp` is when the ban or unban was decided, and `until` is when the ban ends. `keep_until` is the highest
+    // `until` that the row ever had, so that it outlives the bans that it replaced. `unstamped_until` identifies a ban from release 0.2.
     private const string BanColumns = "key, topic, stamp, until, reason, keep_until, unstamped_until";
 
-    // The node of an offline row is 0, which has no heartbeat.
+    // `at` is the last-seen time, or 0 if it was erased. `rank` is a time that only orders the writes of one key. `node` is 0 if the key is
+    // offline. Otherwise the key is online there, and was last seen no earlier than that node's heartbeat.
     private const string LastSeenColumns = "key, rank, greatest(at, heartbeat), node <> 0";
 
     private readonly PostgreSqlDatabase _database;
@@ -59,7 +63,8 @@ public sealed class PostgreSqlTrackerStore : ITrackerStore
 
     Task<IReadOnlyList<StoredBan>> ITrackerStore.MergeBansAsync(IReadOnlyList<StoredBan> bans, CancellationToken cancellationToken)
     {
-        // All nodes lock rows in the same order, so that they cannot deadlock.
+        // The later decision wins. The other columns only break ties, so that the order of writes does not matter. ORDER BY key, topic
+        // makes all nodes lock rows in the same order, so that they cannot deadlock.
         const string Sql = $"""
             INSERT INTO presence_bans AS kept ({BanColumns}, topic_hash)
             SELECT *, coalesce(sha256(topic), '') FROM unnest($1, $2, $3, $4, $5, $6, $7) AS given ({BanColumns}) ORDER BY key, topic
@@ -111,6 +116,8 @@ public sealed class PostgreSqlTrackerStore : ITrackerStore
         CancellationToken cancellationToken
     )
     {
+        // A node always replaces its own online row. Otherwise the higher rank wins. On a tie, an erasure (at = 0) wins, because nodes
+        // before release 0.5 send the erased time back with the erasure's rank.
         const string Sql = """
             WITH heartbeat AS (
                 INSERT INTO presence_nodes AS kept VALUES ($1, $2)
@@ -133,7 +140,7 @@ public sealed class PostgreSqlTrackerStore : ITrackerStore
 
     Task<bool> ITrackerStore.DeleteExpiredAsync(long before, CancellationToken cancellationToken)
     {
-        // SKIP LOCKED keeps the cleanup from waiting for writers, and for the cleanup of other nodes.
+        // Returns true after a full batch, because more may remain. SKIP LOCKED avoids waiting for writers and other nodes' cleanups.
         const string Times = """
             DELETE FROM presence_last_seen WHERE key = ANY(ARRAY(
                 SELECT key FROM (SELECT 0 AS node UNION ALL SELECT node FROM presence_nodes WHERE heartbeat < $1) n, LATERAL (

@@ -50,7 +50,7 @@ internal sealed class Association : AssociationHandle
     {
         lock (_lock)
         {
-            // Below AckBytes, no acknowledgement is due that would make room.
+            // Never block below AckBytes in flight: the peer acknowledges only whole multiples of it, so no room would ever be freed.
             var size = payload.Length + OverheadBytes;
             if (_isClosed || (_bytesInFlight >= AckBytes && _bytesInFlight + size > _table.WindowBytes))
                 return false;
@@ -68,7 +68,8 @@ internal sealed class Association : AssociationHandle
     {
         lock (_lock)
         {
-            // On a Redis Cluster, StackExchange.Redis 3 can subscribe on several servers, and each of them delivers every frame.
+            // Skip duplicates; the cast handles wraparound. On a Redis Cluster, StackExchange.Redis 3 can subscribe on several servers, and
+            // each of them delivers every frame.
             if (_isClosed || (frame.Kind != FrameKind.Close && (int)(frame.Number - _receivedFrames) < 0))
                 return;
 

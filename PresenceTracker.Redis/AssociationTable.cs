@@ -5,7 +5,9 @@ using Akka.Remote.Transport;
 
 namespace PresenceTracker.Redis;
 
-/// <summary>The open associations of a node. Passes each frame to its association. Thread-safe, and independent of Redis.</summary>
+/// <summary>
+/// A node's open associations (Akka.Remote connections). Routes each frame to one. Thread-safe, and independent of Redis.
+/// </summary>
 /// <param name="publish">Sends a message to the node with that host. It must not block, and may lose the message.</param>
 internal sealed class AssociationTable(Address self, Action<string, byte[]> publish)
 {

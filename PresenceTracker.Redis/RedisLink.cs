@@ -32,7 +32,7 @@ internal sealed partial class RedisLink : INodeLink
     private const int LostAfterTicks = 3;
     private const int ReconnectAfterTicks = 5;
 
-    // By then, every running node has announced itself.
+    // After this many ticks with a working link, every running node has announced itself.
     private const int DiscoveredAfterTicks = 2;
 
     // After an outage, other nodes may reconnect later than this one. It must not become ready alone, without their bans.
@@ -82,6 +82,7 @@ internal sealed partial class RedisLink : INodeLink
 
     public bool IsConnected => _isConnected;
 
+    /// <summary>The addresses of the nodes that announce themselves. Null while it is too early to conclude that there are none.</summary>
     public ImmutableArray<string>? Nodes =>
         _nodes?.GetAddresses() is { } nodes && (!nodes.IsEmpty || _connectedTicks >= _discoveredAfterTicks) ? nodes : null;
 

@@ -80,7 +80,7 @@ internal sealed class RedisSession : IDisposable
         if (_channels.TryGetValue(node, out var channel))
             return channel;
 
-        // Every start of a node has a new name.
+        // Bound the cache: every start of a node has a new name.
         if (_channels.Count >= WireLimits.NodesMax)
             _channels.Clear();
         return _channels[node] = RedisChannel.Literal(_prefix + node);

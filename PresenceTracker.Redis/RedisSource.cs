@@ -20,7 +20,7 @@ internal sealed class RedisSource
         // Frames pass through the thread pool anyway, and waking the library's own threads too costs a tenth more CPU time.
         options.SocketManager = SocketManager.ThreadPool;
 
-        // These would need access to a key and to another channel.
+        // Disable two library features that would need permissions for a key and for another channel.
         options.TieBreaker = "";
         options.ConfigurationChannel = "";
         (_options, Servers) = (options, Describe(options.EndPoints));

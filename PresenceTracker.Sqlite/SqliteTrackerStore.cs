@@ -11,9 +11,13 @@ namespace PresenceTracker;
 public sealed class SqliteTrackerStore : ITrackerStore
 {
     private const int DeletesMax = 10_000;
+
+    // Times are UTC ticks. `stamp` is when the ban or unban was decided, and `until` is when the ban ends. `keep_until` is the highest
+    // `until` that the row ever had, so that it outlives the bans that it replaced. `unstamped_until` identifies a ban from release 0.2.
     private const string BanColumns = "key, all_topics, topic, stamp, until, reason, keep_until, unstamped_until";
 
-    // The node of an offline row is 0, which has no heartbeat.
+    // `at` is the last-seen time, or 0 if it was erased. `rank` is a time that only orders the writes of one key. `node` is 0 if the key is
+    // offline. Otherwise the key is online there, and was last seen no earlier than that node's heartbeat.
     private const string LastSeenColumns = "key, rank, max(at, coalesce(heartbeat, 0)), node <> 0";
 
     // A call keeps its slot after a timeout, so that a hanging disk cannot block ever more threads.
@@ -102,11 +106,13 @@ public sealed class SqliteTrackerStore : ITrackerStore
             DELETE FROM presence_nodes AS n WHERE heartbeat < $1 AND NOT EXISTS (SELECT 1 FROM presence_last_seen WHERE node = n.node);
             DELETE FROM presence_bans WHERE rowid IN (SELECT rowid FROM presence_bans WHERE max(stamp, keep_until) < $1 LIMIT $2);
             """;
+        // Returns true after a full batch, because more expired rows may remain.
         return WriteAsync(connection => connection.Execute(Sql, before, DeletesMax) >= DeletesMax, cancellationToken);
     }
 
     Task ITrackerStore.CloseAsync() => Task.Run(CloseConnections);
 
+    // The later decision wins. The other columns only break ties, so that the order of writes does not matter.
     private static StoredBan Merge(SqliteConnection connection, StoredBan ban)
     {
         const string Sql = $"""
@@ -119,7 +125,9 @@ public sealed class SqliteTrackerStore : ITrackerStore
         return connection.Query(Sql, ReadBan, key, topic is null, topic ?? "", stamp, until, reason, keepUntil, unstampedUntil).Single();
     }
 
-    // This runs for every join and leave, so it binds values directly. SqliteCommand looks up and boxes each parameter for each row.
+    // A node always replaces its own online row. Otherwise the higher rank wins. On a tie, an erasure (at = 0) wins, because nodes before
+    // release 0.5 send the erased time back with the erasure's rank. Values are bound directly, because this runs for every join and leave,
+    // and SqliteCommand looks up and boxes each parameter for each row.
     private static void Merge(SqliteConnection connection, long node, IReadOnlyList<StoredLastSeen> rows)
     {
         const string Sql = """

@@ -73,9 +73,7 @@ internal sealed class MissingBroadcasts(BroadcastOptions options, SortedList<Nod
 /// <summary>A broadcast that was announced and has not come.</summary>
 internal sealed class MissingBroadcast
 {
-    /// <summary>
-    /// The neighbors that announced the broadcast and have not been asked yet, in order of announcement and without duplicates.
-    /// </summary>
+    /// <summary>The neighbors that announced the broadcast and have not been asked yet, in order and without duplicates.</summary>
     public List<NodeId> Announcers { get; } = [];
 
     public required MonotonicTime FirstAnnouncedAt { get; init; }

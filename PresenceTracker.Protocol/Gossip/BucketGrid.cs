@@ -19,7 +19,7 @@ internal readonly record struct BucketGrid(int ShardCount, int BucketsPerShard)
     public int Count => ShardCount * BucketsPerShard;
 
     /// <summary>
-    /// Returns the grid for that many live nodes: one bucket per 64 nodes, rounded up to a power of two and capped to fit a message.
+    /// Returns a grid with one bucket per 64 nodes in each shard, rounded up to a power of two and capped to fit a message.
     /// </summary>
     public static BucketGrid For(int shardCount, int liveNodes)
     {

@@ -25,7 +25,8 @@ internal sealed class ContextRequests(GossipState state, SyncRule sync)
     }
 
     /// <summary>
-    /// Call this for a peer's first root hash. It sends one when it marks this node up, and has dropped the requests that came before.
+    /// Repeats the open requests. Call this for a peer's first root hash (state summary), which it sends when it marks this node up. It has
+    /// dropped all earlier requests.
     /// </summary>
     public void Resend(Peer peer, GossipStep step)
     {
@@ -62,7 +63,7 @@ internal sealed class ContextRequests(GossipState state, SyncRule sync)
 
     private ContextRequest Open(Peer owner, ReplicaId replica, NodeId? requester, ulong token)
     {
-        // A retry keeps its question, because the answer may take longer than the retry interval.
+        // A retry keeps its Question token, because the answer may take longer than the retry interval.
         var requests = owner.ContextRequests;
         if (requests.Find(open => open.Replica == replica && open.Requester == requester && open.Token == token) is { } retried)
             return retried;
@@ -87,5 +88,5 @@ internal sealed class ContextRequests(GossipState state, SyncRule sync)
 
 /// <param name="Requester">The peer for which this node relays the request; null for a shard of this node.</param>
 /// <param name="Token">Identifies the request to the requester.</param>
-/// <param name="Question">Identifies the answer of the replica's node.</param>
+/// <param name="Question">The token sent to the replica's node, which repeats it as <c>AnswerTo</c>.</param>
 internal sealed record ContextRequest(ReplicaId Replica, NodeId? Requester, ulong Token, ulong Question);

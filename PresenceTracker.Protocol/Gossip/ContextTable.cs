@@ -76,7 +76,7 @@ internal sealed class ContextTable(int shardCount)
         }
     }
 
-    /// <summary>Whether a peer can have reached this context of a replica that only this node writes.</summary>
+    /// <summary>Whether a peer can have reached this context of this node's own replica: it was flushed or served here.</summary>
     public bool IsPlausible(ReplicaId own, ulong context) =>
         !_entries.TryGetValue(own, out var entry) || context <= Math.Max(entry.Position.Context, entry.ServedUpTo);
 

@@ -41,7 +41,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
     public void OnEqual(Peer peer, GossipMessage.DigestEqual message, MonotonicTime now)
     {
         peer.IsSynced = message.Synced;
-        // Ignore a response that was meant for an earlier process at this address.
+        // Ignore a response meant for an earlier process at this address: it is for a synced node, or for a hash that we never sent.
         if (!sync.IsSynced && (message.ToSynced || !sync.HasSentRoot(message.Root)))
             return;
 

@@ -62,9 +62,7 @@ internal static class DigestPage
     private static int BytesOf(ReplicaContext member) => ContextBytes + Encoding.UTF8.GetByteCount(member.Replica.Node.Address);
 }
 
-/// <summary>
-/// An open request for a peer's contexts. This node sent it because the peer's root hash or bucket hashes differed from ours.
-/// </summary>
+/// <summary>An open request for a peer's contexts, sent because its root hash or bucket hashes differed from ours.</summary>
 internal sealed class DigestRequest(ulong token, GossipMessage difference)
 {
     /// <summary>The token of the timer.</summary>

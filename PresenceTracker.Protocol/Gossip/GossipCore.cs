@@ -321,9 +321,7 @@ public sealed class GossipCore
         return _state.Owns(push.Changes.Replica) ? GossipViolation.OwnReplica : null;
     }
 
-    /// <summary>
-    /// Handles changes from a broadcast. Drops them if their replica is not known yet, and the digests repair that later.
-    /// </summary>
+    /// <summary>Drops the changes if their replica is not known yet. The digests repair that later.</summary>
     private void OnBroadcast(NodeId via, ReplicaChanges changes, GossipStep step)
     {
         if (_state.Owns(changes.Replica))

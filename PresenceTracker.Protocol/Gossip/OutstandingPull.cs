@@ -21,9 +21,7 @@ internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition fro
 
     public MonotonicTime LastProgress { get; private set; } = now;
 
-    /// <summary>
-    /// Whether the response has anything that this node lacked when it asked. Checks only the last part, which reaches furthest.
-    /// </summary>
+    /// <summary>Whether the response has anything that this node lacked when it asked. The last part reaches furthest.</summary>
     public bool IsUseful => _lastPart is { } part && from.Context < part.AsOf && (part.IsDelta || from.SnapshotReceivedTo < part.To);
 
     /// <summary>Records that a part of the response was passed to the shard, or that the response has ended.</summary>

@@ -4,9 +4,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// Detects that this process was paused. Its own presences are then outdated until it has handled the connections that closed and the
 /// leases that ended meanwhile. So are the changes that waited in its socket buffers.
 /// </summary>
-/// <remarks>
-/// The gossip detects this itself, because it can receive those buffers before a notification from the failure detector.
-/// </remarks>
+/// <remarks>The gossip detects the pause itself, because it can receive those buffers before the failure detector reports it.</remarks>
 /// <param name="tickInterval">The longest time between two inputs of a running gossip core.</param>
 internal sealed class PauseRecovery(TimeSpan tickInterval)
 {
@@ -16,10 +14,11 @@ internal sealed class PauseRecovery(TimeSpan tickInterval)
     // An estimate of the time that a node needs for its overdue timers and its socket buffers. It ends just before peers retry.
     private static readonly TimeSpan BacklogTime = TimeSpan.FromMilliseconds(900);
 
-    // Each extension is sent to every shard.
+    // The smallest step by which withholding is extended, because each extension is sent to every shard.
     private static readonly TimeSpan ExtensionMin = TimeSpan.FromMilliseconds(100);
 
-    // A later return or disconnect is not attributed to the pause, so that a node whose clients keep leaving is shown too.
+    // How long after a pause a request or a lost connection is attributed to it. Without a limit, a node whose clients keep leaving would
+    // never answer.
     private static readonly TimeSpan ReturnsWithin = TimeSpan.FromSeconds(10);
 
     private MonotonicTime? _lastInputAt;
@@ -41,7 +40,10 @@ internal sealed class PauseRecovery(TimeSpan tickInterval)
     /// <summary>Whether a message that arrives now may have been sent during the pause.</summary>
     public bool IsReadingBacklog(MonotonicTime now) => now - _resumedAt < BacklogTime;
 
-    /// <summary>Handles a request for this node's context, which proves that a peer had marked this node down.</summary>
+    /// <summary>
+    /// Handles a peer's request for the number of this node's latest operation. The peer had marked this node down, and shows its presences
+    /// again once it has caught up to that number. So after a pause, the answer is withheld until outdated presences have ended.
+    /// </summary>
     /// <returns>False if it is too early to answer. The peer retries.</returns>
     public bool TryAdmitRequest(GossipStep step)
     {

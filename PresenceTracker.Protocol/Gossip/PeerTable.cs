@@ -29,16 +29,13 @@ internal sealed class PeerTable(Prng prng)
     public Peer[] Choose(int count, Func<Peer, bool> condition) => prng.Sample(_peers.Values.Where(condition), count);
 }
 
-/// <summary>A node that is up or suspect.</summary>
 internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens)
 {
     public NodeId Id { get; } = id;
 
     public bool IsSuspect { get; set; }
 
-    /// <summary>
-    /// Whether the peer's last digest message said that it is synced (caught up with the cluster). Null if it has sent none yet.
-    /// </summary>
+    /// <summary>Whether the peer last reported itself as synced (caught up with the cluster). Null before its first digest.</summary>
     public bool? IsSynced { get; set; }
 
     /// <summary>When the peer last sent its root hash, which covers all its contexts; null if it never has.</summary>

@@ -20,9 +20,7 @@ internal sealed class PullTable(GossipState state)
     private readonly SortedDictionary<ReplicaId, WantedReplica> _wanted = [];
     private int _outstanding;
 
-    /// <summary>
-    /// Records that a peer has reached that context of another node's replica, and pulls if this node holds the replica and lags.
-    /// </summary>
+    /// <summary>Records that a peer has reached that context of a replica, and pulls if this node holds the replica and lags.</summary>
     public void Offer(ReplicaId replica, NodeId peer, ulong context, GossipStep step)
     {
         if (state.Contexts.PositionOf(replica) is not { } position || position.Context >= context)
@@ -58,9 +56,7 @@ internal sealed class PullTable(GossipState state)
         }
     }
 
-    /// <summary>
-    /// Handles a part of a response. The shard applies its changes whatever the token, but only the awaited token advances the pull.
-    /// </summary>
+    /// <summary>Handles a part of a response. Its changes are applied in any case, but only the awaited token advances the pull.</summary>
     public void OnReply(Peer from, GossipMessage.PullReply reply, GossipStep step)
     {
         from.PullTimeout.OnResponse(reply.Token, step.Now);
@@ -229,6 +225,7 @@ internal sealed class PullTable(GossipState state)
         var peer = state.Peers.Get(source.Peer)!;
         var (digest, pull) = (peer.DigestTimeout.After(source.Timeouts), peer.PullTimeout.After(source.Timeouts));
         var wait = digest > pull ? digest : pull;
+        // If no time would remain for a retry of the same length, wait for all of the remaining time.
         return 2 * wait < longest ? wait : longest;
     }
 }

@@ -39,9 +39,7 @@ internal sealed class SyncRule(GossipState state)
 
     public void SeedsPending(int unanswered) => _unansweredSeeds = unanswered;
 
-    /// <summary>
-    /// Remembers the root hash of an outgoing digest, to distinguish its response from responses to an earlier process at this address.
-    /// </summary>
+    /// <summary>Remembers a sent root hash, to distinguish its response from responses to an earlier process at this address.</summary>
     public void RecordSentRoot(ulong root)
     {
         if (IsSynced || _sentRoots.Contains(root))
@@ -52,7 +50,7 @@ internal sealed class SyncRule(GossipState state)
         _sentRoots.Enqueue(root);
     }
 
-    /// <param name="root">0 if the peer has not named the root hash, or holds nothing.</param>
+    /// <param name="root">The root hash that a response repeats. 0 always matches: the peer has not named one, or holds nothing.</param>
     public bool HasSentRoot(ulong root) => root == 0 || _sentRoots.Contains(root);
 
     /// <summary>Call this after adding the peer.</summary>
@@ -157,6 +155,7 @@ internal sealed class SyncRule(GossipState state)
         return due;
     }
 
+    /// <returns>When to evaluate again, if a timeout alone can complete the sync; otherwise null.</returns>
     private MonotonicTime? EvaluateAmongPeers(GossipStep step)
     {
         // Unsynced peers do not count towards the peers that must be read. Otherwise two nodes that join at the same time would wait for

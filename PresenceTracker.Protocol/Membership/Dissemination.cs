@@ -39,8 +39,8 @@ internal sealed class Dissemination(MembershipState state)
     /// the update said "down", nodes that return together from the other side of a partition would hide each other.
     /// </summary>
     /// <remarks>
-    /// Through a server such as Redis, the update does say "down". A node that has returned to that server cannot verify a suspicion
-    /// until its hold ends (<see cref="FailureDetection.LinkOutage"/>).
+    /// Through a server such as Redis, the update does say "down". A node that has just reconnected to that server ignores its own failed
+    /// probes for a while (<see cref="FailureDetection.LinkOutage"/>), so it could not verify a suspicion.
     /// </remarks>
     public MemberUpdate Accusation(Member down) =>
         state.Outage.UsesServer ? down.SuspicionOrDown! : new(down.Node, down.Record.Refutation, UpdateKind.Suspect, state.Self.Address);

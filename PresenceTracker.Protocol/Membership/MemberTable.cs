@@ -128,9 +128,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         throw new InvariantViolationException($"Cannot create a removal notice for the unknown address {address}.");
     }
 
-    /// <summary>
-    /// Returns the counter that the node must exceed to be the latest incarnation at its address; 0 if it already is the latest.
-    /// </summary>
+    /// <summary>Returns the counter that the node must exceed to be the latest incarnation at its address; 0 if it already is.</summary>
     public ulong CounterToExceed(NodeId node)
     {
         if (HighestKnown(node.Address) is not { } known || known <= node.Incarnation)

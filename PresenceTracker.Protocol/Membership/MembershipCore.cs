@@ -281,7 +281,7 @@ public sealed class MembershipCore
         _contacts.SetSeeds(contacted, changed.AwaitsMore, step);
     }
 
-    /// <summary>Handles a node's removal from the surrounding Akka.Cluster.</summary>
+    /// <summary>Handles a removal from the surrounding Akka.Cluster. Stops this node if it is the removed one.</summary>
     private void Expel(ClusterMember member, LeaveReason reason, MembershipStep step)
     {
         if (member.Address != _state.Self.Address)

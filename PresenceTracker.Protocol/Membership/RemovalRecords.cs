@@ -7,9 +7,7 @@ namespace PresenceTracker.Protocol.Membership;
 /// is still in flight brings the member back. These records keep it out for as long as a late message, or a node that was partitioned,
 /// can bring stale updates.
 /// </summary>
-/// <remarks>
-/// An incarnation is one run of a process. It refutes its removal by raising its refutation number above the recorded one.
-/// </remarks>
+/// <remarks>An incarnation is one run of a process. It refutes its removal with a refutation number above the recorded one.</remarks>
 internal sealed class RemovalRecords(int recordsMax, TimeSpan lifetime)
 {
     private readonly SortedDictionary<string, RemovalRecord> _byAddress = new(StringComparer.Ordinal);

@@ -16,9 +16,7 @@ internal sealed class UpdateReceiver(
 )
 {
     /// <summary>Applies the sender's record and its updates.</summary>
-    /// <param name="willReply">
-    /// Whether the caller sends a response anyway. That response then carries everything that the sender must know.
-    /// </param>
+    /// <param name="willReply">Whether the caller sends a response anyway, which then carries all that the sender must know.</param>
     /// <returns>Whether the sender is a member. If not, the rest of its message is ignored.</returns>
     public bool Receive(NodeRecord record, ImmutableArray<MemberUpdate> updates, bool willReply, MembershipStep step)
     {

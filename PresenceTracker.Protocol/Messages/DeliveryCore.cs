@@ -20,7 +20,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
     private const int FormerInboxesMax = 100;
 
     private readonly SortedDictionary<string, Peer> _byAddress = new(StringComparer.Ordinal);
-    private readonly SortedDictionary<ulong, int> _waiting = [];
+    private readonly SortedDictionary<ulong, int> _waiting = []; // For each blocked send, the number of full queues that it waits for.
     private readonly SortedDictionary<ulong, (ulong Group, MonotonicTime Until)> _searches = [];
     private readonly TokenSource _streams = new(lastStream);
     private readonly Queue<Inbox> _formerInboxes = [];
@@ -177,9 +177,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
         }
     }
 
-    /// <summary>
-    /// Returns the version of this node's groups that every peer knows, ignoring peers that are gone, suspected or silent.
-    /// </summary>
+    /// <summary>Returns the version of this node's groups that every responsive peer has acknowledged.</summary>
     private ulong AcknowledgedGroupsVersion() =>
         _peers.Where(peer => peer.Queue.IsResponsive).Select(peer => peer.GroupsVersion).DefaultIfEmpty(ulong.MaxValue).Min();
 
@@ -390,7 +388,8 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
 
         foreach (var peer in _peers)
         {
-            // The peer's acknowledgement may have been lost. An empty update makes the peer send it again.
+            // The peer's acknowledgement of our groups may have been lost, and an empty update makes it send another. Ask on every tick
+            // while a join waits, and otherwise only when no frames are in flight.
             if (_groups.IsWaiting ? peer.GroupsVersion < _groups.Version : !KnowsGroups(peer) && !peer.Queue.HasFramesInFlight)
                 peer.Queue.Add(_groups.EmptyUpdate);
 

@@ -115,9 +115,7 @@ internal sealed class OwnGroups
     }
 }
 
-/// <summary>
-/// The groups of which a peer has members. Until the peer reports them, this node assumes that it has members of every group.
-/// </summary>
+/// <summary>The groups of which a peer has members. Until the peer reports them, it counts as a member of every group.</summary>
 internal sealed class PeerGroups
 {
     private SortedSet<ulong>? _groups;

@@ -65,7 +65,7 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
         OwesAck = true;
         HasEnded |= frame.IsLast;
 
-        // Nodes before 0.6 do not mark gaps, and only begin a new stream.
+        // Nodes before release 0.6 do not set FollowsGap, so every stream after the first also counts as a gap.
         if (frame.FollowsGap || (frame.Sequence == 1 && StreamCount > 1))
             effects.Add(new DeliveryEffect.MessagesMissed());
         return frame.Parts.Sum(part => Receive(part, effects));
@@ -107,7 +107,7 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
     }
 
     /// <summary>
-    /// The peer is gone. Keeps only the stream position, to detect duplicates, and the groups, which the peer does not resend.
+    /// Drops an incomplete message. Keeps the stream position, to detect duplicates, and the groups, which are not resent.
     /// </summary>
     public void OnPeerGone()
     {

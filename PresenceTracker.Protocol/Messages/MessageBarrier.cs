@@ -13,7 +13,8 @@ internal sealed class MessageBarrier(ulong lastRound)
 
     public bool IsWaiting => _callers.Count > 0;
 
-    // A round in progress does not cover the messages that were sent after it began.
+    /// <summary>Adds a caller to the next round, because a round in progress does not cover messages sent after it began.</summary>
+    /// <param name="number">The caller's request id, which <c>BarrierEnded</c> repeats.</param>
     public void Add(ulong number, MonotonicTime until) => _callers.Enqueue((number, _round + 1, until));
 
     public void OnReply(NodeId from, ulong round)
@@ -31,7 +32,7 @@ internal sealed class MessageBarrier(ulong lastRound)
             if (caller.Round > _round)
                 BeginRound(peers, effects);
 
-            // The wait continues if a peer is unreachable, so that the messages of the others still arrive.
+            // Wait only for reachable peers. An unreachable peer is reported as unconfirmed, but neither delays nor ends the wait.
             var unconfirmed = peers.FindAll(peer => !peer.IsReachable || !peer.KnowsGroups || _awaited.Contains(peer.Node));
             if (now < caller.Until && unconfirmed.Exists(peer => peer.IsReachable))
                 return;
@@ -51,5 +52,8 @@ internal sealed class MessageBarrier(ulong lastRound)
     }
 }
 
-/// <param name="KnowsGroups">Whether it has acknowledged all completed joins. If not, a notice of missed messages is due.</param>
+/// <param name="KnowsGroups">
+/// Whether the peer has acknowledged all message groups that this node's readers have joined. If not, it may have withheld their messages.
+/// This node notifies its readers of that loss when the acknowledgement arrives, so the barrier waits for it even after a reply.
+/// </param>
 internal readonly record struct BarrierPeer(NodeId Node, bool IsReachable, bool KnowsGroups);

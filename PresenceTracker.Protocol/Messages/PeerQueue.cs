@@ -53,12 +53,10 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
     /// <summary>Whether the peer needs the full list of groups, because it may have missed earlier updates.</summary>
     public bool LacksGroups { get; private set; } = true;
 
-    /// <summary>
-    /// Whether the queue accepts another message. A suspected peer blocks no sender, because messages that do not fit are dropped.
-    /// </summary>
+    /// <summary>Whether the queue is below its hard limit. Otherwise the send is rejected instead of waiting.</summary>
     public bool HasRoom => QueuedBytes < options.WaitingBytesMax;
 
-    // Empty frames take no room in the window, so they wait for the frames in flight.
+    // Reports a gap when there is no message to send. The window does not limit empty frames, so they wait until nothing is in flight.
     private bool NeedsEmptyFrame => _hasGap && !IsGone && !HasFramesInFlight;
 
     private int CompletedInFlight => _inFlight.Sum(frame => frame.Parts.Count(part => part is { RestBytes: 0, IsGroupNews: false }));
@@ -170,9 +168,7 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
             DropAll(effects);
     }
 
-    /// <summary>
-    /// Once everything is sent, asks for the last acknowledgement instead of waiting for the peer's next periodic acknowledgement.
-    /// </summary>
+    /// <summary>Once everything is sent, asks for the last acknowledgement instead of waiting for the periodic one.</summary>
     public void AskToDrain(List<DeliveryEffect> effects)
     {
         if (_queue.Count > 0 || _drainAsked == (_stream, _sequence))

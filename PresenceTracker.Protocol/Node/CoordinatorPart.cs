@@ -111,7 +111,6 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         _pendingUntilStart.Clear();
     }
 
-    /// <summary>Forwards a membership change to the gossip, the overlay and the shards.</summary>
     private void Forward(MembershipEffect effect, IPartContext context)
     {
         foreach (var input in PeerInputs.Of(effect))
@@ -133,7 +132,10 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         }
     }
 
-    /// <returns>The hold of the node, if the effect is a step of its departure.</returns>
+    /// <summary>
+    /// Tracks one <c>DepartureHold</c> per departing process. All shards share it to decide how long that node's users stay listed.
+    /// </summary>
+    /// <returns>Null unless the effect reports a node as suspected, down or removed.</returns>
     private DepartureHold? UpdateHolds(MembershipEffect effect, MonotonicTime now)
     {
         if (DepartureHold.EndedBy(effect) is { } responding)

@@ -1,8 +1,6 @@
 namespace PresenceTracker.Protocol.Node;
 
-/// <summary>
-/// The leases of this node, ordered by expiry time. Leases that were tracked or renewed together usually expire together.
-/// </summary>
+/// <summary>The leases of this node, grouped by expiry time, because those tracked or renewed together usually expire together.</summary>
 internal sealed class LeaseDeadlines
 {
     private readonly SortedDictionary<MonotonicTime, LeaseDeadline> _byTime = [];

@@ -240,7 +240,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
     {
         public TrackResult[] Results { get; } = new TrackResult[Operations.Length];
 
-        /// <summary>Null for a request about leases.</summary>
+        /// <summary>The action to apply regardless of owner, such as a disconnect; null if the request renews or ends leases.</summary>
         public HolderCall? Call { get; init; }
 
         /// <summary>How many shards have yet to answer.</summary>

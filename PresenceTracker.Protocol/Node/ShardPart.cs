@@ -107,8 +107,8 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         var fault = new RequestFault.Crashed(identity.Shard, cause);
         if (!_isHandling || Core.CurrentWrite is not null)
         {
-            // The unanswered requests have not taken effect, so they go to the next epoch. If the epoch crashed on a request, only that
-            // request fails.
+            // The crash came before or during the batch's writes, so the unanswered requests have not taken effect and go to the next
+            // epoch. CurrentWrite is the request that caused the crash, if any. Only that one fails.
             _unanswered.AddRange(_requests.TakePending(except: Core.CurrentWrite));
         }
 

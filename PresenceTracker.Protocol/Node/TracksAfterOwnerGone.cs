@@ -40,7 +40,7 @@ internal sealed class TracksAfterOwnerGone
         var notice = cleanup.Notice;
         if (!_byOwner.TryGet(notice.Owner, out var notices) || notices.Find(known => known.Notice == notice).Ids is not { } laterTracks)
         {
-            // The notice is from an earlier epoch. OwnersPart has already told the current epoch which connections are lost.
+            // The notice is from before a crash. The replay has already marked the lost connections, so drop those operations.
             return notice.IsConnectionLost ? cleanup.Without(_ => true) : cleanup;
         }
 

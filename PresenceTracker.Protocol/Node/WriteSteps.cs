@@ -5,8 +5,8 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// Splits a caller's request into steps, because other nodes may hold the presences. The code that runs the steps must execute each step
-/// and set its results before it takes the next one.
+/// Splits a caller's request into steps, because a presence may have been tracked on another node, called its holder. The code that runs
+/// the steps must execute each step and set its results before it takes the next one.
 /// </summary>
 /// <param name="getByKey">Given a topic and a key, returns the visible and invisible presences that this node lists now.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -53,9 +53,7 @@ public sealed class WriteSteps(NodeDirectory directory, Func<string, string, IEn
         }
     }
 
-    /// <summary>
-    /// Asks the nodes that hold the presences, including this node, to remove or refresh them, regardless of their owner.
-    /// </summary>
+    /// <summary>Asks the holders of the presences, including this node, to remove or refresh them, regardless of their owner.</summary>
     /// <param name="presences">The presences as readers of this node see them.</param>
     /// <param name="holderCall">The action to request. Leave its ids empty.</param>
     /// <param name="results">Receives the results in the order of the presences; null where the holder has not answered.</param>
@@ -83,7 +81,8 @@ public sealed class WriteSteps(NodeDirectory directory, Func<string, string, IEn
         for (var i = 0; i < ended.Length; i++)
             results[unanswered[i]] = ended[i] is { Status: TrackStatus.Untracked } ? ended[i] : null;
 
-        // A departed node cannot end its presences, and each other node holds them on its own.
+        // A departed node cannot end its presences, and every live node keeps listing its own copy of those with a leave grace. So ask all
+        // live nodes to remove them. This node's response decides the result.
         var held = Enumerable.Range(0, ends.Count).Where(i => results[i] is null && presences[i].LeaveGrace > TimeSpan.Zero).ToList();
         var live = directory.LiveNodeEffects.Select(up => up.Node.Node).Prepend(directory.Self);
         var calls =
@@ -144,9 +143,7 @@ public sealed class WriteSteps(NodeDirectory directory, Func<string, string, IEn
         }
     }
 
-    /// <summary>
-    /// Returns the other node that holds the lease, as local readers see it. Returns null if this node or no node holds it.
-    /// </summary>
+    /// <summary>Returns the other node that holds the lease, as local readers see it; null if this node or no node holds it.</summary>
     private NodeId? HolderOf(PresenceId id)
     {
         Presence? newest = null;
@@ -197,9 +194,7 @@ public abstract class WriteStep
         /// <summary>At least one call. Each has the index of the caller's operation.</summary>
         public ImmutableArray<(int Index, NodeId Holder, LeaseCall Call)> Calls { get; } = calls;
 
-        /// <summary>
-        /// If set, the holders apply this action to the presences, regardless of their owner. If null, they execute the calls.
-        /// </summary>
+        /// <summary>An action to apply to the presences, regardless of their owner; null to execute the calls instead.</summary>
         public HolderCall? HolderCall { get; } = holderCall;
 
         /// <summary>

@@ -311,7 +311,5 @@ internal sealed class Neighborhood(OverlayOptions options, PartialView active, P
 /// <summary>A neighbor request that has not been answered yet.</summary>
 /// <param name="Token">Distinguishes the request from an earlier one, whose timer or answer may still arrive.</param>
 /// <param name="IsUrgent">Whether it is a join or a high-priority request. Only a node outside the overlay rejects those.</param>
-/// <param name="MakesRoom">
-/// Whether this node drops a neighbor for the new link if necessary. Otherwise the link needs a free slot.
-/// </param>
+/// <param name="MakesRoom">Whether this node drops a neighbor for the new link if necessary, or needs a free slot.</param>
 internal sealed record PendingRequest(ulong Token, bool IsUrgent, bool MakesRoom);

@@ -24,9 +24,9 @@ public sealed class TopologyCore
     private readonly List<BroadcastEffect> _broadcastEffects = [];
     private OverlayCore _overlay;
     private BroadcastCore _broadcast;
-    private bool _isRunning;
-    private bool _isLarge;
-    private bool _isSettled;
+    private bool _isRunning; // This node takes part in the overlay, possibly while it still uses the full mesh.
+    private bool _isLarge; // The cluster has exceeded the full-mesh limit, and has not shrunk enough since.
+    private bool _isSettled; // This node has had neighbors for long enough in a large cluster, and talks only to them.
     private ulong? _settleDue;
     private ulong? _leaveDue;
     private MonotonicTime? _lastJoinAt;
@@ -139,9 +139,7 @@ public sealed class TopologyCore
         Dispatch(new OverlayInput.PeerLost(node), now, effects);
     }
 
-    /// <summary>
-    /// Restarts both cores under the new incarnation, because the other nodes have dropped the old incarnation and its links.
-    /// </summary>
+    /// <summary>Restarts both cores under the new incarnation, because the other nodes have dropped the old one and its links.</summary>
     private void Reincarnate(NodeId self)
     {
         Self = self;

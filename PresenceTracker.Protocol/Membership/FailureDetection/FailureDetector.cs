@@ -95,9 +95,7 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
 
     public void OnMemberDown() => _lastFailurePeriod = _periodCount;
 
-    /// <summary>
-    /// This node was paused, so a missing response proves nothing. Drops the current probes and repeats the unanswered ones.
-    /// </summary>
+    /// <summary>After a pause of this node, a missing response proves nothing. Drops all probes, and repeats the unanswered ones.</summary>
     public void AbandonProbes(MonotonicTime now)
     {
         foreach (var round in _rounds.Where(round => !round.IsAcknowledged))

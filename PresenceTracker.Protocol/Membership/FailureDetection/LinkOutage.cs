@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Membership.FailureDetection;
 
 /// <summary>
-/// Tracks outages of a server that carries all of this node's traffic, such as Redis. During one, a member's silence says nothing about
-/// that member, so this node neither suspects it nor declares it down by itself. A long outage counts as a network partition.
+/// Tracks outages of a server that carries all of this node's traffic, such as Redis. A member's silence then proves nothing, so an outage
+/// starts a hold: this node neither suspects members nor declares them down by itself. A longer outage counts as a partition.
 /// </summary>
 internal sealed class LinkOutage
 {
@@ -11,7 +11,7 @@ internal sealed class LinkOutage
     // The members may reconnect later than this node. This is the longest default retry delay of StackExchange.Redis.
     private static readonly TimeSpan ReconnectGrace = TimeSpan.FromSeconds(10);
 
-    // Null if there was no loss, or no member to hold.
+    // When the hold began. Null if there was no outage, or if this node had no members then.
     private MonotonicTime? _lostAt;
     private MonotonicTime _graceEnd;
     private bool? _isUp;
@@ -21,7 +21,7 @@ internal sealed class LinkOutage
 
     public bool IsDown => _isUp == false;
 
-    /// <summary>Whether this node keeps silent members as they are.</summary>
+    /// <summary>Whether the hold is in effect: during the outage and the reconnect grace, for at most <see cref="HoldMax"/>.</summary>
     public bool Holds(MonotonicTime now) => _lostAt is { } lostAt && now < lostAt + HoldMax && (IsDown || now < _graceEnd);
 
     /// <summary>

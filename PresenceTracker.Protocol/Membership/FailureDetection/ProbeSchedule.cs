@@ -23,7 +23,6 @@ internal sealed class ProbeSchedule(MemberTable members, Prng prng)
             _next++;
     }
 
-    /// <summary>Moves the member to the front of the queue.</summary>
     public void ProbeNext(string address) => _urgent.Add(address);
 
     /// <summary>Removes and returns the next member that jumps the queue and is up or suspect; null if there is none.</summary>

@@ -37,7 +37,6 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
         return true;
     }
 
-    /// <summary>Records that a message has arrived from any member.</summary>
     public void OnMemberMessage(MonotonicTime now) => _lastMessageAt = now;
 
     /// <summary>

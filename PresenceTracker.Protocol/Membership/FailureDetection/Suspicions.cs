@@ -50,7 +50,7 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     /// Handles another node's report that the member is down. Deviation: in SWIM §4.2 that report is final. But a node that returns from a
     /// network partition reports every node on the other side as down. So unless this node's own probe has failed too, the report only
     /// counts as a fully confirmed suspicion, which the member can refute. HashiCorp's memberlist library does the same when it merges
-    /// another node's state. While this node's own probes prove nothing (<see cref="LinkOutage"/>), a witness takes their place.
+    /// another node's state. During a <see cref="LinkOutage"/>, a report from a witness (a member from before it) replaces that probe.
     /// </summary>
     public void OnDownUpdate(Member member, ulong refutation, string reporter, MembershipStep step)
     {
@@ -144,7 +144,7 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
                 step.Send(member.Address, new MembershipMessage.Announcement(state.Self.Record, [member.SuspicionOrDown!]));
         }
 
-        // The suspicion may have begun just before this node noticed the outage.
+        // During an outage of the link (such as Redis), postpone the deadline: the outage itself may have caused the suspicion.
         if (step.Now >= suspicion.Deadline && state.Outage.Holds(step.Now))
             suspicion.DiscountPause(TimeSpan.Zero, notBefore: step.Now + state.Options.Swim.ProtocolPeriod);
 

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Membership.Join;
 
 /// <summary>
-/// Checks whether a node may be a member. A surrounding Akka.Cluster may decide this. Without one, any node with matching settings may
-/// join.
+/// Checks whether a node may be a member. In an Akka.Cluster, only its members may, identified by address and by uid (the lower half of the
+/// process id). Otherwise any node with matching settings may join.
 /// </summary>
 internal sealed class Admission(MembershipOptions options)
 {

@@ -13,9 +13,7 @@ internal sealed class Contact(string address)
 
     public bool IsSeed { get; set; }
 
-    /// <summary>
-    /// Whether the address has turned out to be another spelling of this node's own. If so, this node never contacts it again.
-    /// </summary>
+    /// <summary>Whether the address is another spelling of this node's own. If so, this node never contacts it again.</summary>
     public bool IsSelf { get; private set; }
 
     /// <summary>Whether the address had a member that was up or suspect at the last check.</summary>
@@ -27,9 +25,7 @@ internal sealed class Contact(string address)
     /// <summary>Whether this node keeps contacting the address until it answers.</summary>
     public bool IsPending { get; private set; }
 
-    /// <summary>
-    /// Whether the node has left gracefully. If so, the address skips the frequent contact attempts and gets only the slow ones.
-    /// </summary>
+    /// <summary>Whether the node has left gracefully. If so, the address gets only the slow contact attempts.</summary>
     public bool HasLeft { get; private set; }
 
     /// <summary>When the address was lost, or when this node began to wait for its response.</summary>

@@ -69,7 +69,7 @@ internal sealed class PeerContacts(MembershipState state)
 
     public void OnFirstContactOver(ulong token, MembershipStep step)
     {
-        // A node without its link must not conclude that it is alone.
+        // While its link to a server such as Redis is down, a node must not conclude that it is alone.
         if (token == _firstContactToken && !state.Outage.IsDown)
             ConfirmIdentity(step);
     }
