@@ -38,7 +38,7 @@ internal sealed partial class MessageCallbacks(
         }
     }
 
-    /// <param name="message">Null for a gap.</param>
+    /// <param name="message">Null for a gap: messages were missed, so <c>onMissed</c> is called at this point in the order.</param>
     public void Enqueue(RoomMessage? message)
     {
         bool wasRunning;

@@ -34,7 +34,7 @@ internal sealed class MessageChannel : IDisposable
     /// <inheritdoc cref="PresenceMessages.Error"/>
     public HubException? Error => _sendError ?? _listenError;
 
-    /// <param name="name">Null for all messages.</param>
+    /// <summary>Call it once. A null name selects all messages. A gap is queued as a null message, and calls <c>onMissed</c>.</summary>
     public void Listen(string? name, Func<RoomMessage, Task> onMessage, Func<Task> onMissed)
     {
         var callbacks = _callbacks = new MessageCallbacks(onMessage, onMissed, _dispatch, _logger);

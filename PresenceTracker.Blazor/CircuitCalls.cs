@@ -6,8 +6,8 @@ using PresenceTracker.SignalR.Sessions;
 namespace PresenceTracker.Blazor;
 
 /// <summary>
-/// Runs the client's calls on the thread pool, and orders those for messages with the page's joins. In WebAssembly the client does that
-/// itself, but in a circuit it does not see the joins. Thread-safe.
+/// Runs the hub calls of a Blazor Server page's in-process client on the thread pool. Listens and sends are ordered with the page's joins,
+/// which bypass that client, because only members of a topic may be allowed to listen or send. Thread-safe.
 /// </summary>
 internal sealed class CircuitCalls(CircuitPresence page, Task<CircuitConnection> opening)
 {
@@ -25,7 +25,7 @@ internal sealed class CircuitCalls(CircuitPresence page, Task<CircuitConnection>
             _ => StartAsync().Unwrap(),
         };
 
-        // The outer task completes when the call has its place in the session.
+        // The outer task completes when the session has queued the call, which fixes its order. The inner task is the reply.
         async Task<Task<JsonElement>> StartAsync() =>
             (await opening.ConfigureAwait(ConfigureAwaitOptions.ForceYielding)).InvokeAsync(method, arguments);
     }

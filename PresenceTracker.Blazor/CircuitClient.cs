@@ -8,8 +8,8 @@ using PresenceTracker.SignalR.Sessions.Core;
 namespace PresenceTracker.Blazor;
 
 /// <summary>
-/// Connects a page to a session, and follows its user. Closing the session revokes the page's subscriptions but leaves the circuit open, so
-/// the next subscription starts a new session. Thread-safe.
+/// Connects a Blazor Server page to a session (the state of its subscriptions), and keeps its user up to date. Closing the session revokes
+/// the subscriptions but leaves the circuit open, so the next subscription starts a new session. Thread-safe.
 /// </summary>
 internal sealed class CircuitClient : ISessionClient, IDisposable
 {
@@ -74,7 +74,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
 
     public async Task OnConnectedAsync()
     {
-        // A provider need not report that the user has lost a role, or has been signed out.
+        // Read the user again after a reconnect, because a provider need not report a lost role or a sign-out.
         var disconnects = Volatile.Read(ref _disconnects);
         while (disconnects > 0 && _session is not null && !await TryReadUserAsync().ConfigureAwait(false))
         {
@@ -113,7 +113,8 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
         return read.IsCompletedSuccessfully;
     }
 
-    /// <summary>Reads the authentication state. Reads can finish out of order, and the one that began last wins.</summary>
+    /// <summary>Reads the user, and revokes the subscriptions under a previous user's id. The read that began last wins.</summary>
+    /// <param name="changed">The state from the provider's change event; null to ask the provider.</param>
     public async Task<PresenceCaller> ReadUserAsync(Task<AuthenticationState>? changed = null)
     {
         var read = Interlocked.Increment(ref _startedReads);

@@ -7,8 +7,8 @@ using PresenceTracker.SignalR.Sessions.Core;
 namespace PresenceTracker.Blazor;
 
 /// <summary>
-/// Subscribes a <see cref="CircuitConnection"/> to the messages of topics. Each listener has a slot of its own, because the topic's slot
-/// belongs to the page's presence, which can outlive the connection. Thread-safe.
+/// Subscribes a <see cref="CircuitConnection"/> to the messages of topics. A slot holds one subscription of a session. Each listener has
+/// its own, because the topic's slot belongs to the page's presence, which can outlive the connection. Thread-safe.
 /// </summary>
 internal sealed class CircuitListeners(CircuitPresence page, ClientSession session, IMessageSink sink, Action<string, Refusal> reportEnded)
 {
@@ -27,7 +27,7 @@ internal sealed class CircuitListeners(CircuitPresence page, ClientSession sessi
             spec.Messages is not null && spec.Topic == topic && (spec.Key is not null || ban is not null);
     }
 
-    /// <summary>As on the hub, it needs the right to list the topic, or a join that includes reading.</summary>
+    /// <summary>Listens with the right to list the topic or, if that is denied, with the right of the page's join, as on the hub.</summary>
     public async Task ListenAsync(string topic)
     {
         session.Tracker.Settings.CheckTopic(topic);

@@ -11,8 +11,8 @@ using PresenceTracker.SignalR.Sessions.Core;
 namespace PresenceTracker.Blazor;
 
 /// <summary>
-/// A topic that a page's components want to be in, under one key. It asks the page's session for the presence, as a hub client would. Use
-/// it only from the topic's queue.
+/// Keeps a Blazor Server page listed in one topic under one key, and retries failed joins. Call <c>AddHolder</c> to record the wanted meta,
+/// and then <c>TrackIfPendingAsync</c> to send it. Use it only from the topic's queue in <c>CircuitPresence.Queues</c>.
 /// </summary>
 internal sealed class CircuitTopic(CircuitPresence page, string topic, string key)
 {

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Blazor;
 
-/// <summary>The work of a page that may end in a join, such as a component that is still reading the user. Thread-safe.</summary>
+/// <summary>A page's tasks that may end in a join, so that its sends and listens can wait until it is a member. Thread-safe.</summary>
 internal sealed class PendingJoins
 {
     private readonly List<(string Topic, Task Work)> _pending = [];
@@ -20,7 +20,7 @@ internal sealed class PendingJoins
     {
         await WhenAll(topic).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-        // A PresenceView ends its work by rendering the PresenceList that joins.
+        // Wait twice: the task of a PresenceView ends by rendering a PresenceList, which adds the task that joins.
         await WhenAll(topic).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 

@@ -54,9 +54,7 @@ public sealed class FriendsList
 
     private EventQueue Events => Loop.Events;
 
-    /// <summary>
-    /// Adds keys to the friends list, without waiting for the server. <see cref="Changed"/> reports those that are online.
-    /// </summary>
+    /// <summary>Adds keys to the list, without waiting for the server. <see cref="Changed"/> reports those that are online.</summary>
     /// <exception cref="ArgumentException">
     /// A key is null, empty, longer than 256 bytes, not valid Unicode, or <c>__proto__</c>. No key is added.
     /// </exception>
@@ -84,9 +82,7 @@ public sealed class FriendsList
     /// Returns the time at which each key was last present in any topic, by this computer's clock. The value is the current time if the key
     /// is online, and null if the server does not know. The keys do not have to be on the friends list.
     /// </summary>
-    /// <exception cref="HubException">
-    /// The server rejected the call. Use <see cref="HubExceptionExtensions.GetErrorCode"/> for the reason.
-    /// </exception>
+    /// <exception cref="HubException">The server rejected the call. See <see cref="HubExceptionExtensions.GetErrorCode"/>.</exception>
     /// <exception cref="InvalidOperationException">The client is not connected, or the connection was lost during the call.</exception>
     public async Task<IReadOnlyDictionary<string, DateTimeOffset?>> LastSeenAsync(params IEnumerable<string> keys)
     {

@@ -14,9 +14,7 @@ public static class HubExceptionExtensions
     // The server puts the code in the type name, for example BannedHubException.
     private static readonly Regex ErrorPattern = new(@"(\w*)HubException: (.*)", RegexOptions.Singleline | RegexOptions.CultureInvariant);
 
-    /// <summary>
-    /// Returns the stable code of the error. Compare it with <see cref="PresenceErrorCodes"/> instead of reading the message.
-    /// </summary>
+    /// <summary>Returns the stable error code. Compare it with <see cref="PresenceErrorCodes"/> instead of reading the message.</summary>
     /// <param name="exception">Thrown or reported by this client, or thrown by your own call to the hub.</param>
     /// <returns>The code. It can be null if the server is older than 0.3, or your own hub method threw the exception.</returns>
     public static string? GetErrorCode(this HubException exception) =>
@@ -42,9 +40,7 @@ public static class HubExceptionExtensions
     internal static HubException FromNotice(JsonElement notice) =>
         new HubException(notice.GetProperty("reason").GetString()).WithCode(notice.GetProperty("code").GetString());
 
-    /// <summary>
-    /// Whether a server of 0.1 reports that it is stopping or has lost a shard. Later servers close the connection instead.
-    /// </summary>
+    /// <summary>Whether a 0.1 server reports that it is stopping or has lost a shard. Later servers close the connection instead.</summary>
     internal static bool IsNodeFailure(this HubException failed) =>
         failed.GetErrorCode() is null
         && (

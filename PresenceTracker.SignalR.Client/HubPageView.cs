@@ -82,6 +82,8 @@ public sealed class HubPageView : HubView
             Groups = data?.Groups ?? ListedPage.NoGroups,
             HasMore = data?.HasMore ?? false,
         };
+
+        // Record equality compares an ImmutableArray by reference, so the users are compared separately, item by item.
         if (latest with { Users = _page.Users } == _page && latest.Users.SequenceEqual(_page.Users))
             return false;
 

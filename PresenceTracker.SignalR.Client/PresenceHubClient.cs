@@ -83,7 +83,7 @@ public sealed class PresenceHubClient : IAsyncDisposable
         void Raise(string name, Action raise) => events.Enqueue(raise, mergeKey: name);
     }
 
-    /// <summary>Raised after each successful connection, except that of a move. Rooms are still being rejoined at that point.</summary>
+    /// <summary>Raised after each connect, except a move off a stopping node. Rooms are still being rejoined at that point.</summary>
     public event Action? Connected;
 
     /// <summary>
@@ -212,7 +212,7 @@ public sealed class PresenceHubClient : IAsyncDisposable
 
     internal TimeProvider Time { get; }
 
-    /// <summary>Creates a client that owns its connections, and so can move.</summary>
+    /// <summary>Creates a client that builds its own connections, and so can open a second one when its node stops.</summary>
     internal static PresenceHubClient Create(
         Func<IHubConnectionBuilder> createBuilder,
         PresenceHubClientOptions? options,

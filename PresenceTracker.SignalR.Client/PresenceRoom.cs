@@ -69,9 +69,7 @@ public sealed partial class PresenceRoom
     /// once per second. It requires permission to list the topic. Prefer <c>TrackAsync</c> with <c>PresenceHubClient.WatchCounts</c>.
     /// </param>
     /// <param name="cancellationToken">Stops waiting and leaves the topic.</param>
-    /// <exception cref="HubException">
-    /// The server rejected the call. Use <see cref="HubExceptionExtensions.GetErrorCode"/> for the reason.
-    /// </exception>
+    /// <exception cref="HubException">The server rejected the call. See <see cref="HubExceptionExtensions.GetErrorCode"/>.</exception>
     /// <exception cref="InvalidOperationException">This room is already joined or watched, or a second room tries to join.</exception>
     /// <exception cref="OperationCanceledException">
     /// The call was cancelled, the room was left or the client was disposed before the server responded.
@@ -81,8 +79,7 @@ public sealed partial class PresenceRoom
 
     /// <summary>
     /// Joins the topic without receiving its list, so <see cref="Keys"/> and <see cref="Count"/> stay empty. Updates, messages and
-    /// <see cref="LeaveAsync"/> work as after <see cref="JoinAsync"/>. Use it with a view, such as
-    /// <see cref="HubPageView"/>.
+    /// <see cref="LeaveAsync"/> work as after <see cref="JoinAsync"/>. Use it with a view, such as <see cref="HubPageView"/>.
     /// </summary>
     /// <inheritdoc cref="JoinAsync"/>
     public Task TrackAsync(string? key = null, object? meta = null, CancellationToken cancellationToken = default) =>
@@ -126,9 +123,7 @@ public sealed partial class PresenceRoom
     /// </summary>
     /// <param name="name">The kind of message, such as <c>typing</c>.</param>
     /// <param name="payload">Serialized to JSON.</param>
-    /// <exception cref="HubException">
-    /// The server rejected the call. Use <see cref="HubExceptionExtensions.GetErrorCode"/> for the reason.
-    /// </exception>
+    /// <exception cref="HubException">The server rejected the call. See <see cref="HubExceptionExtensions.GetErrorCode"/>.</exception>
     /// <exception cref="InvalidOperationException">The client is not connected, or the connection was lost during the call.</exception>
     public Task SendAsync(string name, object? payload = null) => SendAsync(name, payload, waitsForFirstConnection: false);
 

@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace PresenceTracker.SignalR.Client.Connections;
 
-/// <summary>Lets the server tell a reconnect of this client from another device of the same user. Thread-safe.</summary>
+/// <summary>Builds <c>ID.ATTEMPT[.PLACE]</c>, which lets the server tell a reconnect from another device. Thread-safe.</summary>
 internal sealed class ClientIdentity
 {
     // Shared by all clients, so that the number also rises when an application passes the same ID to a new one.
@@ -26,7 +26,7 @@ internal sealed class ClientIdentity
 
     public void BeginLogin() => (_id, _place) = (_chosenId ?? $"{Guid.NewGuid():N}", null);
 
-    /// <param name="place">The client's place in the order of the user's logins, from <c>presence_login</c>.</param>
+    /// <param name="place">From <c>presence_login</c>. It keeps a reconnect from counting as a newer login. Null forgets it.</param>
     public void SetPlace(string? place) => _place = place;
 
     public string NextAttempt() => $"{_id}.{Interlocked.Increment(ref _lastAttempt)}{(_place is { } place ? $".{place}" : "")}";

@@ -2,7 +2,6 @@ using Microsoft.Extensions.Logging;
 
 namespace PresenceTracker.SignalR.Client.Connections;
 
-/// <summary>The client's log messages.</summary>
 internal static partial class ClientLog
 {
     [LoggerMessage(3440, LogLevel.Debug, "Connected to the presence hub")]

@@ -50,7 +50,7 @@ internal sealed class Connector
 
     public event Action? AttemptStarting;
 
-    /// <summary>Raised for each new connection, including that of a move.</summary>
+    /// <summary>Raised for each new connection, including a move: a switch to another node that a stopping node has requested.</summary>
     public event Action? SessionStarted;
 
     public event Action? Connected;
@@ -134,7 +134,10 @@ internal sealed class Connector
         BeginSession(closed);
     }
 
-    /// <summary>A server before 0.5 does not report the login's new place. With the old one, the client would replace itself.</summary>
+    /// <summary>
+    /// Call it after a join. A server before 0.5 sends no <c>presence_login</c>, so the place in the order of logins is forgotten. With an
+    /// outdated place, the client would replace itself.
+    /// </summary>
     public void OnJoined()
     {
         if (_loginTransport != Transport)

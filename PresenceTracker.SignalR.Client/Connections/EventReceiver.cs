@@ -9,8 +9,8 @@ using Microsoft.AspNetCore.SignalR.Protocol;
 namespace PresenceTracker.SignalR.Client.Connections;
 
 /// <summary>
-/// Handles our events as they are parsed. SignalR runs event handlers one at a time, so an application's handler that awaits a join would
-/// otherwise hold up the list that the join is waiting for.
+/// Handles the presence events while they are parsed. SignalR runs handlers one at a time, so an application's handler that awaits a join
+/// would otherwise block the list that the join needs. SignalR still raises each event: skip it if <c>HasHandled</c> is true.
 /// </summary>
 internal sealed class EventReceiver(IHubProtocol inner) : IHubProtocol
 {

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Connections;
 namespace PresenceTracker.SignalR.Client.Connections;
 
 /// <summary>Adds the client's ID to the URL of each connection attempt, including SignalR's own.</summary>
+/// <param name="canMove">Tells the server that the client can open a second connection when its node stops.</param>
 internal sealed class IdentifyingConnectionFactory(IConnectionFactory inner, bool canMove) : IConnectionFactory
 {
     private const string Parameter = "presence_client=";

@@ -75,7 +75,7 @@ internal sealed class TokenRenewal
             LimitWaitForConnection();
         };
 
-        // The first one can be the end of the connection, or of the attempt, that has the previous token.
+        // RenewNow gives up at the second disconnect. The first can be the end of the connection or attempt that has the previous token.
         connector.Disconnected += _ =>
         {
             if (++_disconnectsSinceRequest > 1)
@@ -261,7 +261,7 @@ internal sealed class TokenRenewal
         Failed?.Invoke(error);
     }
 
-    /// <returns>Null if the expiry is unknown or has passed.</returns>
+    /// <returns>The time until a minute, or 2/3 of the remaining time if less, before expiry. Null if unknown or expired.</returns>
     private TimeSpan? UntilRenewal() =>
         _expiresAt - _loop.Now is { Ticks: > 0 } remaining ? remaining - Min(LeadTimeMax, remaining * 2 / 3) : null;
 

@@ -63,7 +63,7 @@ internal sealed class EventRouter(Reconciler reconciler, IHubTransport transport
         }
     }
 
-    /// <param name="needsPass">Lets a frequent event that cannot cause a call skip the pass over all subscriptions.</param>
+    /// <param name="needsPass">Returns false if the event cannot cause a hub call, to skip the reconciler. Null never skips it.</param>
     private void On(string name, int argumentCount, Action<JsonElement[]> handle, Func<JsonElement[], bool>? needsPass = null) =>
         transport.On(name, argumentCount, arguments =>
         {

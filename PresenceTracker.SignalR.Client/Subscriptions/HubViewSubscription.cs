@@ -44,7 +44,7 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
 
     public bool HasData => Data is not null;
 
-    /// <summary>Whether the server is keeping <see cref="Data"/> up to date, or a move is restoring that.</summary>
+    /// <summary>Whether the server keeps <see cref="Data"/> up to date. Stays true while the client resubscribes on another node.</summary>
     public bool IsActive { get; private set; }
 
     public Retry Retry { get; } = new(reconciler);

@@ -6,7 +6,10 @@ using PresenceTracker.SignalR.Client.Connections;
 
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
-/// <summary>The keys that the <see cref="FriendsList"/> watches. Any change resends the whole list.</summary>
+/// <summary>
+/// The keys that the <see cref="FriendsList"/> watches. Any change resends the whole list: in batches with <c>WatchPresenceKeys</c>, or
+/// with the older <c>SubscribeKeys</c>. The server answers with a state (the keys that are online), and then sends diffs.
+/// </summary>
 internal sealed class KeysSubscription : Subscription
 {
     public static readonly ImmutableSortedSet<string> NoKeys = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);

@@ -69,7 +69,7 @@ internal sealed class LastSeenTimes(Reconciler reconciler) : Subscription
         foreach (var view in _entries.Values.Where(Update).SelectMany(entry => entry.Views).ToHashSet())
             view.Refresh();
 
-        // The friends list forgets its rejections after this pass was planned, which can allow a lookup.
+        // The friends list may have forgotten rejections since Plan ran, which allows a lookup. An empty change makes Plan run again.
         if (next is null && reconciler.Connector.Session is not null && Plan() is not null)
             reconciler.Loop.Post(static () => { });
     }
@@ -79,7 +79,7 @@ internal sealed class LastSeenTimes(Reconciler reconciler) : Subscription
 
     public override void RetryNow() => _retry.Restart();
 
-    // The server also sends a state when it hides or reveals an offline key, which then loses or regains its time.
+    // A lookup is valid until this sum changes. States count, because the server sends one when it hides or reveals an offline key.
     private long VersionOf(Entry entry) => entry.TimesOnline + Keys.StateCount;
 
     // One key that the client may not watch would fail the whole lookup.

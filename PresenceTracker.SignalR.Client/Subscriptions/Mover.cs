@@ -24,7 +24,10 @@ internal enum MoveStage
     Flushing,
 }
 
-/// <summary>Moves the client to another node when its own asks for that. Used only within the <see cref="ClientLoop"/>.</summary>
+/// <summary>
+/// Moves the client when its node stops and sends <c>presence_move</c>: opens a second connection, subscribes there, and only then closes
+/// the first, so that no presence or message is lost. Used only within the <see cref="ClientLoop"/>.
+/// </summary>
 internal sealed class Mover
 {
     // A draining node closes the old connection 10 seconds after it has asked.
@@ -67,8 +70,8 @@ internal sealed class Mover
 
     private Connector Connector => _reconciler.Connector;
 
-    /// <summary>Called after each pass of the reconciler. A step is followed by another pass.</summary>
-    /// <param name="isRestored">Whether the connection has all that it is going to get soon.</param>
+    /// <summary>Called after each pass of the reconciler. After a step, it posts an empty change to cause another pass.</summary>
+    /// <param name="isRestored">Whether no join or watch is due, and no previously active subscription awaits its data.</param>
     public void Advance(bool isRestored)
     {
         Action? step = Stage switch

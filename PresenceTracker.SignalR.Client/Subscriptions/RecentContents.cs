@@ -27,7 +27,7 @@ internal sealed class RecentContents
             .ToDictionary(copies => copies.Key, copies => copies.Count());
     }
 
-    /// <returns>False if an earlier connection may have delivered the message. Each earlier message rules out one at most.</returns>
+    /// <returns>False if an earlier connection may have delivered the message. Each earlier copy suppresses one repeat at most.</returns>
     public bool TryAdd(string topic, JsonElement message, bool hasId, TimeSpan now)
     {
         var hash = HashCode.Combine(topic, TextOf(message, "name"), TextOf(message, "sender"), TextOf(message, "payload"));

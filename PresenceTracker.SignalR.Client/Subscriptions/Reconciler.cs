@@ -60,7 +60,7 @@ internal sealed class Reconciler
 
     public IReadOnlyDictionary<string, TopicSubscription> Topics => _topics;
 
-    /// <summary>Whether a subscription that was active, and now waits for the server, stays active. If so, the move waits for it.</summary>
+    /// <summary>True while resubscribing on another node. The caller then stays active, and this call delays the end of the move.</summary>
     public bool KeepActive() => _isAnyKeptActive = Mover.Stage == MoveStage.Restoring;
 
     public void LogRejection(string method, string subject, HubException error)

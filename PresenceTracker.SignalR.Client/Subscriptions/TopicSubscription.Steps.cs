@@ -22,7 +22,7 @@ internal sealed partial class TopicSubscription
     // False if the hub does not support TrackPresence: it is older than 0.4, or a custom hub. Join is then used, and its list ignored.
     private bool _canTrack = true;
 
-    // Null if unknown.
+    // Whether the server sends the topic's messages. Null if unknown, after a rejected Leave.
     private bool? _isListening = false;
 
     // Set when listening before the join was rejected, as it is in topics that only members may read.

@@ -15,7 +15,7 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
     private readonly Queue<(object?[] Arguments, TaskCompletionSource<JsonElement> Result)> _waitingSends = [];
     private TaskCompletionSource? _left;
 
-    // The presence on the old connection of a move.
+    // The presence on the old connection, during a move: the client has switched to another node, but both connections are open.
     private (string? Key, MetaVersion Meta)? _previousPresence;
     private bool _isLeavingPrevious;
 

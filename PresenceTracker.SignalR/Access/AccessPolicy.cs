@@ -31,7 +31,6 @@ internal sealed class AccessPolicy(
     /// <summary>The policy for sending and listening, which always asks an authorizer that the application has registered.</summary>
     public AccessPolicy ForMessages => TrustsTopics && HasAuthorizer ? field ??= new(tracker, authorizer, options, schemes) : this;
 
-    /// <summary>Whether the application has registered an authorizer.</summary>
     public bool HasAuthorizer => authorizer is not UserIdAuthorizer;
 
     /// <summary>Whether the application has an authentication scheme, so that a token can change the outcome.</summary>
@@ -101,7 +100,7 @@ internal sealed class AccessPolicy(
         ?? await AskAsync(requester, authorizer.MaySendAsync(requester.Caller, topic, key, name, cancellationToken), cancellationToken)
             .ConfigureAwait(false);
 
-    /// <returns>The meta with the trusted fields that the authorizer adds.</returns>
+    /// <summary>Asks the authorizer whether the meta may be shown, and then calls <see cref="StampMetaAsync"/>.</summary>
     /// <exception cref="PresenceRefusedException">The authorizer rejects the meta.</exception>
     public async ValueTask<Meta> CheckMetaAsync(
         PresenceCaller caller,
@@ -118,7 +117,7 @@ internal sealed class AccessPolicy(
         return await StampMetaAsync(caller, topic, key, meta, cancellationToken).ConfigureAwait(false);
     }
 
-    /// <returns>The meta with the trusted fields that the authorizer adds.</returns>
+    /// <summary>Returns the meta with the authorizer's trusted fields added. It does not call <c>MayShowAsync</c>.</summary>
     /// <exception cref="PresenceRefusedException">The authorizer rejects the meta, or it does not have the required type.</exception>
     public async ValueTask<Meta> StampMetaAsync(
         PresenceCaller caller,
@@ -167,7 +166,7 @@ internal sealed class AccessPolicy(
         static PresenceRefusedException Exceeded(string message) => new(message, PresenceErrorCode.LimitExceeded);
     }
 
-    /// <summary>The rules that hold regardless of the authorizer.</summary>
+    /// <summary>The rules that hold regardless of the authorizer: reserved topics, bans and <c>AllowAnonymous</c>.</summary>
     /// <param name="topic">Null for a request that is not about one topic.</param>
     public Refusal? CheckRules(Requester requester, string? topic, string? key) =>
         Bans.RefusalOf(tracker, requester.UserIds, topic, key)

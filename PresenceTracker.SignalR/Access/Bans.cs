@@ -40,7 +40,6 @@ internal static class Bans
         return refusal;
     }
 
-    /// <summary>Whether the key is banned from all topics.</summary>
     public static bool IsBannedEverywhere(Tracker tracker, string key) => tracker.FindBan("", key) is not null;
 
     /// <exception cref="PresenceRefusedException">The key is banned from the topic, or the topic is reserved.</exception>

@@ -8,8 +8,8 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.SignalR.Access;
 
 /// <summary>
-/// The sign-ins that have just ended. A browser keeps its cookie until the response to the sign-out arrives, and its tabs would reconnect
-/// with it. Thread-safe.
+/// Remembers recent sign-outs from any node, to reject their credentials. A browser keeps its cookie until the response to the sign-out
+/// arrives, and its tabs would reconnect with it. Thread-safe.
 /// </summary>
 internal sealed class SignOuts
 {

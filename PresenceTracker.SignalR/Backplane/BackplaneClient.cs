@@ -85,7 +85,7 @@ internal sealed class BackplaneClient : OutboxSource
     }
 
     /// <summary>Discards the queued messages, and closes the connection so that the client finds out and reconnects.</summary>
-    /// <param name="option">The limit that was exceeded.</param>
+    /// <param name="option">The name of the option whose limit was exceeded, for the log and the close message.</param>
     public void Disconnect(string option)
     {
         if (!Close())

@@ -83,7 +83,7 @@ internal sealed partial class HubNodes : IDisposable
     }
 
     /// <summary>Queries the other nodes about a connection that is not on this node.</summary>
-    /// <param name="payload">Creates the query with the given number.</param>
+    /// <param name="payload">Creates the query from a request id, which the answer must repeat as its <c>Question</c>.</param>
     /// <param name="reminder">Creates the message that asks whether a reply is still coming; null if the caller does not wait long.</param>
     /// <returns>The answer of the node that has the connection; null if no reachable node has it.</returns>
     public async Task<Answer?> AskAsync(
@@ -155,7 +155,7 @@ internal sealed partial class HubNodes : IDisposable
         var channel = await Tracker.OpenChannelAsync(_hub).ConfigureAwait(false);
         Budget.Add(GroupChanges);
 
-        // The channel does not report nodes that were lost before it was opened, so assume that one was.
+        // Keep unconfirmed group changes for a while, because the channel does not report nodes that were lost before it opened.
         GroupChanges.NodeLost();
 
         // Use the thread pool, because replies need _channel, which may not be assigned yet. Suppress the execution context, so that the

@@ -15,7 +15,7 @@ internal sealed class ConnectionGate(IServiceProvider services)
     private volatile bool _isClosed;
     private int _waitingForBans;
 
-    /// <summary>Raised for each client that a drain turns away.</summary>
+    /// <summary>Raised for each client that is rejected because this node is draining: moving its clients away before it stops.</summary>
     public event Action? Misrouted;
 
     /// <summary>Raised before the remaining connections are closed.</summary>
@@ -61,7 +61,7 @@ internal sealed class ConnectionGate(IServiceProvider services)
     }
 
     /// <summary>Registers an admitted connection.</summary>
-    /// <param name="close">See <see cref="LiveConnection"/>.</param>
+    /// <param name="close">Closes the connection in a way that makes its client reconnect.</param>
     public LiveConnection Open(Action close, bool isHub = false)
     {
         var connection = new LiveConnection(this, close) { IsHub = isHub };
@@ -80,7 +80,7 @@ internal sealed class ConnectionGate(IServiceProvider services)
             _open.Remove(connection);
     }
 
-    /// <returns>The open connections.</returns>
+    /// <summary>Rejects all later connections, and returns those that are open. Can be called repeatedly.</summary>
     public LiveConnection[] StopAdmitting()
     {
         _isAdmitting = false;

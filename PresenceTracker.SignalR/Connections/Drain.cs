@@ -5,8 +5,8 @@ using PresenceTracker.Protocol.Identity;
 namespace PresenceTracker.SignalR.Connections;
 
 /// <summary>
-/// Moves the clients of a stopping node to the other nodes, in slices. A client's presences are held before it moves, so that those of its
-/// next connection replace them. That also shows when it has arrived.
+/// Moves the clients of a stopping node to the other nodes, in batches (slices). Each client's presences are first held: they stay listed,
+/// as in the leave grace, until those of its next connection replace them. That replacement shows that the client has arrived.
 /// </summary>
 /// <param name="listeners">Null if the node must keep listening.</param>
 internal sealed partial class Drain(
@@ -39,7 +39,7 @@ internal sealed partial class Drain(
     private volatile bool _hasClosedAny;
     private bool _hasMovedAny;
 
-    // So many attempts to connect show that the load balancer ignores readiness. A small node would never see ten.
+    // After this many rejected connections, assume that the load balancer ignores readiness. A small node would never see ten.
     private int _misroutedLeft = Math.Clamp(gate.Count / 10, 1, 10);
 
     private TimeSpan Elapsed => time.GetElapsedTime(_began);
@@ -110,8 +110,8 @@ internal sealed partial class Drain(
             _remaining.Enqueue(connection);
     }
 
-    // The clients that can move go first, because they stay connected while the load balancer still sends them here. The others
-    // follow when one of them has arrived.
+    // Clients that can open a second connection (AskToMove) go first, because they stay connected if the load balancer sends them back
+    // here. The others must be closed, which waits until one client has arrived or those that were asked are overdue.
     private List<LiveConnection> TakeSlice()
     {
         var count = _pace.NextSlice(Elapsed, _remaining.Count, _moving.Count(move => Elapsed - move.StartedAt < MoveTimeout));

@@ -1,7 +1,8 @@
 namespace PresenceTracker.SignalR.Connections;
 
 /// <summary>
-/// Decides how many connections a drain moves next. It spreads them over the available time, and waits while the other nodes are behind.
+/// Decides how many clients a stopping node moves to other nodes in each <see cref="Interval"/>. It spreads them over the available time,
+/// at up to twice the planned rate to catch up, and waits while too many have not arrived.
 /// </summary>
 /// <param name="timeout">The time for the whole drain.</param>
 internal sealed class DrainPace(int connections, TimeSpan timeout)

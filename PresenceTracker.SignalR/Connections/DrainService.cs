@@ -8,7 +8,7 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Connections;
 
-/// <summary>Runs a <see cref="Drain"/> before the application stops, and closes the remaining connections when it does.</summary>
+/// <summary>Moves clients to other nodes (a <see cref="Drain"/>) before the application stops, and then closes the rest.</summary>
 internal sealed class DrainService(
     ConnectionGate gate,
     IServiceProvider services,

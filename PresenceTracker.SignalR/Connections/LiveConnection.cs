@@ -1,6 +1,6 @@
 namespace PresenceTracker.SignalR.Connections;
 
-/// <summary>An open connection of any endpoint, as a <see cref="Drain"/> sees it. Dispose it when the connection has ended.</summary>
+/// <summary>An open connection of any endpoint, which a <see cref="Drain"/> moves at shutdown. Dispose it when it has ended.</summary>
 /// <param name="close">Closes the connection in a way that makes its client reconnect.</param>
 internal sealed class LiveConnection(ConnectionGate gate, Action close) : IDisposable
 {

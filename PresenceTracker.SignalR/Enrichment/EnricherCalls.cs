@@ -70,10 +70,7 @@ internal sealed partial class EnricherCalls : IDisposable
         );
     }
 
-    /// <summary>
-    /// Gets the enriched fields to show next to the metas of these keys. Keys that only leave use previously cached fields, so that a mass
-    /// leave does not make clients wait for lookups.
-    /// </summary>
+    /// <summary>Gets the fields of the changed keys. Keys that only leave use the cache, so a mass leave needs no lookup.</summary>
     public ValueTask<IReadOnlyDictionary<string, Meta>> FetchAsync(string topic, IEnumerable<PresenceEvent> changes)
     {
         if (_enricher is null)
@@ -195,6 +192,8 @@ internal sealed partial class EnricherCalls : IDisposable
             var answer = await _enricher!.FetchAsync(topic, keys, timeout).ConfigureAwait(false);
             if (!timeout.IsCancellationRequested)
                 _isSaturated = false;
+
+            // After an invalidation during the call, the result may be stale, so it is cached as already expired.
             var lifetime = invalidations == _cache.Invalidations ? _options.EnricherCacheTime : TimeSpan.Zero;
             var found = new Dictionary<string, Meta>(StringComparer.Ordinal);
             foreach (var key in keys)

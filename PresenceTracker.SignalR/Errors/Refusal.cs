@@ -33,7 +33,6 @@ internal sealed record Refusal(PresenceErrorCode Code, string Message)
     /// <summary>Whether a ban in the tracker is the cause. An authorizer can use the same code for bans of its own.</summary>
     public bool IsTrackerBan { get; init; }
 
-    /// <summary>The HTTP status.</summary>
     public int Status =>
         Code switch
         {
@@ -71,7 +70,7 @@ internal sealed record Refusal(PresenceErrorCode Code, string Message)
             ? new(down.Code, $"Shard {down.Shard}{LegacyFragments.ShardDown} after repeated crashes, so use another node for this topic.")
             : new(failure.Code, failure.Message);
 
-    /// <summary>Whether a tracker call failed because its shard is restarting.</summary>
+    /// <summary>Whether a tracker call can be retried: its shard is restarting, or it has hit a temporary limit.</summary>
     public static bool IsTemporary(Exception failure) =>
         failure is ShardUnavailableException { IsForGood: false } or LimitExceededException { IsTemporary: true };
 

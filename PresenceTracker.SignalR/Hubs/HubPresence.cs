@@ -61,9 +61,7 @@ public sealed class HubPresence
             OfAnyProtocol(connection).JoinAsync(topic, key, meta ?? Meta.Empty, CallOrigin.ServerTracking)
         );
 
-    /// <summary>
-    /// Adds the key to the topic's presence list without sending anything to the client. The meta is serialized from an object.
-    /// </summary>
+    /// <summary>Lists the key in the topic without sending anything to the client. The meta is serialized from an object.</summary>
     /// <inheritdoc cref="TrackAsync(HubCallerContext, string, string?, Meta?)"/>
     public Task<string> TrackAsync<TMeta>(HubCallerContext connection, string topic, string? key, TMeta meta) =>
         CallAsync(connection, (topic, key), () =>
@@ -107,9 +105,7 @@ public sealed class HubPresence
     public Task LeaveAsync(HubCallerContext connection, string topic) =>
         CallAsync(connection, (topic, null), () => OfAnyProtocol(connection).LeaveAsync(topic, CallOrigin.Application));
 
-    /// <summary>
-    /// Returns the topic's presence list in the format of <c>presence_state</c>. The connection does not need to have joined.
-    /// </summary>
+    /// <summary>Returns the topic's list in the format of <c>presence_state</c>. The connection does not need to have joined.</summary>
     public Task<object> ListAsync(HubCallerContext connection, string topic) =>
         CallAsync(connection, (topic, null), async () => (object)await Of(connection).ListAsync(topic).ConfigureAwait(false));
 

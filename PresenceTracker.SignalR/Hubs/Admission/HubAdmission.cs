@@ -68,7 +68,7 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
         var admit = metadata.GetOrderedMetadata<EndpointGuard>().Aggregate((RequestDelegate)AdmitAsync, (rest, guard) => guard.Wrap(rest));
         return new(ServeAsync, endpoint.RoutePattern, endpoint.Order, new([.. metadata, this]), endpoint.DisplayName);
 
-        // SignalR accepts only the ids of connections that were negotiated here.
+        // A request with an id was admitted when it negotiated, because SignalR accepts only the ids that it has issued.
         Task ServeAsync(HttpContext context) =>
             isNegotiate || StringValues.IsNullOrEmpty(context.Request.Query["id"]) ? admit(context) : next(context);
 

@@ -5,7 +5,7 @@ using PresenceTracker.SignalR.Hubs.Clients;
 
 namespace PresenceTracker.SignalR.Hubs.Calls;
 
-/// <summary>Lets a connection's presence calls overlap, and keeps those with a common subject in order. Thread-safe.</summary>
+/// <summary>Lets a connection's presence calls overlap. Those with the same subject, such as a topic, stay in order. Thread-safe.</summary>
 /// <remarks>
 /// SignalR gives a connection one slot for a running call. A presence call that has to wait frees the slot early, and SignalR sends its
 /// result as usual. Any other call keeps the slot.

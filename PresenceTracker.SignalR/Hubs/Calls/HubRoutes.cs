@@ -9,7 +9,10 @@ namespace PresenceTracker.SignalR.Hubs.Calls;
 /// <param name="Run">Runs a call, including the application's filters if they apply. Null to leave that to SignalR.</param>
 internal sealed record HubRoute(PresenceMethod Method, bool MayOverlap, HubPipeline? Run);
 
-/// <summary>Chooses a <see cref="HubRoute"/> for each method that one hub class inherits from <see cref="PresenceHub"/>.</summary>
+/// <summary>
+/// Chooses a <see cref="HubRoute"/> for each method that one hub class inherits from <see cref="PresenceHub"/>. Each such method needs a
+/// unique name (no overloads) and a row in <c>PresenceMethods</c>, and must return a <c>Task</c> or <c>Task&lt;T&gt;</c>.
+/// </summary>
 /// <remarks>
 /// An application guards presence with hub filters, or by overriding methods such as <c>Join</c>. Later releases have added methods that
 /// give the same access, such as <c>TrackPresence</c>. An application that predates them does not guard them, so clients could use them to
@@ -47,6 +50,7 @@ internal sealed class HubRoutes
 
     /// <summary>The methods that manage the connection are like its handshake: they give no access, and filters do not see them.</summary>
     /// <returns>Null for any other method.</returns>
+    /// <remarks>Only token renewal overlaps, as it waits for authentication. The others must be ordered with all other calls.</remarks>
     private static HubRoute? ConnectionRouteOf(MethodInfo method) =>
         method.Name switch
         {

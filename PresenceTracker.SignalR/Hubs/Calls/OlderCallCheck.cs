@@ -4,8 +4,8 @@ using Microsoft.AspNetCore.SignalR;
 namespace PresenceTracker.SignalR.Hubs.Calls;
 
 /// <summary>
-/// Asks the authorizer about the older calls that a view or a friends list stands for. A filter can act on their success, for example by
-/// adding the connection to a group, so it must not see one succeed that the authorizer rejects.
+/// Hub filters see a view or a friends list as calls of older methods, such as <c>Watch</c>, which never run. This class gets their outcome
+/// from the authorizer, because a filter can act on success, for example by adding the connection to a group.
 /// </summary>
 /// <param name="limits">Separate from the session's limits, which count the call itself.</param>
 /// <param name="calls">The older calls, before any filter has changed them.</param>
@@ -29,7 +29,7 @@ internal sealed class OlderCallCheck(ClientSession session, SessionLimits limits
         if (older.HubMethodArguments is [IReadOnlyList<string> keys])
             return await CheckKeysAsync(keys).ConfigureAwait(false);
 
-        // The passes run one at a time, so the topics are checked together to overlap slow queries.
+        // Filters see the older calls one at a time, so all topics are checked on the first, to overlap slow queries.
         var topic = PresenceMethods.TopicOf(older.HubMethodArguments) ?? "";
         var unlistable = _topics.Contains(topic) ? _unlistable ??= CheckTopicsAsync([.. _topics]) : CheckTopicsAsync([topic]);
         return (await unlistable.ConfigureAwait(false)).GetValueOrDefault(topic);

@@ -52,11 +52,11 @@ internal sealed class PresenceCallFilter(IServiceProvider services, SignalRInter
         if (!connection.MayOverlap)
             return run(call);
 
-        // The application's own methods have no route. If they expect to run alone, they wait for all presence calls in progress.
+        // The application's own methods have no route. If they expect to run alone, null subjects make them wait for all presence calls.
         if (route is null)
             return routes.IsSequential ? connection.RunInOrderAsync(call, subjects: null, run) : run(call);
 
-        // A presence call waits for the earlier calls that share a subject with it. If it may overlap, later calls can start meanwhile.
+        // Wait for the earlier calls that share a subject, or for all if subjects is null. An overlapping call lets later ones start.
         var subjects = route.Method.Subjects?.Invoke(call.HubMethodArguments);
         return subjects is not null && route.MayOverlap
             ? connection.RunOverlappingAsync(call, subjects, run)

@@ -7,8 +7,8 @@ using Microsoft.Extensions.Logging;
 namespace PresenceTracker.SignalR.Hubs.Calls;
 
 /// <summary>
-/// Runs one call of a newer method through the application's filters: first as each older call that it stands for, and then under its own
-/// name. The method runs once, after every pass has let it through.
+/// Lets hub filters written for older methods (<c>Join</c>) guard a newer one (<c>TrackPresence</c>). A pass is one run through the
+/// filters: one for each equivalent older call, and then one for the call itself. The method runs once, if every pass allows it.
 /// </summary>
 /// <remarks>
 /// The older pass of a write stays open, so that it receives the method's outcome. A read can succeed in part, so each of its older passes

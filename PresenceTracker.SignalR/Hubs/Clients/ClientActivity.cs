@@ -20,7 +20,7 @@ internal sealed class ClientActivity(ConnectionContext connection, LiveConnectio
     /// <summary>The activity of the connection that the caller is serving. Blazor gives a circuit no other way to reach it.</summary>
     public static ClientActivity? Current => OfConnection.Value;
 
-    /// <summary>Null if a drain leaves the connection alone.</summary>
+    /// <summary>The handle with which a stopping node moves the connection to another node. Null under Azure SignalR Service.</summary>
     public LiveConnection? Live => live;
 
     public PipeReader Input => this;

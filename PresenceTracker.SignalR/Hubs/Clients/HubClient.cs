@@ -9,7 +9,7 @@ using PresenceTracker.SignalR.Socket;
 
 namespace PresenceTracker.SignalR.Hubs.Clients;
 
-/// <summary>Translates a session to the hub protocol.</summary>
+/// <summary>The server's side of one SignalR connection: sends its session's presence events and messages, and closes it.</summary>
 internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
 {
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
@@ -62,7 +62,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
     /// <summary>Whether the client handles <c>presence_ended</c>, <c>presence_missed</c> and <c>presence_closing</c>.</summary>
     public bool WantsNotices { get; set; }
 
-    /// <summary>Whether a drain has asked the client to open another connection, and then to close this one.</summary>
+    /// <summary>Whether this node, which is stopping, has asked the client to open another connection and then close this one.</summary>
     public bool IsAskedToMove { get; private set; }
 
     public CancellationToken Aborted => Connection.ConnectionAborted;
@@ -115,7 +115,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
 
     public async Task FlushMessagesAsync()
     {
-        // A move needs one flush, even if the client has used up its calls.
+        // The first flush is exempt from the rate limit, because a client needs it to move to another node.
         if (Interlocked.Exchange(ref _hasFlushed, true))
             Session.Limits.TakeCall();
         await new MessageFlush(Session.Outbox).RunAsync(_tracker).ConfigureAwait(false);

@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.SignalR;
 
 namespace PresenceTracker.SignalR.Hubs.Clients;
 
-/// <summary>Reads the client ID of a hub connection, from its request or from a call.</summary>
+/// <summary>Reads the client ID, which tells a reconnect from another device, from the URL of a hub connection or from a call.</summary>
 internal static class HubClientIds
 {
     /// <summary>Closes the connection if its request has a malformed ID.</summary>

@@ -12,7 +12,7 @@ internal sealed class MessageFlush(Outbox outbox) : OutboxSource(Overflow.Report
     {
         var isConfirmed = await tracker.TryFlushMessagesAsync().ConfigureAwait(false);
 
-        // An empty entry behind the queued messages. If the queue overflows meanwhile, the gap notices are queued behind the first one.
+        // Wait for an empty entry to reach the head of the queue. Twice, because an overflow queues its gap notices behind the first.
         for (var pass = 0; pass < 2 && outbox.AddPlaceholder(this) is { } marker; pass++)
         {
             await marker.Reached!.Task.ConfigureAwait(false);

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Primitives;
 
 namespace PresenceTracker.SignalR.Hubs.Tokens;
 
-/// <summary>What a scheme or policy may read from the request that opened a connection, which the connection can outlive.</summary>
+/// <summary>A copy of a connection's first request, without credentials. Schemes and policies read it to check a renewed token.</summary>
 internal sealed class ConnectRequest(HttpContext connect)
 {
     // These would authenticate the request whatever its new token is.
