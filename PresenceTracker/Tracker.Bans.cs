@@ -121,7 +121,7 @@ public sealed partial class Tracker
     }
 
     /// <summary>Waits for <see cref="BansEnforced"/>, unless that depends on a store that is failing.</summary>
-    /// <returns>False if the node does not have them, and its store is unavailable or it has stopped.</returns>
+    /// <returns>False if the bans are not enforced yet, and either the store is failing or the node has stopped.</returns>
     internal async ValueTask<bool> WaitForBansAsync(CancellationToken cancellationToken)
     {
         var enforced = BansEnforced;

@@ -2,13 +2,13 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker;
 
-// What the client endpoints need to move their connections to other nodes at shutdown.
+// Supports the drain: at shutdown, the client endpoints move their clients to other nodes before this node leaves.
 public sealed partial class Tracker
 {
-    // A draining node lets no leave grace run out. No drain takes this long.
+    // Added to leave graces during a drain, so that none runs out before the node leaves. No drain takes this long.
     private static readonly TimeSpan UntilNodeLeaves = TimeSpan.FromDays(1);
 
-    /// <summary>Starts the drain if it is needed and has not begun, and waits for it. Never fails; the token ends it early.</summary>
+    /// <summary>Set by the endpoints. Starts the drain once, if needed, and waits for it. Never fails; the token ends it early.</summary>
     internal Func<CancellationToken, Task> DrainAsync { get; set; } = _ => Task.CompletedTask;
 
     /// <summary>Whether a drain has begun. It stays true until the node has stopped.</summary>
@@ -20,13 +20,14 @@ public sealed partial class Tracker
     /// <summary>Like <see cref="IsReady"/>, but also true while the node drains.</summary>
     internal bool IsInSync => _runtime.IsReady;
 
-    /// <summary>Starts the leave grace of presences whose clients are about to move.</summary>
+    /// <summary>Marks presences as disconnected because their clients are about to move, with a grace that outlasts the drain.</summary>
     internal Task HoldForMoveAsync(IEnumerable<PresenceId> presences) =>
         _shards.WriteAsync(
             [.. presences.Select(id => new WriteOperation.Disconnect(id, ExtraGrace: UntilNodeLeaves))],
             CancellationToken.None
         );
 
+    /// <summary>Gives presences a new leave grace, and replicates them under new refs so that the other nodes learn of it.</summary>
     internal Task RepublishAsync(IEnumerable<PresenceId> presences, TimeSpan leaveGrace) =>
         _shards.WriteAsync(
             [.. presences.Select(id => new WriteOperation.Refresh(id, _runtime.Refs.Next(), leaveGrace))],

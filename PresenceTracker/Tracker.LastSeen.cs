@@ -87,6 +87,7 @@ public sealed partial class Tracker
         return distinct.ToDictionary(key => key, key => select(FindLastSeen(key, stored.GetValueOrDefault(key), now), now));
     }
 
+    /// <param name="stored">The time from the store in UTC ticks, or 0 for none. Used only if memory has no record of the key.</param>
     private DateTimeOffset? FindLastSeen(string key, long stored, DateTimeOffset now)
     {
         if (IsOnline(key))

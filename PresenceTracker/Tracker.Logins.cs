@@ -37,6 +37,7 @@ public sealed partial class Tracker
         if (owner is not (Owner.ConnectionOwner or Owner.ActorOwner))
             throw new ArgumentException($"The owner '{owner.Id}' cannot log in. Use Owner.Connection or Owner.Actor.", nameof(owner));
 
+        // A LoginStamp of 0 marks a presence that was tracked without a login.
         return Logins.TrackedBy(owner.Id, key).Any(presence => presence.LoginStamp == 0)
             ? throw new InvalidOperationException($"The owner '{owner.Id}' already tracks '{key}'. Call LogIn before tracking the key.")
             : Logins.GetOrAdd(key, owner, sessionsMax);

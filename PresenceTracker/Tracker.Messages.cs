@@ -138,7 +138,7 @@ public sealed partial class Tracker
     internal async Task<bool> TryFlushMessagesAsync() =>
         (await _runtime.Messages.TellAsync(answer => new DeliveryCommand.Barrier(answer)).ConfigureAwait(false)).IsEmpty;
 
-    /// <param name="handler">Gets the groups that may have missed messages of other nodes; null for all. Must not block or throw.</param>
+    /// <param name="handler">Gets the topic and group hashes that may have lost messages; null for all. Must not block or throw.</param>
     internal void OnMessageGap(Action<IReadOnlySet<ulong>?> handler) => _runtime.Messages.MessagesMissed += handler;
 
     private async Task<MessageSubscription> ListenAsync(

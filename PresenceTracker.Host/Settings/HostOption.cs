@@ -24,7 +24,6 @@ internal sealed partial record HostOption(string Name, string? Value, string Def
     /// <summary>The prefix of the options that set properties of <see cref="SignalR.Hubs.PresenceHubOptions"/>.</summary>
     public const string HubPrefix = "hub.";
 
-    /// <summary>The default URL for HTTP.</summary>
     public const string DefaultUrls = "http://127.0.0.1:5000";
 
     private const string None = "none";

@@ -58,7 +58,6 @@ internal sealed class HostSettings
 
     public required int EventStreamsMax { get; init; }
 
-    /// <summary>The URL that receives events; null if no webhook is configured.</summary>
     public Uri? WebhookUrl { get; init; }
 
     /// <summary>The decoded signing key. Always set if there is a webhook URL.</summary>

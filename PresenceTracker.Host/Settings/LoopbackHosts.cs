@@ -69,6 +69,7 @@ internal static class LoopbackHosts
         return hosts.Length == 0 ? null : string.Join(';', hosts);
     }
 
+    /// <summary>Whether only this machine can reach the URL, which includes Unix sockets and named pipes.</summary>
     public static bool IsLoopback(string url)
     {
         var address = BindingAddress.Parse(url);

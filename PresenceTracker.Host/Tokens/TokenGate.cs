@@ -3,7 +3,7 @@ using PresenceTracker.Host.Http;
 
 namespace PresenceTracker.Host.Tokens;
 
-/// <summary>Who can reach an endpoint when user tokens are enabled.</summary>
+/// <summary>What an endpoint needs when user tokens are enabled. Backends: the API key. Users: a token or the API key.</summary>
 internal enum EndpointAccess
 {
     Backends,
@@ -14,7 +14,7 @@ internal enum EndpointAccess
 }
 
 /// <summary>
-/// Rejects requests without the credentials that their endpoint needs. An endpoint needs the API key unless it is listed here.
+/// Rejects requests without the credentials that their endpoint needs: the API key, unless its metadata or its name says otherwise.
 /// </summary>
 internal sealed class TokenGate(RequestDelegate next)
 {

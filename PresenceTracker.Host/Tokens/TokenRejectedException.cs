@@ -18,7 +18,7 @@ internal sealed class TokenRejectedException : PresenceException
     /// <summary>The value of the metric's tag.</summary>
     public string Reason { get; }
 
-    /// <summary>The same for all tokens with the same mistake. A client without a signing key cannot produce new values.</summary>
+    /// <summary>The key for throttling the log: the same for all tokens with one mistake. Forged tokens cannot add values.</summary>
     public string Cause { get; init; }
 
     public static TokenRejectedException Expired(DateTime expiry) =>

@@ -101,13 +101,15 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
 
     public void CountDropped(int count) => _dropped.Add(count, _node);
 
+    /// <param name="isRetry">Whether the events replace ones whose delivery failed. They then get only one attempt.</param>
+    /// <returns>False if any event was dropped.</returns>
     public async Task<bool> SendAsync(IReadOnlyList<HandlerEvent> events, bool isRetry, CancellationToken cancellationToken)
     {
         var outcome = await PostAsync(events.Count, Write, isRetry, cancellationToken);
         if (outcome != Outcome.TooLarge)
             return outcome == Outcome.Delivered;
 
-        // Many web frameworks accept at most 100 KB by default.
+        // After a 413, send each half separately. Many web frameworks accept at most 100 KB by default.
         var isFirstHalfDelivered = await SendAsync([.. events.Take(events.Count / 2)], isRetry, cancellationToken);
         return await SendAsync([.. events.Skip(events.Count / 2)], isRetry, cancellationToken) && isFirstHalfDelivered;
 

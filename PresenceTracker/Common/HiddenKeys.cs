@@ -31,7 +31,7 @@ internal sealed class HiddenKeys : IReadOnlyCollection<string>
 
     /// <summary>
     /// Returns the key to look up for the viewer. A hidden key is replaced by one that was never online, so that its lookup has the same
-    /// result, delay and errors as that of a stranger.
+    /// result, delay and errors as that of an unknown user.
     /// </summary>
     public string Disguise(string key) => Contains(key) ? Guid.NewGuid().ToString() : key;
 

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 
 namespace PresenceTracker;
 
-/// <summary>Holds the current hidden keys of one client, and notifies its subscriptions of a change. Thread-safe.</summary>
+/// <summary>Holds the keys that appear offline to one client (such as blocked users), and signals when they change. Thread-safe.</summary>
 internal sealed class HiddenKeysSource
 {
     private readonly Lock _gate = new();

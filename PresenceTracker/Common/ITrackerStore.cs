@@ -42,10 +42,10 @@ public interface ITrackerStore
 
     /// <summary>
     /// Merges rows and raises the node's heartbeat, in one transaction. A row replaces the stored one if it has a greater
-    /// <c>(Rank, At == 0, At)</c>, or if the stored row is online on this node.
+    /// <c>(Rank, At == 0, At)</c>, so that a forgotten time wins a tie, or if the stored row is online on this node.
     /// </summary>
     /// <param name="node">The writing process; never 0. Store it with each online row.</param>
-    /// <param name="heartbeat">A time at which all keys that are stored as online on this node were still online.</param>
+    /// <param name="heartbeat">A time at which all keys stored as online on this node were online. It dates them after a crash.</param>
     /// <param name="rows">At most one row for each key. Can be empty.</param>
     Task MergeLastSeenAsync(long node, long heartbeat, IReadOnlyList<StoredLastSeen> rows, CancellationToken cancellationToken);
 
@@ -59,14 +59,17 @@ public interface ITrackerStore
 
 /// <summary>The latest ban or unban of a key in an <see cref="ITrackerStore"/>. Times are UTC ticks.</summary>
 /// <param name="Topic">Null for all topics, which differs from an empty string. At most 4 KiB of UTF-8.</param>
-/// <param name="Stamp">When the decision was made.</param>
+/// <param name="Stamp">When the ban or unban was made. Of two rows for one key and topic, the later one wins.</param>
 /// <param name="Until">When the ban ends; 0 for an unban.</param>
-/// <param name="KeepUntil">When the longest ban that this row has ever held would have ended.</param>
-/// <param name="UnstampedUntil">Identifies a ban made by a node of release 0.2; otherwise 0.</param>
+/// <param name="KeepUntil">When the longest ban that this row has held would have ended. Until then, the row must cancel it.</param>
+/// <param name="UnstampedUntil">The end of the last ban made by a node of release 0.2, which writes no stamps; 0 if there was none.</param>
 public sealed record StoredBan(string Key, string? Topic, long Stamp, long Until, string Reason, long KeepUntil, long UnstampedUntil);
 
 /// <summary>The last-seen time of a key in an <see cref="ITrackerStore"/>. Times are UTC ticks.</summary>
-/// <param name="Rank">A time that orders the rows of one key.</param>
+/// <param name="Rank">
+/// Orders the rows of one key: a time at which the key was certainly still listed, or at which its time was forgotten. It differs from
+/// <paramref name="At"/> so that the report of the user's own node can replace a time that other nodes only inferred.
+/// </param>
 /// <param name="At">When the key was last seen; 0 if that time was forgotten.</param>
 /// <param name="IsOnline">Whether the key was online on the node that wrote the row.</param>
 public readonly record struct StoredLastSeen(string Key, long Rank, long At, bool IsOnline);

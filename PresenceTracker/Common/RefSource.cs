@@ -25,7 +25,6 @@ internal sealed class RefSource(ulong processId)
         return Encoding.ASCII.GetString(refUtf8);
     }
 
-    /// <summary>Writes the ref for a process id and a counter value.</summary>
     public static void Write(ulong processId, ulong number, Span<byte> destination)
     {
         Span<byte> bytes = stackalloc byte[2 * HalfBytes];

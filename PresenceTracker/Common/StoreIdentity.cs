@@ -1,6 +1,6 @@
 namespace PresenceTracker;
 
-/// <summary>The check that our providers make before they use existing data.</summary>
+/// <summary>Lets the SQLite and PostgreSQL stores reject data that has another schema version or another cluster's name.</summary>
 internal static class StoreIdentity
 {
     /// <param name="store">The name of the file or database.</param>

@@ -18,13 +18,13 @@ internal static class UserConnections
     public static int EncodedBytesMax { get; } =
         LeaseCall.End(new(ReservedTopics.Bans, Key: "", SignOutPrefix)).EncodedBytesMax + WireLimits.KeyBytesMax + SignInIdBytesMax;
 
-    /// <summary>Asks the node to close the user's connections.</summary>
+    /// <summary>Returns the placeholder that asks the node to close the user's connections.</summary>
     public static Presence ToDisconnect(NodeId node, string userId) => Placeholder(node, userId, DisconnectOwner);
 
-    /// <summary>Asks the node to authorize the user's subscriptions again.</summary>
+    /// <summary>Returns the placeholder that asks the node to authorize the user's subscriptions again.</summary>
     public static Presence ToReauthorize(NodeId node, string userId) => Placeholder(node, userId, ReauthorizeOwner);
 
-    /// <summary>Asks the node to close the connections of one sign-in of the user.</summary>
+    /// <summary>Returns the placeholder that asks the node to close the connections of one sign-in of the user.</summary>
     /// <param name="signInId">At most 32 ASCII characters, without a colon.</param>
     public static Presence ToSignOut(NodeId node, string userId, string signInId) => Placeholder(node, userId, SignOutPrefix + signInId);
 

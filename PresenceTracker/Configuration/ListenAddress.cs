@@ -44,6 +44,7 @@ internal sealed class ListenAddress(Func<string, IPAddress[]> resolve, Func<IPAd
             throw new PresenceConfigurationException(PresenceConfig.BindHost, bindHost, expected);
         }
 
+        // Akka.Remote's defaults suit a node that is advertised only over IPv4. The rest of this method handles IPv6.
         if (advertised.Length > 0 && !advertised.Any(IsIpv6))
             return config;
 
@@ -59,7 +60,7 @@ internal sealed class ListenAddress(Func<string, IPAddress[]> resolve, Func<IPAd
             config = new ConfigBuilder().Set(PresenceConfig.BindHost, "::").Build().WithFallback(config);
         }
 
-        // A node that advertises an IPv6 address can have peers whose names have IPv4 addresses only.
+        // Resolve names to IPv6 only if necessary: a node that advertises an IPv6 address can have peers whose names are IPv4 only.
         return isName || hasIpv6Only ? config.WithFallback(new ConfigBuilder().Set(PresenceConfig.DnsUseIpv6, "on").Build()) : config;
     }
 
@@ -91,6 +92,7 @@ internal sealed class ListenAddress(Func<string, IPAddress[]> resolve, Func<IPAd
         if (bound.Length == 0 || advertised.Length == 0 || bound.Any(IsAny) || bound.Intersect(advertised).Any())
             return true;
 
+        // A loopback address cannot reach a socket on another interface, but a name may resolve differently on other machines.
         var isLoopback = advertised.All(IPAddress.IsLoopback);
         if (isLoopback && !bound.Any(IPAddress.IsLoopback))
             return isName;

@@ -19,7 +19,7 @@ internal static class MachineAddress
     public static IPAddress[] All() =>
         [.. InterfaceAddresses().Select(candidate => candidate.Address).Where(address => !IsLinkLocal(address))];
 
-    /// <summary>Whether the machine has IPv6 addresses and no IPv4 address.</summary>
+    /// <summary>Whether there is at least one address, and all of them are IPv6.</summary>
     public static bool AreIpv6Only(IPAddress[] addresses) =>
         addresses.Length > 0 && Array.TrueForAll(addresses, address => address.AddressFamily == AddressFamily.InterNetworkV6);
 

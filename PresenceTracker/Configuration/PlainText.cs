@@ -13,7 +13,6 @@ internal static class PlainText
     /// <summary>The expected value in the error message for a placeholder. See <see cref="IsPlaceholder"/>.</summary>
     public const string InPlaceOfPlaceholder = "a real secret instead of the placeholder";
 
-    /// <returns>Null if the text is not a boolean.</returns>
     public static bool? Flag(string text) =>
         text.Trim().ToUpperInvariant() switch
         {
@@ -23,7 +22,6 @@ internal static class PlainText
         };
 
     /// <summary>Parses a number. Accepts exponents, because Helm renders 1000000 as <c>1e+06</c>.</summary>
-    /// <returns>Null if the text is not a number.</returns>
     public static decimal? Number(string text) =>
         decimal.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : null;
 

@@ -332,7 +332,6 @@ public sealed partial class PresenceSettings
 
     internal bool IsAkkaTlsEnabled { get; private set; }
 
-    /// <summary>Whether membership comes from Akka.Cluster.</summary>
     internal bool IsInAkkaCluster { get; private set; }
 
     /// <inheritdoc cref="PresenceTrackerOptions.DiscoveryCallback"/>

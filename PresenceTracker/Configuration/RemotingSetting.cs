@@ -22,7 +22,6 @@ internal enum SettingScope
 }
 
 /// <summary>An Akka.NET setting for which the tracker prefers a non-default value.</summary>
-/// <param name="Key">The full key.</param>
 /// <param name="Value">The value in the actor systems that we create.</param>
 /// <param name="IsSatisfied">
 /// Whether the key's value in an application's own actor system is acceptable. Null if the tracker recommends nothing there.

@@ -27,7 +27,6 @@ internal sealed class SectionSource(OptionNames names, List<ConfigurationFault> 
         return Read(path, EntriesOf(section).Where(entry => !HubSection.Contains($"{path}:{entry.Key}")));
     }
 
-    /// <param name="section">The path of the section.</param>
     /// <param name="entries">The entries below it, by their relative paths.</param>
     public List<SettingValue> Read(string section, IEnumerable<KeyValuePair<string, string?>> entries)
     {

@@ -23,7 +23,6 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
 
     private readonly HashSet<string> _invalid = new(StringComparer.Ordinal);
 
-    /// <summary>Creates a reader that adds its errors to a list.</summary>
     public SettingsReader(Func<string, SettingValue?> values, List<ConfigurationFault> faults)
         : this(values, (value, shown, expected) => faults.Add(value.Origin, shown, expected)) { }
 
@@ -226,7 +225,6 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
     private static string DurationRange(TimeSpan min, TimeSpan max) =>
         $"a duration from {TimeText.Write(min)} to {TimeText.Write(max)}, {TimeText.Forms}";
 
-    /// <returns>Null if the value is out of range.</returns>
     private static T? Within<T>(T? value, T min, T max)
         where T : struct, IComparable<T> => value?.CompareTo(min) >= 0 && value?.CompareTo(max) <= 0 ? value : null;
 

@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 namespace PresenceTracker.Configuration;
 
 /// <summary>
-/// What the Host and both providers know about the text that names a store. File names appear in errors and in folder listings, so text
-/// that could contain a password must never become one.
+/// Classifies the text that names a store (a file path or a connection string) for the Host and the SQLite and PostgreSQL stores. File
+/// names appear in errors and in folder listings, so text that could contain a password must never become one.
 /// </summary>
 internal static partial class StoreSetting
 {
@@ -49,7 +49,7 @@ internal static partial class StoreSetting
     [GeneratedRegex("""^(\$\s+)?psql\s+(-d\s+|--dbname[=\s]+)?(?<argument>'[^']*'|"[^"]*"|postgres(ql)?://\S*)$""")]
     private static partial Regex PsqlCommand();
 
-    // A colon after a drive letter is followed by a separator.
+    // Matches a URL, user:password@ (but not a drive letter such as C:\), a JSON member, a password setting, or a control character.
     [GeneratedRegex("""://|^[^:]*(:[/\\][^:]*)*:[^/\\].*@|"\s*:|(password|pwd)\W{0,2}[=:]|\p{Cc}""", RegexOptions.IgnoreCase)]
     private static partial Regex Credentials();
 

@@ -6,10 +6,8 @@ using PresenceTracker.Configuration;
 namespace PresenceTracker.Discovery;
 
 /// <summary>Discovers nodes with the application's Akka.Discovery plugin, for example for Kubernetes, Azure or AWS.</summary>
-/// <param name="method">The plugin.</param>
 /// <param name="self">The address that this node advertises.</param>
 /// <param name="countMax">The maximum number of addresses to use.</param>
-/// <param name="resolve">Resolves a host name to its addresses.</param>
 internal sealed class AkkaDiscovery(
     ServiceDiscovery method,
     PresenceSettings settings,

@@ -1,7 +1,6 @@
 namespace PresenceTracker.Discovery;
 
 /// <summary>The node addresses that were recently announced, by multicast or through Redis. Thread-safe.</summary>
-/// <param name="countMax">The maximum number of addresses to remember.</param>
 /// <param name="retention">How long an address is remembered after its last announcement.</param>
 internal sealed class AnnouncedNodes(int countMax, TimeSpan retention, TimeProvider clock)
 {

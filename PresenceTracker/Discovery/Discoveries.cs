@@ -8,7 +8,6 @@ namespace PresenceTracker.Discovery;
 internal static class Discoveries
 {
     /// <param name="self">The address that the node advertises.</param>
-    /// <param name="system">The actor system that provides Akka.Discovery.</param>
     /// <exception cref="PresenceConfigurationException">Akka.Discovery is enabled, but its method cannot be loaded.</exception>
     public static IEnumerable<IDiscovery> From(PresenceSettings settings, string self, ActorSystem system)
     {

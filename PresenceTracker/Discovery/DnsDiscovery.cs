@@ -10,8 +10,6 @@ namespace PresenceTracker.Discovery;
 /// </summary>
 /// <param name="nameAndPort">As <c>name:port</c>; every node listens on that port.</param>
 /// <param name="self">The address that this node advertises.</param>
-/// <param name="countMax">The maximum number of addresses to use.</param>
-/// <param name="resolve">Resolves a name to its addresses.</param>
 internal sealed class DnsDiscovery(
     string nameAndPort,
     string self,

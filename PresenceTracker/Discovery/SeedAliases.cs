@@ -129,6 +129,7 @@ internal sealed class SeedAliases(ImmutableArray<string> seeds, string self, int
 
     private static string AliasOf(IPAddress address, int port) => $"{new IPEndPoint(address, port)}";
 
+    // For each seed with a live alias, marks it as answered and drops its other aliases. Returns whether any was dropped.
     private bool KeepLiveAliases()
     {
         var hasChanged = false;

@@ -9,7 +9,6 @@ namespace PresenceTracker.Discovery;
 /// Resolves the host names of seeds repeatedly, until a live node is known there. A machine that starts later may have no DNS record
 /// yet, or a new address. Not thread-safe.
 /// </summary>
-/// <param name="resolve">Resolves a host name to its addresses.</param>
 /// <param name="self">The host and port that this node advertises.</param>
 /// <param name="family">The address family in which Akka.Remote resolves names.</param>
 internal sealed class SeedResolver(

@@ -6,9 +6,7 @@ namespace PresenceTracker.Discovery;
 /// <summary>Discovers nodes and their ports from DNS SRV records (RFC 2782), such as those of a Kubernetes headless service.</summary>
 /// <param name="service">As <c>_service._proto.name</c>.</param>
 /// <param name="self">The address that this node advertises.</param>
-/// <param name="countMax">The maximum number of addresses to use.</param>
 /// <param name="dns">The client for SRV queries, which .NET's resolver does not support.</param>
-/// <param name="resolve">Resolves a host name to its addresses.</param>
 internal sealed class SrvDiscovery(
     string service,
     string self,

@@ -23,6 +23,7 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
     // The actor systems that must not start a tracker, because their application already has a separate one.
     private static readonly ConditionalWeakTable<ActorSystem, object> WithoutTracker = [];
 
+    // The separate node, if it had to start while the application's actor system was still being configured.
     private PresenceNode? _earlyNode;
 
     /// <exception cref="PresenceConfigurationException">
@@ -86,6 +87,7 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
         }
     }
 
+    /// <param name="providesTracker">Whether to warn if another actor system in this process has a tracker outside its cluster.</param>
     private static PresenceNode StartSeparateNode(PresenceTrackerOptions options, IServiceProvider services, bool providesTracker)
     {
         var loggers = options.LoggerFactory ?? services.GetService<ILoggerFactory>();

@@ -20,7 +20,7 @@ internal static partial class DefaultSection
     // Ignoring these would leave a node open, if other machines can reach it.
     private static readonly string[] SecurityKeys = [NodeSection.Token, "tls."];
 
-    /// <summary>Returns the options with every value of the section that is not set in code.</summary>
+    /// <summary>Returns a copy with the section's values for options not set in code, or the original if it is ignored.</summary>
     public static PresenceTrackerOptions Apply(PresenceTrackerOptions options, IConfiguration configuration, ILogger logger)
     {
         var merged = options.Copy();
@@ -30,7 +30,8 @@ internal static partial class DefaultSection
             .FindAll(value => !value.IsBlank || EmptySecret.Matches(value));
         NodeSection.Apply(values, merged);
 
-        // Many services have a "Token", so that key alone does not show who the section is for.
+        // If isForNode, errors in the section stop startup later. Otherwise it may belong to the application, and is ignored if it is
+        // invalid or has unknown keys and no options. Many services have a "Token", so that key alone does not count as an option.
         var hasOptions = values.Exists(value => value.Key != NodeSection.Token);
         var isForNode =
             Has(ClusterKeys)

@@ -6,8 +6,8 @@ using PresenceTracker.Reading;
 namespace PresenceTracker.Storage;
 
 /// <summary>
-/// Merges the ban table with the store, in both directions. Every node writes every decision that it learns of, so that a decision is
-/// stored even if the node that made it cannot do so.
+/// Merges the in-memory ban table with the store, in both directions. A register is the latest ban or unban of one key and topic. Every
+/// node writes every register that it learns of, so that it is stored even if the node that wrote it cannot do so.
 /// </summary>
 internal sealed class BanStorage(ITrackerStore store, INodeContext node, BanView bans)
 {
@@ -22,6 +22,7 @@ internal sealed class BanStorage(ITrackerStore store, INodeContext node, BanView
 
     public int PendingCount => _pending.Count;
 
+    /// <summary>Queues a changed register for writing, unless the store supplied it. <c>None</c> means that the table dropped it.</summary>
     public void OnPublished(BanKey key, BanValue value, bool isFromStore)
     {
         if (value == BanValue.None)
@@ -64,7 +65,7 @@ internal sealed class BanStorage(ITrackerStore store, INodeContext node, BanView
         }
     }
 
-    /// <summary>Lets the node become ready with the bans of a peer.</summary>
+    /// <summary>Reports that the store cannot be read, so that the node may become ready with only a peer's bans.</summary>
     public void ReportUnavailable() => Tell(new BanStoreInput.Unavailable());
 
     private void Tell(BanStoreInput input)

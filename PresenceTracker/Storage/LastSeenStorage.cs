@@ -3,7 +3,10 @@ using PresenceTracker.Reading;
 
 namespace PresenceTracker.Storage;
 
-/// <summary>Reads and writes last-seen rows and this node's heartbeat. <see cref="LastSeenBacklog"/> decides what to write.</summary>
+/// <summary>
+/// Reads and writes last-seen rows; <see cref="LastSeenBacklog"/> decides what to write. Each write also stores this node's heartbeat,
+/// the time up to which its online users were certainly online. After a crash, the heartbeat serves as their last-seen time.
+/// </summary>
 internal sealed class LastSeenStorage(ITrackerStore store, INodeContext node, LastSeenTimes times)
 {
     private const int LargeBatchRows = 2_000;
@@ -36,7 +39,7 @@ internal sealed class LastSeenStorage(ITrackerStore store, INodeContext node, La
         var rows = times.TakeUnstored(_batchSize);
         _largeBatchesInARow = rows.Count >= LargeBatchRows ? _largeBatchesInARow + 1 : 0;
 
-        // While a leave is pending, a new heartbeat would date its user too late.
+        // A full batch may leave rows queued. Keep the old heartbeat then, or a user whose leave is queued would count as online until now.
         var isLast = rows.Count < _batchSize;
         var heartbeat = isLast ? now : _heartbeat;
         var isStored = false;
@@ -54,7 +57,8 @@ internal sealed class LastSeenStorage(ITrackerStore store, INodeContext node, La
         }
     }
 
-    // A local file costs this node CPU time for each page that a batch touches. Under sustained load, larger batches share more pages.
+    // A local file costs this node CPU time for each page that a batch touches. So under sustained load (three large batches in a row),
+    // write only every BusyInterval: larger batches share more pages.
     private bool IsDue(TimeSpan sinceHeartbeat)
     {
         var pending = times.Backlog.Count;

@@ -8,9 +8,9 @@ namespace PresenceTracker.Storage;
 /// nodes. The database can be slow or down, so one background loop makes all writes, and no actor waits for it.
 /// </summary>
 /// <remarks>
-/// <para>The loop runs a round every second, and at once when a caller waits for its change to be stored (a flush). A round has three
-/// steps: open the store and read its bans, write the queued changes, and delete expired rows. The first and the last are only due after
-/// a start, after a failure and every ten minutes.</para>
+/// <para>The loop runs a round every second, and at once when a caller waits for its change to be stored (a flush). A round opens the store
+/// and reads its bans, writes the queued changes, and deletes expired rows. Opening and deleting are only due after a start, after a
+/// failure and every ten minutes. The recent last-seen times are loaded only once, before the first of them is written.</para>
 /// <para>The store is unavailable until a round has opened it, and again after a round has failed. Changes then stay queued, and the next
 /// round retries. The loop ends with one last round when the node stops, or at once if the store's data is invalid at startup.</para>
 /// </remarks>
@@ -140,7 +140,8 @@ internal sealed class NodeStore(ITrackerStore store, INodeContext node, BanView 
         }
     }
 
-    // Bans are read again periodically, because a partitioned node may have stored one and then stopped for good.
+    // Bans are read again periodically, because a partitioned node may have stored one and then stopped for good. That interval follows
+    // Clock, which an application's tests may fake. Rounds and timeouts use SystemClock, so that they continue while Clock is stopped.
     private async Task OpenAndReadBansIfDueAsync(string clusterName)
     {
         if (_isAvailable && node.Clock.GetElapsedTime(_openedAt) < ReopenInterval)

@@ -21,6 +21,7 @@ internal sealed partial class StoreHealth(Meter meter, string address, TimeProvi
 
     public bool IsFailing => _isFailing;
 
+    /// <summary>Records a successful round of the write loop. After a recovery, the next failure is logged at once.</summary>
     public void SyncSucceeded()
     {
         if (!_isFailing)

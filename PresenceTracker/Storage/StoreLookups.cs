@@ -60,7 +60,7 @@ internal sealed class StoreLookups(ITrackerStore store, TimeProvider clock, Stor
         return found;
     }
 
-    // It keeps its place among the readers even if its caller has gone.
+    // Releases the place in _readers that the caller acquired, but only when the read has ended, even if the caller stopped waiting.
     private async Task ReadAsync(string[] keys, Dictionary<string, long> found, CancellationTokenSource stall)
     {
         try

@@ -7,7 +7,6 @@ namespace PresenceTracker.Transport;
 /// The peers that run release 0.1, whose actors are under <see cref="ActorPaths.LegacyRoot"/>. Only the membership actor writes this
 /// set. All actors that send to other nodes read it.
 /// </summary>
-/// <param name="nodesMax">The maximum number of addresses to remember.</param>
 internal sealed class LegacyNodes(int nodesMax)
 {
     private volatile ImmutableHashSet<string> _addresses = ImmutableHashSet.Create<string>(StringComparer.Ordinal);
@@ -42,6 +41,7 @@ internal sealed class LegacyPathActor : ReceiveActor
         Receive<SuppressedDeadLetter>(letter =>
         {
             if (
+                // Skip a handshake that was sent to both paths, because its other copy arrives directly.
                 letter.Message is Wire.Envelope { IsSentTwice: false } envelope
                 && letter.Recipient.Path.Elements is ["user", ActorPaths.RootName, var actor]
             )

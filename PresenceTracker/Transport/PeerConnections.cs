@@ -8,8 +8,6 @@ namespace PresenceTracker.Transport;
 /// It does so only in actor systems that we configure. In other systems, connections carry system messages, such as those of death-watch.
 /// Disconnecting resets their sequence numbers on one side only, and Akka.Remote then quarantines the other side for good.
 /// </summary>
-/// <param name="self">The address of this node.</param>
-/// <param name="peersMax">The maximum number of silent nodes to remember.</param>
 internal sealed class PeerConnections(ExtendedActorSystem system, RemotePeers peers, string self, int peersMax)
 {
     private readonly SilentPeers _silent = new(self, peersMax);

@@ -124,6 +124,7 @@ internal sealed class PeerPorts(TimeProvider time, HandshakeTrial? tls = null)
         }
     }
 
+    // Whether messages may be sent: always without a quarantine, and otherwise once per QuarantineRecheckAfter.
     private bool TryPassQuarantine(string address)
     {
         if (!_quarantined.TryGetValue(address, out var since))
@@ -179,6 +180,5 @@ internal sealed class PeerPorts(TimeProvider time, HandshakeTrial? tls = null)
         }
     }
 
-    /// <param name="Sends">The sends that wait for the probe.</param>
     private sealed record Probe(List<Action> Sends, Task Completion);
 }

@@ -9,7 +9,6 @@ namespace PresenceTracker.Transport;
 /// Resolves a host as Akka.Remote does: to the first address of one family. A connection to any other address of the name says nothing
 /// about whether Akka.Remote can connect, because a firewall may treat that address differently.
 /// </summary>
-/// <param name="resolve">Returns all addresses of a name.</param>
 internal sealed class PeerResolver(AddressFamily family, Func<string, CancellationToken, Task<IPAddress[]>> resolve)
 {
     public static PeerResolver Ipv4 { get; } = new(AddressFamily.InterNetwork, Dns.GetHostAddressesAsync);

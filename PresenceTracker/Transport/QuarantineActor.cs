@@ -104,7 +104,7 @@ internal sealed class Quarantines
     public bool Add(NodeId node) =>
         ImmutableInterlocked.Update(ref _processes, processes => processes.SetItem(node.Address, node.Incarnation.ProcessId));
 
-    /// <summary>Called with every membership decision.</summary>
+    /// <summary>Removes an entry when its node leaves, or when a new process comes up at its address.</summary>
     public void Apply(MembershipEffect effect)
     {
         switch (effect)

@@ -17,8 +17,8 @@ internal sealed class TrackerProbe(IActorRef replyTo)
     private readonly ConcurrentDictionary<string, (IActorRef Actor, Wire.Envelope PendingHello)> _waiting = new(StringComparer.Ordinal);
 
     /// <summary>
-    /// Sends the handshake message if the actor is known to exist, or if it was queried before and never replied. Otherwise the message is
-    /// held back.
+    /// Always sends <c>Identify</c>. Also sends the handshake message if the actor is known to exist, or never replied to an earlier query.
+    /// Otherwise the message waits until <see cref="OnIdentity"/> finds the actor.
     /// </summary>
     public void SendHello(IActorRef actor, Wire.Envelope hello)
     {

@@ -28,7 +28,6 @@ internal sealed partial class HoconScanner(string text)
 
     private bool IsAtComment => Next == '#' || IsAt("//");
 
-    /// <summary>Whether the next character ends a value.</summary>
     public bool IsAtEndOfValue => IsAtEnd || Next is '\n' or ',' or '}' or ']' || IsAtComment;
 
     public bool IsAt(string expected) => string.CompareOrdinal(_text, _index, expected, 0, expected.Length) == 0;
