@@ -28,7 +28,7 @@ internal sealed class BatchWindow(PresenceHubOptions options)
             ? Max(ForSize(subscribers), Min(_rateWindow, options.DiffWindowMax))
             : ForSize(subscribers);
 
-    /// <summary>Adapts the window to a batch that is being sent.</summary>
+    /// <summary>Call it for each batch. The window doubles while batches have several diffs, and is reset after a pause.</summary>
     /// <param name="elapsed">The time since the previous batch.</param>
     public void Record(int diffs, TimeSpan elapsed)
     {

@@ -15,7 +15,7 @@ internal sealed class EarlyMessages
 
     public bool IsReleased => _isReleased;
 
-    /// <returns>False if the messages have been released, so that the caller must deliver this one.</returns>
+    /// <returns>True if the message was queued, or dropped for lack of room. False after the release: the caller delivers it.</returns>
     public bool TryHold(int payloadBytes, Action deliver)
     {
         lock (_deliveries)

@@ -3,7 +3,7 @@ using PresenceTracker.Diagnostics;
 
 namespace PresenceTracker.SignalR.Feeds;
 
-/// <summary>A set of metrics under the tracker's meter name. Each measurement is tagged with the address of this node.</summary>
+/// <summary>Metrics under the tracker's meter name. Gauges are tagged with this node; pass <see cref="Node"/> to each counter.</summary>
 internal abstract class EndpointMetrics(string node) : IDisposable
 {
     protected KeyValuePair<string, object?> Node { get; } = new("node", node);

@@ -106,9 +106,7 @@ internal sealed class FeedMessage : SharedPayload
         where T : class =>
         _encodings.GetOrAdd((int)format, (Message: this, format, encode), static source => source.encode(source.Message, source.format));
 
-    /// <returns>
-    /// True for the first caller only. That caller counts the encoding against the node's memory limit for all recipients.
-    /// </returns>
+    /// <returns>True only for the first caller, which counts the encoding against the node's memory limit for all recipients.</returns>
     public bool TryMarkMemoryReserved() => !Interlocked.Exchange(ref _isReserved, true);
 
     private static PresencePayload Encode(PresenceWriter write, MetaExtras extras, bool escapesKeys = false) =>

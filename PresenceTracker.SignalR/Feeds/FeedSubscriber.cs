@@ -15,9 +15,7 @@ internal abstract class FeedSubscriber(TopicFeed feed) : ITopicFollower
     /// <summary>Whether it sends encoded presences, for which the feed fetches extra fields from <c>IPresenceEnricher</c>.</summary>
     public virtual bool NeedsPayloads => false;
 
-    /// <summary>
-    /// Whether changes should be collected into batches, to save network writes. A topic without such subscribers is not batched.
-    /// </summary>
+    /// <summary>Whether changes are collected into batches, to save network writes. One such subscriber enables it for the topic.</summary>
     public virtual bool IsBatched => true;
 
     /// <summary>The number of diffs or batches that wait for its client.</summary>

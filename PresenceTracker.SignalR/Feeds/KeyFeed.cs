@@ -2,7 +2,7 @@ using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.SignalR.Feeds;
 
-/// <summary>Sends one connection which of its keys are online, and then each change once the previous one has been written.</summary>
+/// <summary>Sends a connection which of the users that it watches are online, and then each change after the previous is written.</summary>
 internal sealed class KeyFeed(Tracker tracker, IReadOnlyCollection<string> keys, PresenceSource source, HiddenKeysSource hiddenKeys)
     : ITopicFollower
 {

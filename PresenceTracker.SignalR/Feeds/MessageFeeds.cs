@@ -3,9 +3,7 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Feeds;
 
-/// <summary>
-/// Subscribes to a topic's messages once for all clients of this node, and puts each into their send queues. Thread-safe.
-/// </summary>
+/// <summary>Subscribes to a topic's messages once for all clients of this node, and queues each for them. Thread-safe.</summary>
 internal sealed class MessageFeeds(Tracker tracker, SendBudget budget, PresenceHubOptions options)
 {
     // The name that the typing indicator of our clients uses.
@@ -50,7 +48,7 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget, PresenceH
         tracker.Background.Observe(nameof(MessageFeeds), feed.EndAsync());
     }
 
-    /// <param name="groups">The groups of the topics whose listeners to notify; null for all.</param>
+    /// <param name="groups">The hashes (<see cref="Feed.Group"/>) of the topics that may have lost messages; null for all topics.</param>
     public void ReportPossibleGap(IReadOnlySet<ulong>? groups)
     {
         Feed[] feeds;

@@ -10,13 +10,10 @@ internal sealed class PresenceSource(IFeedClient client, Outbox outbox, FeedMetr
 {
     public Outbox Outbox => outbox;
 
-    /// <inheritdoc cref="Outbox.SendAsync"/>
     public Task SendAsync(FeedMessage message) => outbox.SendAsync(this, message);
 
-    /// <inheritdoc cref="Outbox.EndAsync"/>
     public Task EndAsync() => outbox.EndAsync(this);
 
-    /// <inheritdoc cref="IFeedClient.Abort"/>
     public void Abort() => client.Abort();
 
     public override ValueTask WriteAsync(SharedPayload payload)

@@ -6,8 +6,8 @@ using Microsoft.Extensions.Options;
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>
-/// The group for routes that were added after 0.4. An application without an API key may guard the older routes one by one, so these are
-/// not open like them.
+/// The group for routes that require the API key even if none is configured, unless the admin page is open to all. An application
+/// without a key may guard the routes of release 0.4 one by one, and would not know that it has to guard these later ones.
 /// </summary>
 internal static class BackendOnlyRoutes
 {

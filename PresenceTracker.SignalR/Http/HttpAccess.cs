@@ -19,9 +19,7 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
 
     public bool HasApiKey(HttpContext context) => ApiKey.IsInHeader(context.Request, options.Value);
 
-    /// <summary>
-    /// Whether the caller has the API key. In an application without any access control, every caller counts as a backend.
-    /// </summary>
+    /// <summary>Whether the caller has the API key. In an application without any access control, every caller is a backend.</summary>
     public bool IsBackend(HttpContext context) =>
         HasApiKey(context) || (options.Value.ApiKey is null && !policy.HasAuthorizer && sessions.Options.AllowAnonymous);
 
@@ -173,7 +171,7 @@ internal sealed class HttpAccess(Tracker tracker, AccessPolicy policy, SessionRe
     }
 
     /// <summary>Runs a check in a session of its own, so that it is repeated after a ban or a reauthorization of the caller.</summary>
-    /// <param name="reads">Whether to load the hidden keys.</param>
+    /// <param name="reads">Whether to load the hidden keys: the users who must appear offline to the caller.</param>
     private async Task<(T Result, HiddenKeys Hidden)> RequestAsync<T>(
         HttpContext context,
         bool reads,

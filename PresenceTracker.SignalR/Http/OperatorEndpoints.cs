@@ -42,7 +42,7 @@ internal static class OperatorEndpoints
     private const int ListedMax = 1_000;
 
     /// <param name="namePrefix">A prefix for the endpoint names, which must be unique within an application.</param>
-    /// <param name="skipAuthorizer">Whether every caller may see all topics; otherwise the authorizer decides per topic.</param>
+    /// <param name="skipAuthorizer">Whether GET shows every caller everything. DELETE instead checks for the admin page's metadata.</param>
     public static void MapOperators(this IEndpointRouteBuilder api, string namePrefix = "", bool skipAuthorizer = false)
     {
         Delegate list = skipAuthorizer ? List : ListAsync;

@@ -40,7 +40,6 @@ internal static class Problems
             _ => Refusal.Invalid(BodyText.DescribeError(failure)!).ToProblem(response),
         };
 
-    /// <summary>Adds an extension member.</summary>
     public static ProblemHttpResult With(this ProblemHttpResult problem, string name, object value)
     {
         problem.ProblemDetails.Extensions[name] = value;

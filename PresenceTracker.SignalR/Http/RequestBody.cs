@@ -24,7 +24,6 @@ internal static class RequestBody
         return await ReadAsync(reader, context, limit).ConfigureAwait(false);
     }
 
-    /// <summary>Reads the rest of the body.</summary>
     /// <exception cref="LimitExceededException">The body exceeds the limit.</exception>
     public static async Task<byte[]> ReadAsync(PipeReader reader, HttpContext context, BodyLimit limit)
     {

@@ -1,6 +1,6 @@
 namespace PresenceTracker.SignalR.Http;
 
-/// <summary>The session of an HTTP request. An event stream cannot unsubscribe from a single topic, so any revocation closes it.</summary>
+/// <summary>The session for an HTTP request's access checks. An event stream cannot drop one topic, so a revocation closes it.</summary>
 internal sealed class StreamClient(
     SessionRegistry sessions,
     AccessPolicy policy,

@@ -178,9 +178,7 @@ internal static class PhoenixJson
         json.WriteEndObject();
     }
 
-    /// <summary>
-    /// Copies the meta's bytes and appends the refs. Parsing each meta would dominate the cost of encoding a large topic.
-    /// </summary>
+    /// <summary>Copies the meta's bytes and appends the refs. Parsing each meta would dominate the encoding of a large topic.</summary>
     private static void WriteVerbatim(Utf8JsonWriter json, Presence presence, Presence? previous)
     {
         var members = presence.Meta.Utf8.Span[..^1];

@@ -144,9 +144,7 @@ internal sealed class CopyLimiter(long bytesMax)
         /// <summary>Whether it belongs to <see cref="WaitForRoomAsync"/>.</summary>
         public bool IsProbe { get; init; }
 
-        /// <summary>
-        /// The <see cref="StallMonitor"/> ticks during which this copy waited for its client and blocked other reservations.
-        /// </summary>
+        /// <summary>The <see cref="StallMonitor"/> ticks in which this copy waited for its client and blocked other copies.</summary>
         public int BlockingTicks { get; set; }
 
         public LinkedListNode<Reservation> Node => field ??= new(this);

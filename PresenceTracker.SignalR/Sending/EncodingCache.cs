@@ -2,9 +2,7 @@ namespace PresenceTracker.SignalR.Sending;
 
 /// <summary>The encodings of one payload. Each is created when the first client needs it, and shared by the others. Thread-safe.</summary>
 /// <param name="formatCount">Formats are numbered from 0. A format must always be requested as the same type.</param>
-/// <param name="isWeak">
-/// Whether an encoding is kept only while a caller holds a reference to it. It is then encoded again if needed.
-/// </param>
+/// <param name="isWeak">Whether an encoding is kept only while a caller references it. It is then encoded again if needed.</param>
 internal sealed class EncodingCache(int formatCount, bool isWeak)
 {
     private readonly object?[] _encodings = new object?[formatCount];

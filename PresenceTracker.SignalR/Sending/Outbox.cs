@@ -30,7 +30,6 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner, TimePro
 
     public SendBudget Budget => owner!.Budget;
 
-    /// <inheritdoc cref="IOutboxOwner.WriteProgress"/>
     public long? Progress => owner!.WriteProgress;
 
     /// <summary>Writes or queues a payload. It is discarded if its source or the connection has ended.</summary>
@@ -144,7 +143,7 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner, TimePro
         }
     }
 
-    /// <inheritdoc cref="IOutboxOwner.OnSendFailed"/>
+    /// <summary>Logs the failure and closes the connection.</summary>
     public void Fail(Exception failure) => owner!.OnSendFailed(failure);
 
     /// <summary>Awaits a write to the transport. The endpoint passes each one through here, so that a stall is noticed.</summary>

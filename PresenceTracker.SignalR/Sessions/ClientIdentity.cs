@@ -8,9 +8,12 @@ using PresenceTracker.Protocol.Logins;
 
 namespace PresenceTracker.SignalR.Sessions;
 
-/// <summary>What a connection sends as <c>ID.ATTEMPT.PLACE</c>. See "Client IDs" in docs/reference/hub-protocol.md.</summary>
+/// <summary>
+/// The <c>ID.ATTEMPT.PLACE</c> that a client sends, so that the server can tell its reconnect from a second device, and keep the age of
+/// its logins. See "Client IDs" in docs/reference/hub-protocol.md.
+/// </summary>
 /// <param name="Attempt">Null if the client does not number its attempts.</param>
-/// <param name="Place">The client's place in the order of logins: a tag and a stamp for each of its recent keys, in hexadecimal.</param>
+/// <param name="Place">For each recent key, 8 hex digits of its hash (the tag) and 16 of the number that orders its login (stamp).</param>
 internal sealed record ClientIdentity(string Id, uint Endpoint, int? Attempt, string Place)
 {
     private const int IdLengthMin = 16;
@@ -47,6 +50,7 @@ internal sealed record ClientIdentity(string Id, uint Endpoint, int? Attempt, st
     public LoginClaim ClaimFor(string? userId, string key)
     {
         var hash = SHA256.HashData(Encoding.UTF8.GetBytes($"{Id}.{userId?.Length}.{userId}{key}"));
+        // The hash is made odd and the attempt starts at 1, because 0 means that the client has no ID, or does not number its attempts.
         var attempt = new ClientAttempt(BinaryPrimitives.ReadUInt64LittleEndian(hash) | 1, Endpoint, ((uint?)Attempt + 1) ?? 0);
         return new(attempt, Place.Length == 0 ? 0 : StampOf(TagOf(attempt)));
     }

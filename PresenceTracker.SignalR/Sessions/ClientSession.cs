@@ -36,7 +36,7 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
 
     public SessionWaits Waits { get; } = new();
 
-    /// <summary>Usable once the session has allowed a read.</summary>
+    /// <summary>The users who must appear offline to this client. Usable once the session has allowed a read.</summary>
     public HiddenKeysSource HiddenKeys { get; } = new();
 
     public RejectedKeyFinder RejectedKeys => LazyInitializer.EnsureInitialized(ref _rejectedKeys, () => new(this));
@@ -55,7 +55,6 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
 
     public Requester Requester => new(Client.Caller, Client.Credentials.HasApiKey, Driver.Core.UserIds);
 
-    /// <inheritdoc cref="SessionCore.CloseReason"/>
     public Refusal? CloseReason => Driver.Core.CloseReason;
 
     /// <summary>Whether the connection is broken. It may resume on another socket.</summary>
@@ -92,13 +91,12 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
         Registry.CloseIfSignedOut(this);
     }
 
-    /// <inheritdoc cref="SessionCore.RaiseEpoch"/>
+    /// <summary>Asks the authorizer again about every subscription, and ends those that it rejects.</summary>
     public void Reauthorize() => Driver.Apply(static core => core.RaiseEpoch());
 
-    /// <inheritdoc cref="SessionCore.SetConnected"/>
     public void SetConnected(bool isConnected) => Driver.Apply(core => core.SetConnected(isConnected));
 
-    /// <inheritdoc cref="SessionCore.AwaitSettled"/>
+    /// <summary>Completes when every subscription has been checked since access last changed or, after a disconnect, has ended.</summary>
     public Task WhenSettledAsync()
     {
         var reply = new PendingReply();
@@ -106,8 +104,8 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
         return reply.Task;
     }
 
-    /// <summary>Runs a call after the slot's earlier calls.</summary>
-    /// <param name="onSuccess">See <see cref="PendingReply"/>.</param>
+    /// <summary>Runs a call after the earlier calls for the same subscription (slot).</summary>
+    /// <param name="onSuccess">Maps the result, before any later effect of the session. Must not block or throw.</param>
     /// <returns>The slot's <see cref="Grant"/>, or the result of a request.</returns>
     /// <exception cref="PresenceException">The call was rejected. Exceptions of the authorizer pass through too.</exception>
     public Task<object?> CallAsync(SlotId slot, SessionCall call, Func<object?, object?>? onSuccess = null)
@@ -118,10 +116,9 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
         return reply.Task;
     }
 
-    /// <inheritdoc cref="SessionCore.Close"/>
     public void Close(Refusal reason) => Driver.Apply(core => core.Close(reason));
 
-    /// <inheritdoc cref="SessionCore.Disconnect"/>
+    /// <summary>The connection has ended for good. Stops the feeds and starts the leave grace of its presences.</summary>
     public void Dispose() => Driver.Apply(static core => core.Disconnect());
 
     public void Drop(Refusal reason)

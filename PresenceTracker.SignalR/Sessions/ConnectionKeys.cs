@@ -9,10 +9,8 @@ internal sealed class ConnectionKeys(ClientSession session, IFeedClient client)
 {
     private volatile Parts? _parts;
 
-    /// <summary>
-    /// Looks up a value for each key, if the client may watch them. A key that must appear offline gets the default value.
-    /// </summary>
-    /// <param name="read">Receives the distinct keys, with a stand-in for each hidden one.</param>
+    /// <summary>Looks up a value for each key, if the client may watch them all. A key that must appear offline gets the default.</summary>
+    /// <param name="read">Receives the distinct keys. Those that must appear offline are replaced by random ones.</param>
     public async Task<IReadOnlyDictionary<string, T>> LookUpAsync<T>(
         IReadOnlyCollection<string> keys,
         Func<IReadOnlyCollection<string>, CancellationToken, Task<IReadOnlyDictionary<string, T>>> read

@@ -25,7 +25,7 @@ internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds f
 
     private Tracker Tracker => Session.Tracker;
 
-    /// <inheritdoc cref="JoinCall" path="/summary"/>
+    /// <summary>Joins the topic or, without a key, only watches it. Replaces what the connection has there.</summary>
     public async Task<Grant> JoinAsync(JoinCall request)
     {
         Validate(request.Topic, request.Key, request.Meta);
@@ -52,7 +52,7 @@ internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds f
         return (await JoinAsync(call).ConfigureAwait(false)).Ref!;
     }
 
-    /// <inheritdoc cref="TrackCall" path="/summary"/>
+    /// <summary>Supabase's <c>track</c>: a join or an update. <paramref name="addsList"/> also sends the list, if none is sent.</summary>
     public Task TrackAsync(string topic, string key, Meta meta, bool addsList)
     {
         Validate(topic, key, meta);
@@ -121,7 +121,6 @@ internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds f
     public Task SendAsync<TPayload>(string topic, string name, TPayload payload) =>
         new MessageSend(Session, topic, name, MessageCheck.Serialize(payload, Tracker.JsonSerializerOptions)).RunAsync();
 
-    /// <inheritdoc cref="ListenCall"/>
     public async Task ListenAsync(string topic, IMessageSink sink)
     {
         Validate(topic, key: null, Meta.Empty);

@@ -28,7 +28,7 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
     private bool HasLimits => (RejectAtConnections ?? options.TopicsPerKeyMax ?? options.KeysPerTopicMax) is not null;
 
     /// <summary>Waits until the attempt's presence can be written without further delay.</summary>
-    /// <returns>Keeps competing joins waiting. Dispose it after the write.</returns>
+    /// <returns>Keeps competing joins waiting; null if there are no limits. Dispose it after <see cref="WriteAsync"/>.</returns>
     /// <exception cref="LimitExceededException">A limit has been reached.</exception>
     public async ValueTask<IDisposable?> AdmitAsync(ClientSession session, Attempt attempt, CancellationToken cancellationToken)
     {
@@ -58,6 +58,7 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
                 return admission;
 
             admission.Dispose();
+            // A closed connection stays listed for the leave grace but must not count, so ask its node before rejecting the join.
             var ended = await connections.ClosedAsync(exceeded.Others, cancellationToken).ConfigureAwait(false);
             closed.UnionWith(ended.Select(presence => presence.Owner));
             if (FindExceededLimit(request, closed) is null)
@@ -72,7 +73,7 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
         }
     }
 
-    /// <returns>The ref of the presence.</returns>
+    /// <summary>Tracks the presence, or updates its visibility and meta, and returns its ref. A recheck of access has no call.</summary>
     public async ValueTask<string?> WriteAsync(ClientSession session, Attempt attempt)
     {
         if (attempt.Change.Write == PresenceWrite.Track)

@@ -17,9 +17,7 @@ internal sealed class MessageSend(
 {
     private AccessPolicy Policy => session.Policy.ForMessages;
 
-    /// <summary>
-    /// Publishing starts in the order of the calls. The topic's next call does not wait for backpressure from other nodes.
-    /// </summary>
+    /// <summary>Publishing starts in the order of the calls. The topic's next call does not wait for other nodes' backpressure.</summary>
     public async Task RunAsync()
     {
         // Counted before authorization, so that rejected messages count too.
@@ -54,6 +52,7 @@ internal sealed class MessageSend(
         return isInvisible ? null : new TopicMessage(topic, name, json, key);
     }
 
+    /// <returns>The preferred key or else the user ID, if the client may join under it; null to send without a sender.</returns>
     private async ValueTask<string?> FindKeyAsync(string? preferred, CancellationToken token)
     {
         foreach (var key in preferred is null ? [] : new[] { preferred, session.Client.Caller.UserId ?? preferred }.Distinct())

@@ -1,6 +1,6 @@
 namespace PresenceTracker.SignalR.Sessions;
 
-/// <summary>The result of a <see cref="SessionCall"/>.</summary>
+/// <summary>The result of a client's <see cref="SessionCall"/>, and the state that lasts if the session repeats the call.</summary>
 /// <param name="onSuccess">Maps the result, before any later effect of the session. Must not block or throw.</param>
 internal sealed class PendingReply(Func<object?, object?>? onSuccess = null)
     : TaskCompletionSource<object?>(TaskCreationOptions.RunContinuationsAsynchronously)

@@ -15,7 +15,7 @@ internal sealed class RejectedKeyFinder(ClientSession session)
     // Bisecting takes up to two calls per key, so the burst covers two searches of the longest list.
     private const int BisectionBurstPerKey = 4;
 
-    // A multiple of the option CallsPerSecond. By default, a full list is decided 5 seconds after the last change of access.
+    // A multiple of the option CallsPerSecond. With the defaults, that is 200 calls a second, or 5 seconds for KeysMax (1,000) keys.
     private const int UndecidedRateFactor = 10;
 
     // The connection's rate limiters, one for each KeyBudget. SessionLimits creates them on first use, and locks them.
@@ -52,7 +52,7 @@ internal sealed class RejectedKeyFinder(ClientSession session)
     private static bool DeniesAccess(Refusal refusal) =>
         refusal.Status is StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden or StatusCodes.Status404NotFound;
 
-    /// <summary>Counts one authorizer call against the rate limit for its purpose. Returns false at the limit.</summary>
+    /// <summary>Counts one authorizer call against its rate limit, and returns false at the limit. The last case is Retry.</summary>
     private bool TryTakeCall(KeyBudget budget)
     {
         var (limits, options) = (session.Limits, session.Registry.Options);

@@ -1,6 +1,6 @@
 namespace PresenceTracker.SignalR.Sessions;
 
-/// <summary>Puts the questions of a session to the <see cref="AccessPolicy"/>. It holds no state.</summary>
+/// <summary>Asks the <see cref="AccessPolicy"/> what a client may join, read and publish. Stateless. A null refusal allows it.</summary>
 internal sealed class SessionAuthorizer(ClientSession session)
 {
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(5);
@@ -8,6 +8,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
     // Shorter than the time after which our clients give up a connection that does not reply.
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(20);
 
+    /// <summary>Runs the checks that the attempt's change names. An attempt without a call rechecks an existing subscription.</summary>
     /// <exception cref="PresenceException">The attempt is rejected.</exception>
     public async ValueTask<AuthorizerAnswer> AskAsync(Attempt attempt, CancellationToken token)
     {
@@ -85,6 +86,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
             ? await policy.CheckJoinAsync(requester.ForServerTracking(), topic, spec.Key!, token).ConfigureAwait(false)
             : null;
         join?.ThrowUnless(GrantScope.PublishOnly);
+        // A hub's callbacks have no presence and only read. If the key may only publish, they need the right to list.
         if (spec is { IsServerTracked: true, Owner: null } && join is not null)
             checks |= Checks.List;
         if (checks.HasFlag(Checks.Join))
@@ -110,6 +112,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
         return answer with { ReadRefusal = read };
     }
 
+    /// <summary>Whether no right to list is needed: in the recheck of a server-tracked presence, or for a publish-only channel.</summary>
     private async ValueTask<bool> MayStayWithoutReadingAsync(Attempt attempt, Refusal? join, CancellationToken token)
     {
         var spec = attempt.Change.Next!;

@@ -13,7 +13,7 @@ internal sealed class SessionDriver(ClientSession session, TimeProvider time)
     // A recheck sees the ambient state that the connection began with, and never that of the moderator.
     private ExecutionContext? _context = ExecutionContext.Capture();
 
-    // Only the thread that executes effects uses it.
+    // Cancels the work in progress when the client's access changes. Only the thread that executes effects uses it.
     private CancellationTokenSource? _epoch;
     private bool _isExecuting;
 

@@ -1,8 +1,6 @@
 namespace PresenceTracker.SignalR.Sessions;
 
-/// <summary>
-/// Closes a session when its token expires, or when a socket that must authenticate has not done so in time. Thread-safe.
-/// </summary>
+/// <summary>Closes a session when its token expires, or when its socket does not authenticate in time. Thread-safe.</summary>
 internal sealed class SessionExpiry(ClientSession session)
 {
     // A connection, and the largest frame that it can be receiving.

@@ -2,9 +2,7 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Sessions;
 
-/// <summary>
-/// The rate limits of one connection. Each method throws a <see cref="LimitExceededException"/> at its limit. Thread-safe.
-/// </summary>
+/// <summary>The rate limits of one connection. At a limit, they throw a <see cref="LimitExceededException"/>. Thread-safe.</summary>
 internal sealed class SessionLimits(PresenceHubOptions options, TimeProvider time)
 {
     // Each counted topic costs an authorizer call, so their rate is limited to this multiple of the call limits.

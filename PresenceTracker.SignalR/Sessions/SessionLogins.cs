@@ -4,8 +4,8 @@ using PresenceTracker.Protocol.Logins;
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>
-/// With a client ID or the policy CloseOldest, a session has a login for each of its keys, and closes when one of them is superseded or
-/// replaced. A login records when the client began to use the key, so that all nodes agree on the oldest session. Thread-safe.
+/// Closes a session when the same client reconnects (superseded), or when newer sessions of its key exceed the limit of the policy
+/// CloseOldest (replaced). A login records when the client began to use a key, so that all nodes agree on the oldest. Thread-safe.
 /// </summary>
 internal sealed class SessionLogins(ClientSession session) : IDisposable
 {

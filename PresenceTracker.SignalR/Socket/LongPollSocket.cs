@@ -53,9 +53,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
     public override string? SubProtocol => null;
 
     /// <summary>Returns the frames queued for the client, waiting at most <see cref="Window"/>.</summary>
-    /// <param name="aborted">
-    /// Signals that the client has gone. Frames in transit are lost, and the client starts over if it returns.
-    /// </param>
+    /// <param name="aborted">The client has gone. Frames in transit are lost, and the client starts over if it returns.</param>
     /// <returns>An empty list if there were no frames; null if the connection has ended.</returns>
     public async Task<IReadOnlyList<PolledFrame>?> PollAsync(CancellationToken aborted)
     {

@@ -10,6 +10,7 @@ internal sealed partial class SocketSession
         var isKicked = reason.Code == PresenceErrorCode.Disconnected;
         var isReplaced = reason.Code == PresenceErrorCode.Replaced;
 
+        // After a kick, channels are grouped by IsListedIn, and otherwise all are false. Only the false ones are ended with a frame.
         // A client that was removed from all its topics must not come back through a join that is in progress or waiting.
         var byIsListed = _channels.Values.ToLookup(channel => isKicked ? IsListedIn(channel.Room) : false);
         _mayRejoin = isKicked ? byIsListed[true].Any() : !isReplaced;

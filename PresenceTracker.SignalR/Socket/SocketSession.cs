@@ -194,6 +194,7 @@ internal sealed partial class SocketSession : IPresenceClient
         _tracker.Background.Observe(nameof(SocketSession), handling);
     }
 
+    /// <param name="signIn">Completes when the frame's token has been applied to all channels; null if the frame can have no token.</param>
     private async Task AnswerAsync(SocketFrame frame, Task? signIn, Task? earlierLeaves)
     {
         var channel = _channels.GetValueOrDefault(frame.Topic);

@@ -2,7 +2,10 @@ using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Sessions.Core;
 
-/// <summary>One try to apply a change to a slot. It is valid for one epoch.</summary>
+/// <summary>
+/// One try to apply a change to a subscription (a <see cref="Slot"/>): the authorizer's answer, and what was acquired so far. It is
+/// valid for one epoch, which ends when a new token, a ban or a reauthorization makes the session's answers outdated.
+/// </summary>
 /// <param name="call">Null unless the kind is <see cref="AttemptKind.Call"/>.</param>
 internal sealed class Attempt(Slot slot, AttemptKind kind, SessionCall? call, Change change, int epoch)
 {
@@ -48,7 +51,6 @@ internal sealed class Attempt(Slot slot, AttemptKind kind, SessionCall? call, Ch
 
 internal enum AttemptKind
 {
-    /// <summary>Carries out a <see cref="SessionCall"/>.</summary>
     Call,
 
     /// <summary>Asks the authorizer again about a subscription whose answer is outdated.</summary>
@@ -64,7 +66,7 @@ internal enum AttemptPhase
     Queued,
     Asking,
 
-    /// <summary>Waits for the hidden keys, if it reads.</summary>
+    /// <summary>If the attempt reads, it now waits for the list of users who must appear offline to the client.</summary>
     Allowed,
 
     /// <summary>Opens its feeds, and waits for the limits on presences.</summary>

@@ -2,7 +2,10 @@ using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Sessions.Core;
 
-/// <summary>Describes a feed. Only the driver calls its functions, and each of them can run more than once.</summary>
+/// <summary>
+/// Describes a feed, which sends a subscription's presences or messages to the client: how to authorize it and how to open it. Only
+/// <see cref="SessionDriver"/> runs these functions. They run again if the client's access changes in the meantime.
+/// </summary>
 /// <param name="open">Returns a feed that sends nothing until it is started. Null if the endpoint delivers the presences itself.</param>
 internal sealed class FeedSource(Func<Attempt, CancellationToken, Task<ITopicFollower>>? open = null)
 {
@@ -12,7 +15,6 @@ internal sealed class FeedSource(Func<Attempt, CancellationToken, Task<ITopicFol
     /// <summary>Replaces the check for the right to list. Returns what the feed must omit, or throws to reject the feed.</summary>
     public Func<Attempt, CancellationToken, Task<AuthorizerAnswer>>? Authorize { get; init; }
 
-    /// <summary>For a view, its query.</summary>
     public ViewQuery? Query { get; init; }
 
     /// <summary>The topics of a feed that covers several.</summary>

@@ -3,8 +3,8 @@ using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Sessions.Core;
 
-/// <summary>A subscription that is in effect.</summary>
-/// <param name="Epoch">The epoch of the answer.</param>
+/// <summary>A client's subscription that is in effect: what it asked for, what the authorizer allowed, and its open feeds.</summary>
+/// <param name="Epoch">The session's epoch at the time of the answer. A new token, a ban or a reauthorization raises it.</param>
 /// <param name="Ref">The ref of the presence; null if there is none.</param>
 internal sealed record Grant(
     SubscriptionSpec Spec,
@@ -28,7 +28,7 @@ internal sealed record AuthorizerAnswer
 {
     public static AuthorizerAnswer Empty { get; } = new();
 
-    /// <summary>The meta with the trusted fields.</summary>
+    /// <summary>The client's meta, with the trusted fields that the authorizer has added.</summary>
     public Meta Meta { get; init; } = Meta.Empty;
 
     public bool IsInvisible { get; init; }

@@ -1,6 +1,9 @@
 namespace PresenceTracker.SignalR.Sessions.Core;
 
-/// <summary>The users who must appear offline to a client. They are loaded before its first read, and again in each epoch.</summary>
+/// <summary>
+/// The users who must appear offline to a client. The authorizer supplies them before the client's first read, and again in each epoch:
+/// after every new token, ban or reauthorization.
+/// </summary>
 internal sealed class HiddenKeysState(SessionCore core)
 {
     // Null unless the keys were loaded in the current epoch.
@@ -28,6 +31,7 @@ internal sealed class HiddenKeysState(SessionCore core)
     }
 
     /// <summary>Hides the new keys at once. The previous ones stay hidden until <see cref="Reveal"/>.</summary>
+    /// <param name="keys">Null if the load has failed.</param>
     public void OnLoaded(HiddenKeys? keys)
     {
         (_loaded, _loadingSince) = (keys, null);

@@ -21,6 +21,7 @@ internal sealed class KeySearch(Func<string[], Task<Refusal?>> check, Func<KeyBu
     private readonly Queue<string> _undecided = [];
     private readonly Queue<string> _rejected = [];
 
+    /// <param name="attempt">Has the previous result. A continuation resumes that search; a recheck repeats its rejected checks.</param>
     /// <exception cref="PresenceRefusedException">The list is rejected as a whole.</exception>
     public async Task<AuthorizerAnswer> RunAsync(string[] keys, Attempt attempt)
     {
@@ -54,6 +55,7 @@ internal sealed class KeySearch(Func<string[], Task<Refusal?>> check, Func<KeyBu
             Rejected = [.. _rejected],
         };
 
+        // Keeps these keys omitted for their previous reason, if they are still in the list, and appends them to the queue.
         void Keep(string[] earlier, Queue<string> queue)
         {
             foreach (var key in earlier.Where(stillOmitted.Contains))

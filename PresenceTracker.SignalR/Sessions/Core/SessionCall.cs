@@ -1,6 +1,6 @@
 namespace PresenceTracker.SignalR.Sessions.Core;
 
-/// <summary>A request to change a slot, or to act in order with its changes.</summary>
+/// <summary>A request to change one subscription of a client (a <see cref="Slot"/>), or to act in order with its changes.</summary>
 internal abstract record SessionCall
 {
     /// <summary>The driver's handle for the reply; null for a call that the session makes itself.</summary>
@@ -43,7 +43,7 @@ internal sealed record UnsubscribeCall(bool WithGrace = false) : SessionCall
 /// <summary>A single read or message. It needs a current answer, but leaves the slot as it is.</summary>
 /// <remarks>Only the driver calls the two functions, and each of them can run more than once.</remarks>
 /// <param name="Authorize">Receives the slot's subscription, and returns the result, or throws to reject the request.</param>
-/// <param name="Reads">Whether it reads presences, and therefore needs the hidden keys.</param>
+/// <param name="Reads">Whether it reads presences, and so must wait for the users who appear offline to the client (hidden keys).</param>
 /// <param name="Read">Runs when the hidden keys are current, and replaces the result.</param>
 internal sealed record RequestCall(
     string? Topic,
@@ -56,7 +56,7 @@ internal sealed record RequestCall(
 }
 
 /// <summary>Publishes the last update of an interval.</summary>
-/// <param name="Origin">See <see cref="UpdateThrottle.Origin"/>.</param>
+/// <param name="Origin">The reply handle of the client's last update. The authorizer runs in that call's execution context.</param>
 internal sealed record DeferredUpdateCall(object? Origin) : SessionCall
 {
     public override Change Plan(Slot slot) =>

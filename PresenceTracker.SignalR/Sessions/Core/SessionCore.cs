@@ -3,10 +3,10 @@ using PresenceTracker.Owners;
 namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>
-/// Makes every decision of one client's session. It holds the identity, the epoch, the hidden keys and the subscriptions, and has no lock,
-/// task or clock. <see cref="SessionDriver"/> runs it. The life cycle of a single subscription is in <see cref="Slot"/>.
+/// Makes every decision of one client's session. It holds the identity, the users who must appear offline (hidden keys) and a
+/// <see cref="Slot"/> for each subscription, and has no lock, task or clock. <see cref="SessionDriver"/> runs it.
 /// </summary>
-/// <remarks>A token, a ban or a reauthorization raises the epoch. Nothing is tracked or started on an answer of an earlier epoch.</remarks>
+/// <remarks>A token, a ban or a reauthorization raises the epoch, a counter. Authorizer answers of earlier epochs start nothing.</remarks>
 /// <param name="owner">The owner of the connection's presences; null if it has none, or one for each topic.</param>
 internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? owner)
 {
@@ -17,9 +17,7 @@ internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? ow
     // A Supabase client can switch users on one connection, and each of them is remembered.
     private const int UsersMax = 16;
 
-    /// <summary>
-    /// A client that keeps raising its epoch must not put off a revocation. After this time without an answer, access ends.
-    /// </summary>
+    /// <summary>Access ends after this time without an answer, so that a client cannot put off a revocation by raising its epoch.</summary>
     public static readonly TimeSpan OutdatedMax = TimeSpan.FromSeconds(10);
 
     private static readonly Refusal TooManyCalls = new(

@@ -3,9 +3,7 @@ using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Sessions.Core;
 
-/// <summary>
-/// What a <see cref="SessionCore"/> asks its driver to do. The driver starts effects in order, except for <see cref="Work"/>.
-/// </summary>
+/// <summary>What a <see cref="SessionCore"/> asks its driver to do. Effects start in order, except for <see cref="Work"/>.</summary>
 internal abstract record SessionEffect
 {
     /// <summary>An effect that runs application code, which can block. It can start late, and always ends with one input.</summary>

@@ -50,7 +50,6 @@ internal sealed class Slot(SlotId id, SessionCore core)
 
     public SessionCore Core => core;
 
-    /// <summary>Holds the grant, and emits the effects that replace or end it.</summary>
     public SlotContent Content => field ??= new(this, core);
 
     /// <summary>What the client has now, with the authorizer's answer; null if it has nothing.</summary>
@@ -138,7 +137,7 @@ internal sealed class Slot(SlotId id, SessionCore core)
         if (attempt.Kind == AttemptKind.Call)
             return;
 
-        // The grant may have shrunk, so its feeds stop at once. A list that omits other keys or topics than before is opened again.
+        // Feeds stop at once if access has shrunk. If the list now omits other keys or topics, this attempt's next step reopens it.
         if (answer.ReadRefusal is { } lost && Grant!.Spec is { IsServerTracked: true, Reads: true })
             Revoke(lost, keepsPresence: true);
         else if (!answer.OmitsSame(Grant!.Answer))
@@ -157,6 +156,7 @@ internal sealed class Slot(SlotId id, SessionCore core)
     public void OnWritten(Attempt attempt, string? @ref)
     {
         Content.ReleaseAdmission(attempt.Preparation);
+        // A revocation during the write has left a grant only if it was to keep the presence. It is repeated below on the new grant.
         var hasKeptPresence = Grant is not null;
         Runner.Commit(attempt, @ref);
         if (attempt.Revocation is { } reason)
@@ -238,7 +238,7 @@ internal sealed class Slot(SlotId id, SessionCore core)
 
     private bool BeginRecheck(Grant grant)
     {
-        // The meta of a presence has fields from the token, which a new token replaces.
+        // A subscription with an owner has a presence. Its meta has fields from the token, which a new token replaces.
         var needsNewMeta = grant.Epoch < core.TokenEpoch && grant.Spec.Owner is not null;
         Runner.Begin(AttemptKind.Recheck, new(grant.Spec, grant.Spec.Rights | (needsNewMeta ? Checks.Meta : Checks.None)));
         return true;
@@ -313,6 +313,7 @@ internal sealed class Slot(SlotId id, SessionCore core)
             Content.Reject(reason);
         else if (!Content.IsCleaningUp)
             Content.Confirm();
+        // While a write, or the cleanup of a leave, still owes its reply, later calls wait. Its result calls Advance, which ends them.
         while (!IsWriting && (Grant is not null || !Content.NeedsConfirmation) && _calls.TryDequeue(out var call))
             core.Reply(call, result: null, reason.ToException());
     }

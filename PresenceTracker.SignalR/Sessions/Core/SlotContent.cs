@@ -23,7 +23,7 @@ internal sealed class SlotContent(Slot slot, SessionCore core)
     public bool NeedsConfirmation => HasUnstartedFeed || _unconfirmed is not null;
 
     /// <summary>Stops the feeds and ends the presence that <paramref name="next"/> does not keep.</summary>
-    /// <param name="call">The call that waits for <see cref="Confirm"/>.</param>
+    /// <param name="call">The call that waits for <see cref="Confirm"/>, which starts the new feeds and replies.</param>
     public void Replace(Grant? next, SessionCall? call = null, bool withGrace = false)
     {
         var before = Grant;
@@ -41,6 +41,7 @@ internal sealed class SlotContent(Slot slot, SessionCore core)
             CleanUp(new SessionEffect.Untrack(slot, ended));
     }
 
+    /// <summary>Ends the grant, or only its feeds, and fails the waiting call. Notifies the client if it had a confirmed grant.</summary>
     public void Revoke(Refusal reason, bool keepsPresence)
     {
         if (Grant is not { } grant)

@@ -1,6 +1,6 @@
 namespace PresenceTracker.SignalR.Sessions.Core;
 
-/// <summary>Identifies a <see cref="Slot"/> within its session.</summary>
+/// <summary>Identifies one subscription (a <see cref="Slot"/>) of a client. The name is the topic or the view's ID, or empty.</summary>
 internal readonly record struct SlotId(SlotKind Kind, string Name = "")
 {
     public static SlotId OfTopic(string topic) => new(SlotKind.Topic, topic ?? throw new ArgumentNullException(nameof(topic)));

@@ -10,7 +10,7 @@ internal sealed record SubscriptionSpec(string? Topic)
     /// <summary>The key under which the client must be allowed to join; null if it only reads.</summary>
     public string? Key { get; init; }
 
-    /// <summary>The owner of the presence; null if there is no presence.</summary>
+    /// <summary>The connection as the tracker knows it, which owns the presence; null if the subscription has no presence.</summary>
     public Owner.ConnectionOwner? Owner { get; init; }
 
     /// <summary>The client's meta, without the fields that the authorizer adds.</summary>

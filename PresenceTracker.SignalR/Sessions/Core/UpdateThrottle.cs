@@ -35,5 +35,5 @@ internal sealed class UpdateThrottle(TimeSpan interval)
 }
 
 /// <param name="Answer">Null if the authorizer has not seen the meta.</param>
-/// <param name="Epoch">The epoch of the answer.</param>
+/// <param name="Epoch">The session's epoch at the time of the answer. If access has changed since, the meta is checked again.</param>
 internal sealed record DeferredUpdate(Meta Meta, AuthorizerAnswer? Answer = null, int? Epoch = null);

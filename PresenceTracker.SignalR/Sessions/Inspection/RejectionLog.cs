@@ -44,7 +44,6 @@ internal sealed partial class RejectionLog(SessionRegistry sessions, ILogger log
     public void Refused(HttpContext context, Refusal reason, string? topic = null, string? key = null) =>
         Refused(context.Connection.Id, sessions.Options.UserIdOf(context.User), reason, topic, key);
 
-    /// <summary>A call was rejected.</summary>
     /// <param name="connection">Null in a test server, or for a mock.</param>
     /// <param name="key">The key that the client asked for, if any.</param>
     public void Refused(string? connection, string? userId, Refusal reason, string? topic, string? key)
@@ -57,7 +56,6 @@ internal sealed partial class RejectionLog(SessionRegistry sessions, ILogger log
     public void Ended(ClientSession session, Refusal reason, SubscriptionSpec spec) =>
         Add("ended", session.Id, session.Client.Caller.UserId, reason, spec.Topic, spec.Key);
 
-    /// <summary>The server has closed a connection.</summary>
     public void Closed(ClientSession session, Refusal reason)
     {
         sessions.Metrics.Ended(reason.Code);
