@@ -120,8 +120,9 @@ internal sealed partial class SocketSession
     // Resolved on each use, because the user's token can arrive after the join.
     private string KeyOf(SocketChannel channel) => channel.Join.Key ?? Caller.UserId ?? channel.GeneratedKey!;
 
+    // Also called for frames that have not been validated, so it reads the payload without throwing.
     private static bool IsUntrack(SocketFrame frame) =>
-        frame.Event == "presence" && EqualsIgnoreCase(RejectionLog.TextIn(frame.Payload, "event"), "untrack");
+        EqualsIgnoreCase(frame.Event, "presence") && EqualsIgnoreCase(RejectionLog.TextIn(frame.Payload, "event"), "untrack");
 
     private static bool EqualsIgnoreCase(string? name, string expected) =>
         string.Equals(name, expected, StringComparison.OrdinalIgnoreCase);

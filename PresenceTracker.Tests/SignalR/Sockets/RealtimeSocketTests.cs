@@ -76,7 +76,7 @@ public sealed class RealtimeSocketTests(SharedHost shared) : SocketTest(shared, 
             Pushed("presence_diff", """{"joins":{"ann":{"metas":[{"name":"Ann","phx_ref":"*"}]}},"leaves":{}}""")
         );
         await client.SendAndExpectInAnyOrderAsync(
-            Frame("1", "5", "presence", """{"event":"Untrack"}"""),
+            Frame("1", "5", "Presence", """{"event":"Untrack"}"""),
             Ok("1", "5"),
             Pushed("presence_diff", """{"joins":{},"leaves":{"ann":{"metas":[{"name":"Ann","phx_ref":"*"}]}}}""")
         );
