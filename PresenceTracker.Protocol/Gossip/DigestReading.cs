@@ -9,6 +9,8 @@ internal sealed class DigestReading
 {
     private readonly SortedDictionary<ReplicaId, ulong> _contexts = [];
     private SortedSet<int>? _unread;
+
+    // How contexts are divided into buckets. It depends on the number of live nodes, so it can change during a reading.
     private BucketGrid _grid;
 
     /// <summary>The buckets that differ and have not been read. Empty until the first hashes arrive.</summary>
@@ -28,6 +30,7 @@ internal sealed class DigestReading
         WasSynced &= isSynced;
         if (_unread is null || grid != _grid)
         {
+            // Bucket numbers of another grid mean nothing. The contexts that were read remain true.
             _unread = [.. unequal];
             _grid = grid;
             return;

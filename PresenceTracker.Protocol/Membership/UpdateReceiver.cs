@@ -7,6 +7,10 @@ namespace PresenceTracker.Protocol.Membership;
 /// Applies the updates that are piggybacked on each message of the failure detector (SWIM §4.1), and the sender's own record. Precedence
 /// follows §4.2.
 /// </summary>
+/// <remarks>
+/// An incarnation is one run of a process at an address, ordered by a counter. A process that raises its counter is <c>Renamed</c>, and its
+/// late messages are <c>Outdated</c>. What the paper calls the incarnation number, which a member raises to refute, is its refutation here.
+/// </remarks>
 internal sealed class UpdateReceiver(
     MembershipState state,
     Dissemination dissemination,
@@ -44,7 +48,7 @@ internal sealed class UpdateReceiver(
     }
 
     /// <summary>
-    /// SWIM §4.2: only the member itself can refute a suspicion, with a higher incarnation number. A member that sends us a message and
+    /// SWIM §4.2: only the member itself can refute a suspicion, with a higher refutation. A member that sends us a message and
     /// is still suspected has not learned of the suspicion, so this node tells it.
     /// </summary>
     public void SendSuspicion(string address, MembershipStep step)
@@ -98,7 +102,7 @@ internal sealed class UpdateReceiver(
     }
 
     /// <summary>
-    /// Deviation: SWIM §4.2 ignores a suspicion with an old incarnation number. This node sends the refutation to the accuser. The
+    /// Deviation: SWIM §4.2 ignores a suspicion with an old number. This node sends the current refutation to the accuser. The
     /// accuser has missed it and may not get it again, because others forward it only briefly and the link from the member may be broken.
     /// In a large cluster only neighbors answer.
     /// </summary>

@@ -9,15 +9,16 @@ namespace PresenceTracker.Protocol.Reporting;
 /// </summary>
 /// <remarks>
 /// Each reporter announces itself with a presence, its <em>registration</em>, whose meta is its status. The <em>owner</em> of a topic sends
-/// that topic's events. It is chosen by rendezvous hashing, so nodes with the same list choose the same owner without a message. Only a
-/// reporter with <c>ActiveSince</c> (since when this node assigns events to it) can own topics. A missing reporter has none.
-/// <see cref="ReporterMonitor"/> keeps the table up to date.
+/// that topic's events. It is chosen by rendezvous hashing, so nodes with the same list choose the same owner without a message.
+/// <para>A reporter is <em>listed</em> while this node sees its registration, and only then owns topics (its <c>ActiveSince</c> is set).
+/// If the registration goes without a graceful stop, it is <em>missing</em>: crashed or partitioned. <see cref="ReporterMonitor"/> makes
+/// these changes.</para>
 /// </remarks>
 internal sealed class ReporterTable(NodeDirectory directory, ReportingClock clock, MemberHistory members, Stability stability)
 {
     private readonly SortedDictionary<ulong, Reporter> _byProcess = [];
 
-    // Reporters whose registration has disappeared, until all others have seen the changes up to that time.
+    // Reporters whose registration has just gone, gracefully or not, until all others have seen the changes up to that time.
     private readonly List<(Reporter Reporter, MonotonicTime At)> _vanished = [];
 
     /// <summary>When this node began to report.</summary>
@@ -28,7 +29,10 @@ internal sealed class ReporterTable(NodeDirectory directory, ReportingClock cloc
 
     public bool IsStopping { get; set; }
 
-    /// <summary>Whether a reporter that started before this node has ever known the same reporters and members as this node.</summary>
+    /// <summary>
+    /// Whether an older reporter has ever had the same view as this node. Until then, it may know of leaves that this node cannot report,
+    /// so the receiver needs a reset if the last older reporter stops.
+    /// </summary>
     public bool HasAgreedWithOlder { get; private set; }
 
     public IEnumerable<Reporter> All => _byProcess.Values;
@@ -47,10 +51,10 @@ internal sealed class ReporterTable(NodeDirectory directory, ReportingClock cloc
     /// <summary>Whether a reporter's backlog is full, so that it sends only net changes and omits the ones in between.</summary>
     public bool IsAnyCoalescing => Listed.Any(reporter => reporter.Status.IsCoalescing);
 
-    /// <summary>Whether a reporter runs release 0.2.0.</summary>
+    /// <summary>Whether a reporter runs release 0.2.0, which publishes no start time.</summary>
     public bool HasLegacyReporter => Listed.Any(reporter => reporter.Status.StartedAt is null);
 
-    /// <summary>Whether a reporter of release 0.4.0 or later started before this one, and is not stopping.</summary>
+    /// <summary>Whether a reporter started before this one, is not stopping, and publishes its clock, as all do since 0.4.0.</summary>
     public bool HasOlderReporter => Listed.Any(reporter => reporter is { JoinedAt: null, Status: { Clock: not null, IsStopping: false } });
 
     /// <summary>Identifies a reporter. A running process may take a higher incarnation, and is still the same reporter.</summary>
@@ -98,34 +102,59 @@ internal sealed class ReporterTable(NodeDirectory directory, ReportingClock cloc
     }
 
     /// <summary>
-    /// Checks whether all reporters know the same reporters and cluster members. Each publishes a checksum of both sets, its view. While
-    /// the views agree, the stable time advances: the time up to which every reporter has seen every change. Then applies the result to the
-    /// member history and the handovers. Call <see cref="AddFailedMembers"/> first, which refreshes the members.
+    /// Checks whether all reporters know the same reporters and cluster members. Each publishes a checksum of both sets, its <em>view</em>.
+    /// While the views agree, the <em>stable time</em> advances: the time up to which every reporter has seen every change.
     /// </summary>
+    /// <remarks>Call <see cref="AddFailedMembers"/> first, which refreshes the members.</remarks>
     public void CompareViews()
     {
-        var now = clock.Now;
         var listed = Listed.ToList();
-        var self = ProcessOf(directory.Self);
-        var others = listed.Aggregate(0UL, (sum, reporter) => sum ^ ProcessOf(reporter.Node));
-        // Both sets omit this node, so add it to get the same checksum on every node.
-        var view = StableHash.Of(others ^ self, members.Checksum ^ self);
-        stability.Advance(view, listed.ConvertAll(reporter => reporter.Status), now);
+        stability.Advance(ViewOf(listed, selfAsReporter: true, selfAsMember: true), listed.ConvertAll(other => other.Status), clock.Now);
 
-        // An older reporter may lack this node's registration, or even this node as a member, or publish no view (null, release 0.2.0). It
-        // has then not adjusted to this node's clock either, so it agrees only if its clock lags by no more than the tolerance.
-        ulong?[] viewsWithoutSelf = [null, StableHash.Of(others, members.Checksum ^ self), StableHash.Of(others, members.Checksum)];
-        foreach (var older in listed.Where(reporter => reporter.JoinedAt is null).Select(reporter => reporter.Status))
-        {
-            var isClockBehind = clock.UnixNow - older.Clock > ReportingClock.ToleranceMilliseconds;
-            HasAgreedWithOlder |= older.View == view || (viewsWithoutSelf.Contains(older.View) && !isClockBehind);
-        }
-
-        listed.ForEach(reporter => members.Registered(reporter.Node, reporter.Status, now));
-        if (stability.IsAgreed)
-            members.Agreed(now);
+        // The remaining steps do not depend on each other.
+        HasAgreedWithOlder |= listed.Exists(reporter => reporter.JoinedAt is null && HasOurView(reporter.Status, listed));
+        UpdateMemberHistory(listed);
         _vanished.RemoveAll(vanished => stability.IsStableThrough(vanished.At));
+        CompleteHandovers(listed);
+    }
+
+    // A checksum is the XOR of process ids. The table and the member history omit this node, but the other reporters count it.
+    private ulong ViewOf(List<Reporter> listed, bool selfAsReporter, bool selfAsMember)
+    {
+        var self = ProcessOf(directory.Self);
+        var reporters = listed.Aggregate(selfAsReporter ? self : 0, (sum, reporter) => sum ^ ProcessOf(reporter.Node));
+        return StableHash.Of(reporters, members.Checksum ^ (selfAsMember ? self : 0));
+    }
+
+    /// <summary>Whether an older reporter has this node's view, or differs only by not having noticed this node yet.</summary>
+    private bool HasOurView(ReporterStatus older, List<Reporter> listed)
+    {
+        if (older.View == ViewOf(listed, selfAsReporter: true, selfAsMember: true))
+            return true;
+
+        // Release 0.2.0 publishes no view, so it counts as one that has not noticed this node.
+        var lacksOnlyThisNode =
+            older.View is null
+            || older.View == ViewOf(listed, selfAsReporter: false, selfAsMember: true)
+            || older.View == ViewOf(listed, selfAsReporter: false, selfAsMember: false);
+
+        // Reporters follow the fastest clock, because the receiver orders events by time. This one has not adjusted to ours yet.
+        var isClockBehind = clock.UnixNow - older.Clock > ReportingClock.ToleranceMilliseconds;
+        return lacksOnlyThisNode && !isClockBehind;
+    }
+
+    /// <summary>Records which members are reporters, and when all reporters last had the same members.</summary>
+    private void UpdateMemberHistory(List<Reporter> listed)
+    {
+        listed.ForEach(reporter => members.Registered(reporter.Node, reporter.Status, clock.Now));
+        if (stability.IsAgreed)
+            members.Agreed(clock.Now);
+    }
+
+    /// <summary>This node stops reporting the topics of a new reporter once the time at which that one got them is stable.</summary>
+    private void CompleteHandovers(List<Reporter> listed)
+    {
         foreach (var reporter in listed.Where(reporter => reporter.ActiveSince <= stability.Time))
-            reporter.CaughtUpSince ??= now;
+            reporter.CaughtUpSince ??= clock.Now;
     }
 }

@@ -24,20 +24,28 @@ public sealed class ReportingCore
     private readonly ReportingOptions _options;
     private readonly NodeDirectory _directory;
     private readonly ReportingClock _clock = new();
-    private readonly Stability _stability;
+    private readonly SortedDictionary<string, TopicView> _topics = new(StringComparer.Ordinal);
+
+    // Who reports.
     private readonly MemberHistory _members;
     private readonly ReporterTable _reporters;
-    private readonly StandbyLog _standby;
-    private readonly UnstableReports _unstable;
-    private readonly EventDispatch _dispatch;
-    private readonly FollowedKeys _keys;
-    private readonly HandoverCheck _handover;
-    private readonly RecoveryWindows _recovery;
-    private readonly ResetPlan _reset;
-    private readonly ReporterChoice _choice;
-    private readonly EventRouter _router;
     private readonly ReporterMonitor _monitor;
-    private readonly SortedDictionary<string, TopicView> _topics = new(StringComparer.Ordinal);
+    private readonly Stability _stability; // Finds the stable time, up to which every reporter has seen every change.
+
+    // The path of an event.
+    private readonly ReporterChoice _choice; // Decides which reporter sends it.
+    private readonly EventRouter _router; // Puts it into the backlog of _dispatch, or into _standby.
+    private readonly EventDispatch _dispatch;
+    private readonly StandbyLog _standby;
+
+    // Repairs of the receiver's state.
+    private readonly FollowedKeys _keys;
+    private readonly UnstableReports _unstable; // This node's last reports, which it lists in its status when it stops.
+    private readonly HandoverCheck _handover; // Looks for the changes in such a list of another reporter.
+    private readonly RecoveryWindows _recovery; // The periods of extra caution, such as following all keys.
+    private readonly ResetPlan _reset;
+
+    // What this node has last published to the other reporters.
     private ReporterStatus? _status;
     private bool _hasTicked;
 
@@ -131,6 +139,8 @@ public sealed class ReportingCore
         // The reporters confirm each other's changes only on demand, so that an idle cluster causes no traffic.
         if (input is ReportingInput.TopicChanged || _keys.LastChangedAt == Now)
             _stability.KeepAdvancing(Now);
+
+        // Changes are frequent, so their effect on the status waits for the next tick. A stopping node may not have one.
         if (input is not ReportingInput.TopicChanged || _reporters.IsStopping)
             PublishStatus(effects);
     }
@@ -153,7 +163,8 @@ public sealed class ReportingCore
         if (!isFirst)
             return;
 
-        // A reporter that has ended may already have used the event ids of these presences' leaves.
+        // Presences of other nodes mean that the cluster is older than this node, and may have had a reporter. That one may have used the
+        // ids of their leaves, which the receiver would then skip. Events of followed keys get unique ids, so follow all keys.
         if (started.Topics.SelectMany(topic => topic).Any(presence => presence.Node.Address != _directory.Self.Address))
             _recovery.FollowAllKeys(_options.StabilityWait);
 
@@ -200,8 +211,9 @@ public sealed class ReportingCore
 
     private void SendWhatIsDue(List<ReportingEffect> effects)
     {
-        // A stopped reporter may have reported changes that never reached this node.
-        if ((Now >= _handover.Deadline || _reporters.IsStopping) && !_handover.TryCorrect())
+        // A stopped reporter may have reported changes that never reached this node. If it does not even know the key, it must reset.
+        var hasWaitedForChanges = Now >= _handover.Deadline || _reporters.IsStopping;
+        if (hasWaitedForChanges && !_handover.TryCorrect())
             _reset.Plan(ResetCause.ReporterLost);
         if (!_hasReadingEnded)
             _keys.Correct();
@@ -231,6 +243,8 @@ public sealed class ReportingCore
             _clock.Decay();
         _monitor.CheckMembership(probes: effects);
         _monitor.ReadStatuses();
+
+        // A reporter with a full backlog sends only net changes, so it may omit the one that reverses a report of this node.
         if (_recovery.FollowsAllKeys && _reporters.IsAnyCoalescing)
             _recovery.KeepFollowingAllKeys(_options.StabilityWait);
         _standby.Expire(_stability, Now);
@@ -271,7 +285,8 @@ public sealed class ReportingCore
         foreach (var topic in _topics.Values)
             _dispatch.BacklogOf(topic.Topic).AddJoinsOfAll(topic, UnixNow, Now);
 
-        // This node has now reported every key, so it follows every key.
+        // This node has now reported every key, so it follows every key until this moment is stable. After a reset of a running cluster, it
+        // also covers the changes that are still on their way.
         _recovery.FollowAllKeys(isFirst ? TimeSpan.Zero : _options.StabilityWait);
     }
 
@@ -288,12 +303,14 @@ public sealed class ReportingCore
         // Nodes of release 0.2.0 keep reporting this node's topics until this node publishes BehindSeconds. Delay that field, so that they
         // still report the leaves that only they see. Now is zero at the first input.
         var isNew = !_hasTicked || (Now < default(MonotonicTime) + _options.SettleTime && _reporters.HasLegacyReporter);
-        var hasCorrections = _status is { IsRepairing: true } && oldest <= _recovery.RepairEndsAt;
+
+        // For the other reporters, a repair lasts until the events that it has queued are delivered.
+        var isDeliveringRepair = _status is { IsRepairing: true } && oldest <= _recovery.RepairEndsAt;
         var status = new ReporterStatus(
             isNew && behind == 0 && !_reporters.IsStopping ? null : behind,
             _reporters.StartedAtUnix,
             _reset.PendingSince,
-            _recovery.IsRepairing || hasCorrections || _keys.HasCorrections || _dispatch.HasDroppedKeys
+            _recovery.IsRepairing || isDeliveringRepair || _keys.HasCorrections || _dispatch.HasDroppedKeys
         )
         {
             IsStopping = _reporters.IsStopping,

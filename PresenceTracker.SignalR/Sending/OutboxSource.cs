@@ -31,9 +31,13 @@ internal abstract class OutboxSource(Overflow overflow, BytePool pool)
     public bool HasGap { get; set; }
 
     /// <summary>Completes when the connection has room for more. The outbox makes one call at a time, over all its sources.</summary>
+    /// <param name="payload">Valid only until the task completes.</param>
     public abstract ValueTask WriteAsync(SharedPayload payload);
 
-    /// <summary>Requests the memory that writing a large payload needs. Called under the outbox's lock.</summary>
+    /// <summary>
+    /// Requests the memory for writing a payload that <see cref="SharedPayload.IsLarge"/>. Called under the outbox's lock. The outbox waits
+    /// until the reservation is granted, and disposes it after the write.
+    /// </summary>
     /// <returns>Null if the write makes no copy.</returns>
     public abstract CopyLimiter.Reservation? ReserveWriteBuffer(SharedPayload payload);
 

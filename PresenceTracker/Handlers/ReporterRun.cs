@@ -104,7 +104,7 @@ internal sealed class ReporterRun : IDisposable
     /// <summary>
     /// Leaves later changes to the other reporters, and delivers the backlog for at most <see cref="ReportingOptions.DrainTime"/>.
     /// </summary>
-    /// <returns>The number of events that were not delivered.</returns>
+    /// <returns>The number of events that were not delivered; 0 for a run that has failed, which <see cref="AbortAsync"/> ends.</returns>
     public async Task<int> StopAsync(CancellationToken cancellationToken)
     {
         await AnnounceStopAsync().WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -116,6 +116,7 @@ internal sealed class ReporterRun : IDisposable
             if (_stage != Stage.Running)
                 return 0;
 
+            // The core ignores a repeated Stopping. The input only checks whether the backlog is empty already.
             _stage = Stage.Draining;
             Handle(new ReportingInput.Stopping());
         }
@@ -241,6 +242,8 @@ internal sealed class ReporterRun : IDisposable
         catch (Exception error) when (error is OperationCanceledException or PresenceException)
         {
             HandlerLog.Ended(_logger, _name, subscription.Shard, error, _tracker);
+
+            // This node will never see that shard's changes again, so it unregisters, and the other reporters take over its topics.
             if (error is ShardUnavailableException)
                 await _registration.StopAsync().ConfigureAwait(false);
             else
@@ -373,6 +376,7 @@ internal sealed class ReporterRun : IDisposable
         return _receiver.ResetAsync(DateTimeOffset.FromUnixTimeMilliseconds(reset.Before), reset.IsRetry, _sending.Token);
     }
 
+    // A closed port shows that a missing reporter has exited, and is not still sending from the other side of a partition.
     private async Task ProbeAsync(string address)
     {
         if (await _tracker.Ports.DialAsync(address).ConfigureAwait(false) == SocketError.ConnectionRefused)

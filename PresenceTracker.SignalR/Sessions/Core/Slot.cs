@@ -24,7 +24,8 @@ internal sealed class Slot(SlotId id, SessionCore core)
     // A call stays at the head until it takes effect or fails, so an abandoned attempt is repeated.
     private readonly Queue<SessionCall> _calls = new(capacity: 1);
 
-    // When the grant's answer became outdated; null once an attempt has finished without interruption.
+    // When the grant's answer became outdated. That makes the state Outdated, which begins a recheck. It is cleared when the recheck has
+    // succeeded, or when there is nothing to recheck.
     private TimeSpan? _outdatedSince;
 
     /// <summary>What the slot has to do next. If several apply, the first one counts.</summary>
@@ -137,11 +138,8 @@ internal sealed class Slot(SlotId id, SessionCore core)
         if (attempt.Kind == AttemptKind.Call)
             return;
 
-        // Feeds stop at once if access has shrunk. If the list now omits other keys or topics, this attempt's next step reopens it.
-        if (answer.ReadRefusal is { } lost && Grant!.Spec is { IsServerTracked: true, Reads: true })
-            Revoke(lost, keepsPresence: true);
-        else if (!answer.OmitsSame(Grant!.Answer))
-            Content.Replace(Grant with { List = null });
+        // The other kinds recheck a grant, and are abandoned if it is revoked.
+        StopFeedsIfAccessChanged(Grant!, answer);
     }
 
     public void OnPrepared(Attempt attempt, Preparation preparation)
@@ -184,6 +182,8 @@ internal sealed class Slot(SlotId id, SessionCore core)
         Runner.EndAttempt();
         if (attempt.Kind == AttemptKind.Call)
             core.Reply(_calls.Dequeue(), result: null, error);
+
+        // From now on each update is checked before its reply, instead of only the last of a burst, so that the client learns of errors.
         if (isRejection && attempt.Change.Write == PresenceWrite.Update)
             Runner.Updates?.WasRejected = true;
 
@@ -222,11 +222,11 @@ internal sealed class Slot(SlotId id, SessionCore core)
     /// <returns>False if the slot has to wait for an input. The same holds for the steps below.</returns>
     private bool TryStep()
     {
-        var state = CurrentState;
-        if (state is not (State.Attempting or State.Outdated))
+        // Without a grant or an attempt there is nothing to recheck, and the next call asks the authorizer anyway.
+        if (Grant is null && Attempt is null)
             _outdatedSince = null;
 
-        return state switch
+        return CurrentState switch
         {
             State.Attempting => Runner.TryContinue(),
             State.Outdated => BeginRecheck(Grant!),
@@ -234,6 +234,20 @@ internal sealed class Slot(SlotId id, SessionCore core)
             State.Idle => Runner.TryBeginCall() || TryBeginContinuation(),
             _ => false,
         };
+    }
+
+    private void StopFeedsIfAccessChanged(Grant grant, AuthorizerAnswer answer)
+    {
+        // A client that may not read fails the check, unless the application tracks its presence or the subscription only publishes.
+        if (answer.ReadRefusal is { } lost && grant.Spec is { IsServerTracked: true, Reads: true })
+        {
+            Revoke(lost, keepsPresence: true);
+        }
+        else if (!answer.OmitsSame(grant.Answer))
+        {
+            // The list must omit other keys or topics now. This attempt's next step reopens it.
+            Content.Replace(grant with { List = null });
+        }
     }
 
     private bool BeginRecheck(Grant grant)
@@ -294,8 +308,10 @@ internal sealed class Slot(SlotId id, SessionCore core)
     /// <param name="keepsPresence">Whether only the feeds end, because the application tracks the presence.</param>
     private void Revoke(Refusal reason, bool keepsPresence = false)
     {
+        // Only an attempt that is writing its presence survives this. OnWritten then revokes its result.
         Runner.Abandon();
         Attempt?.Revocation = reason;
+
         Content.Revoke(reason, keepsPresence);
         if (!keepsPresence)
             Runner.Updates = null;
@@ -308,13 +324,27 @@ internal sealed class Slot(SlotId id, SessionCore core)
         if (core.IsDisconnected && Grant is not null)
             Content.Replace(Grant with { List = null, Messages = null });
 
-        // A leave that has taken effect gets its usual reply.
-        if (Grant is not null)
-            Content.Reject(reason);
-        else if (!Content.IsCleaningUp)
-            Content.Confirm();
-        // While a write, or the cleanup of a leave, still owes its reply, later calls wait. Its result calls Advance, which ends them.
-        while (!IsWriting && (Grant is not null || !Content.NeedsConfirmation) && _calls.TryDequeue(out var call))
+        if (!TryReplyToCommittedCall(reason) || IsWriting)
+            return;
+
+        while (_calls.TryDequeue(out var call))
             core.Reply(call, result: null, reason.ToException());
+    }
+
+    /// <summary>Replies to the call that has left the queue but is not confirmed yet, if there is one.</summary>
+    /// <returns>False if the reply must wait for a cleanup. Its end calls <see cref="Advance"/> again, as does a write's.</returns>
+    private bool TryReplyToCommittedCall(Refusal closeReason)
+    {
+        // A call that left a grant fails, because its feeds will never start.
+        if (Grant is not null)
+        {
+            Content.Reject(closeReason);
+            return true;
+        }
+
+        // A call that left none was a leave. It succeeds as soon as its presence and feeds have ended.
+        if (!Content.IsCleaningUp)
+            Content.Confirm();
+        return !Content.NeedsConfirmation;
     }
 }
