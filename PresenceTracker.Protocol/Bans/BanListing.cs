@@ -15,7 +15,7 @@ namespace PresenceTracker.Protocol.Bans;
 /// <list type="number">
 /// <item><see cref="OnLocalDecision"/>: the node on which a moderator bans or unbans writes the lease.</item>
 /// <item><see cref="OnChanged"/>: a node that learns of a change corrects its own stale leases, and notes any difference.</item>
-/// <item><see cref="Repair"/>: if the difference lasts, the one node that is <em>responsible</em> for the key removes it.</item>
+/// <item><see cref="Repair"/>: shortly afterwards, the one node that is <em>responsible</em> for the key removes what remains.</item>
 /// </list>
 /// <para>Every <c>now</c> is the wall clock in UTC ticks.</para>
 /// </remarks>

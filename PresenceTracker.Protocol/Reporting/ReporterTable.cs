@@ -138,7 +138,7 @@ internal sealed class ReporterTable(NodeDirectory directory, ReportingClock cloc
             || older.View == ViewOf(listed, selfAsReporter: false, selfAsMember: true)
             || older.View == ViewOf(listed, selfAsReporter: false, selfAsMember: false);
 
-        // Reporters follow the fastest clock, because the receiver orders events by time. This one has not adjusted to ours yet.
+        // The receiver orders events by time, so reporters must also agree on the clock. The older one has not adjusted to ours yet.
         var isClockBehind = clock.UnixNow - older.Clock > ReportingClock.ToleranceMilliseconds;
         return lacksOnlyThisNode && !isClockBehind;
     }

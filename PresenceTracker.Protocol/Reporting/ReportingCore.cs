@@ -38,7 +38,7 @@ public sealed class ReportingCore
     private readonly EventDispatch _dispatch;
     private readonly StandbyLog _standby;
 
-    // Repairs of the receiver's state.
+    // Corrections and resets.
     private readonly FollowedKeys _keys;
     private readonly UnstableReports _unstable; // This node's last reports, which it lists in its status when it stops.
     private readonly HandoverCheck _handover; // Looks for the changes in such a list of another reporter.
@@ -211,7 +211,8 @@ public sealed class ReportingCore
 
     private void SendWhatIsDue(List<ReportingEffect> effects)
     {
-        // A stopped reporter may have reported changes that never reached this node. If it does not even know the key, it must reset.
+        // A stopped reporter may have reported changes that never reached this node. TryCorrect handles each of them once, and
+        // fails if this node does not even know the key.
         var hasWaitedForChanges = Now >= _handover.Deadline || _reporters.IsStopping;
         if (hasWaitedForChanges && !_handover.TryCorrect())
             _reset.Plan(ResetCause.ReporterLost);
@@ -225,10 +226,12 @@ public sealed class ReportingCore
     /// <param name="wasDisputed">Whether another reporter may have reported the key too.</param>
     private void OnKeyEvicted(string topic, bool neededCorrection, bool wasDisputed)
     {
+        // While this node follows all keys, it reports the key's next change itself, even though it has forgotten the key.
         var mayOwnerOmitChange = !_recovery.FollowsAllKeys && _reporters.IsOwnerCoalescing(topic);
         var mayBeReportedTwice = wasDisputed && _reporters.IsHandingOver;
-        // A repair corrects what was sent while a reporter was unreachable. While one is still missing, the reset can wait: the monitor
-        // plans it when that reporter returns or is given up.
+
+        // A repair is the period in which this node corrects what it sent while a reporter was unreachable. While one is still missing, the
+        // reset can wait: the monitor plans it when that reporter returns or is given up.
         var isCatchingUp = _recovery.IsRepairing && !_reporters.IsAnyMissing;
         if (neededCorrection || mayOwnerOmitChange || mayBeReportedTwice || isCatchingUp)
             _reset.Plan(ResetCause.TooManyKeys);
@@ -256,8 +259,8 @@ public sealed class ReportingCore
 
     private void CompleteBatch(int shard, bool isDelivered, List<ReportingEffect> effects)
     {
-        // A join that is delivered after a reset puts its key online again at the receiver. The matching leave may never be sent, because
-        // the reset took its place.
+        // A join that arrives after a reset puts its key online again, and even a batch that failed may have arrived. The matching leave
+        // may never be sent, because the reset took its place. A later report with a unique id has corrected that already.
         var reopened = _dispatch
             .InFlightOf(shard)
             .Where(sent => sent.At < _reset.Latest && sent is { ChangesKey: true, IsLeave: false } && !_keys.IsListed(sent.Presence));
@@ -292,11 +295,13 @@ public sealed class ReportingCore
 
     private void PublishStatus(List<ReportingEffect> effects)
     {
+        // The status shows a reset as pending until the joins after it are delivered, so that another reporter can repeat it.
         var oldest = _dispatch.OldestSince;
         _reset.ClearIfDelivered(oldest);
 
-        // The age of the backlog is announced from 5 s on, doubled and rounded up to a power of two, so that it stays an upper bound for a
-        // while and the status rarely changes. A stopping node announces it from 1 s on, because it has no later chance.
+        // If this node disappears, the others resend their standby copies back to the age of its backlog, so that must be an upper bound.
+        // It is announced from 5 s on, doubled and rounded up to a power of two, so that the status rarely changes. A stopping node
+        // announces it from 1 s on, because it has no later chance.
         var age = (ulong)(Now - oldest ?? TimeSpan.Zero).TotalSeconds;
         var behind = age < (_reporters.IsStopping ? 1UL : 5UL) ? 0 : (long)BitOperations.RoundUpToPowerOf2(2 * age);
 
@@ -304,7 +309,7 @@ public sealed class ReportingCore
         // still report the leaves that only they see. Now is zero at the first input.
         var isNew = !_hasTicked || (Now < default(MonotonicTime) + _options.SettleTime && _reporters.HasLegacyReporter);
 
-        // For the other reporters, a repair lasts until the events that it has queued are delivered.
+        // For the other reporters, this node is repairing until it has delivered every correction that it owes.
         var isDeliveringRepair = _status is { IsRepairing: true } && oldest <= _recovery.RepairEndsAt;
         var status = new ReporterStatus(
             isNew && behind == 0 && !_reporters.IsStopping ? null : behind,

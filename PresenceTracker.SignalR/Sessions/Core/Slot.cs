@@ -16,7 +16,9 @@ namespace PresenceTracker.SignalR.Sessions.Core;
 /// </para>
 /// <para>
 /// A slot does no I/O. It emits each step as a <see cref="SessionEffect"/>, and the result arrives at one of the <c>On</c> methods. The
-/// session calls <see cref="Advance"/> after every input.
+/// session calls <see cref="Advance"/> after every input, and never concurrently. Only <see cref="Content"/> changes the grant, and only
+/// the runner begins and ends attempts. An attempt goes through the phases <c>Queued</c>, <c>Asking</c> (the authorizer), <c>Allowed</c>,
+/// <c>Preparing</c> (opens feeds, and reserves a place within the limits: its admission) and <c>Writing</c> (the presence).
 /// </para>
 /// </remarks>
 internal sealed class Slot(SlotId id, SessionCore core)
@@ -65,7 +67,10 @@ internal sealed class Slot(SlotId id, SessionCore core)
 
     public bool IsOutdated => _outdatedSince is not null && (Grant is not null || IsWriting);
 
-    /// <summary>Whether an effect is in progress that the client or other users can observe.</summary>
+    /// <summary>
+    /// Whether a caller that waits for a revocation or a disconnect to take full effect must wait for this slot. An ordinary write does not
+    /// delay it, but one that is still running after the close does.
+    /// </summary>
     public bool IsFinishing => Content.IsCleaningUp || (IsWriting && core.CloseReason is not null);
 
     public bool IsEmpty => Grant is null && Attempt is null && _calls.Count == 0 && !Content.IsCleaningUp;
@@ -122,6 +127,7 @@ internal sealed class Slot(SlotId id, SessionCore core)
     /// <summary>The users who must appear offline to the client (its hidden keys) could not be loaded, so it may read nothing.</summary>
     public void OnHiddenKeysFailed(Refusal reason)
     {
+        // An attempt stays in this phase only while it waits for those keys.
         if (Attempt is { Phase: AttemptPhase.Allowed } waiting)
             OnFailed(waiting, reason.ToException());
         RevokeIf(static spec => spec.Reads, reason);
@@ -154,7 +160,9 @@ internal sealed class Slot(SlotId id, SessionCore core)
     public void OnWritten(Attempt attempt, string? @ref)
     {
         Content.ReleaseAdmission(attempt.Preparation);
-        // A revocation during the write has left a grant only if it was to keep the presence. It is repeated below on the new grant.
+
+        // A revocation during the write could only end the previous grant, if there was one, so repeat it on the new grant. If that left
+        // the previous grant in place, it only ended the feeds. Otherwise the presence ends too.
         var hasKeptPresence = Grant is not null;
         Runner.Commit(attempt, @ref);
         if (attempt.Revocation is { } reason)
@@ -166,7 +174,7 @@ internal sealed class Slot(SlotId id, SessionCore core)
         // A ban that arrived during the write found no presence to remove.
         TryEnforceBans();
 
-        // A track call marks its owner as connected.
+        // Tracking cancels the owner's leave grace, so start that again if the socket was lost meanwhile.
         if (core.HasLostSocket)
             core.Emit(new SessionEffect.StartLeaveGrace(attempt.Change.Next!.Owner!));
     }
@@ -321,6 +329,8 @@ internal sealed class Slot(SlotId id, SessionCore core)
     private void EndCalls(Refusal reason)
     {
         Runner.Abandon();
+
+        // A close only asks the connection to end, and the disconnect follows. The feeds are released then.
         if (core.IsDisconnected && Grant is not null)
             Content.Replace(Grant with { List = null, Messages = null });
 
