@@ -89,6 +89,8 @@ internal sealed class ReporterTable(NodeDirectory directory, ReportingClock cloc
     /// <returns>Null if this node owns the topic.</returns>
     public Reporter? OwnerOf(string topic) => Choose(topic, _ => true);
 
+    public bool IsOwnedByThisNode(string topic) => OwnerOf(topic) is null;
+
     /// <summary>Whether another reporter owns the topic and may omit a change that reverses a report of this node.</summary>
     public bool IsOwnerCoalescing(string topic) => IsAnyCoalescing && OwnerOf(topic) is { Status.IsCoalescing: true };
 

@@ -154,7 +154,7 @@ public sealed class ReportingCore
             _topics[topic.Topic] = topic;
             if (isFirst)
                 _dispatch.BacklogOf(topic.Topic).AddJoinsOfAll(topic, UnixNow, Now);
-            else if (_reporters.OwnerOf(topic.Topic) is null)
+            else if (_reporters.IsOwnedByThisNode(topic.Topic))
                 ReportJoinsOfThisSecond(topic);
         }
 
@@ -228,6 +228,8 @@ public sealed class ReportingCore
     {
         // While this node follows all keys, it reports the key's next change itself, even though it has forgotten the key.
         var mayOwnerOmitChange = !_recovery.FollowsAllKeys && _reporters.IsOwnerCoalescing(topic);
+
+        // While this node hands topics over to a new reporter, both report them.
         var mayBeReportedTwice = wasDisputed && _reporters.IsHandingOver;
 
         // A repair is the period in which this node corrects what it sent while a reporter was unreachable. While one is still missing, the
@@ -241,7 +243,9 @@ public sealed class ReportingCore
     private void Tick(List<ReportingEffect> effects)
     {
         _hasTicked = true;
-        // Shrink the clock's lead only while statuses are exchanged, because they restore it if another clock is still ahead.
+
+        // UnixNow runs ahead of this machine's clock to match the fastest reporter. Shrink that lead only while statuses are exchanged,
+        // because they restore it if the other clock is still ahead.
         if (!_stability.IsIdle)
             _clock.Decay();
         _monitor.CheckMembership(probes: effects);
@@ -259,8 +263,8 @@ public sealed class ReportingCore
 
     private void CompleteBatch(int shard, bool isDelivered, List<ReportingEffect> effects)
     {
-        // A join that arrives after a reset puts its key online again, and even a batch that failed may have arrived. The matching leave
-        // may never be sent, because the reset took its place. A later report with a unique id has corrected that already.
+        // A join that arrives after a reset puts its key online again, and even a batch that failed may have arrived. If the user has left
+        // since, no leave may follow, because the reset took its place. Correct such keys, unless a report with a unique id has done so.
         var reopened = _dispatch
             .InFlightOf(shard)
             .Where(sent => sent.At < _reset.Latest && sent is { ChangesKey: true, IsLeave: false } && !_keys.IsListed(sent.Presence));
@@ -276,6 +280,7 @@ public sealed class ReportingCore
         var reset = _reset.Complete();
 
         // The first reporter queued all joins when it started. That suffices unless another reporter's events overtook the reset.
+        // Without presences, there is no join to repeat and no key to follow.
         var isFirst = reset is { Cause: ResetCause.FirstReporter, IsRetry: false };
         if (isDelivered && isFirst && (!_monitor.HasMetReporter || _topics.Count == 0))
             return;
@@ -305,8 +310,9 @@ public sealed class ReportingCore
         var age = (ulong)(Now - oldest ?? TimeSpan.Zero).TotalSeconds;
         var behind = age < (_reporters.IsStopping ? 1UL : 5UL) ? 0 : (long)BitOperations.RoundUpToPowerOf2(2 * age);
 
-        // Nodes of release 0.2.0 keep reporting this node's topics until this node publishes BehindSeconds. Delay that field, so that they
-        // still report the leaves that only they see. Now is zero at the first input.
+        // A null BehindSeconds marks this node as new until its first tick, so that the others do not take it for a returning one. Nodes of
+        // release 0.2.0 keep its topics meanwhile, so beside them it stays new until they have reported the leaves that only they see.
+        // Now is zero at the first input.
         var isNew = !_hasTicked || (Now < default(MonotonicTime) + _options.SettleTime && _reporters.HasLegacyReporter);
 
         // For the other reporters, this node is repairing until it has delivered every correction that it owes.
