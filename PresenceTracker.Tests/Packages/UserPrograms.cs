@@ -35,13 +35,21 @@ internal sealed partial class UserPrograms
         var globalPackages = Environment.GetEnvironmentVariable("NUGET_PACKAGES")
             ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
 
-        // Restore our packages into a private folder. In the global cache, they would hide later builds with the same version.
+        // NuGet takes any cached package with the right version. So restore ours into a private folder, where they cannot hide later
+        // builds, and use the global cache without the earlier builds that it may have.
+        var others = Directory.CreateDirectory(Path.Combine(folder, "other-packages")).FullName;
+        foreach (var cached in new DirectoryInfo(globalPackages).EnumerateDirectories())
+        {
+            if (!cached.Name.StartsWith("presencetracker", StringComparison.Ordinal))
+                Directory.CreateSymbolicLink(Path.Combine(others, cached.Name), cached.FullName);
+        }
+
         await File.WriteAllTextAsync(
             Path.Combine(folder, "nuget.config"),
             $"""
             <configuration>
               <config><add key="globalPackagesFolder" value="{folder}/packages" /></config>
-              <fallbackPackageFolders><add key="present" value="{globalPackages}" /></fallbackPackageFolders>
+              <fallbackPackageFolders><add key="present" value="{others}" /></fallbackPackageFolders>
               <packageSources><add key="packed" value="{packages}" /></packageSources>
             </configuration>
             """

@@ -42,7 +42,8 @@ internal sealed class LegacyPathActor : ReceiveActor
         {
             if (
                 // Skip a handshake that was sent to both paths, because its other copy arrives directly.
-                letter.Message is Wire.Envelope { IsSentTwice: false } envelope
+                letter.Message
+                    is Wire.Envelope { IsSentTwice: false } envelope
                 && letter.Recipient.Path.Elements is ["user", ActorPaths.RootName, var actor]
             )
             {
