@@ -179,7 +179,11 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     {
         var nodes = state.Members.LiveNodes;
         var swim = state.Options.Swim;
-        var suspicion = new Suspicion(swim.SuspicionMin(nodes), swim.SuspicionMax(nodes), swim.ConfirmationsMax(nodes), accuser, step.Now);
+
+        // Deviation: Lifeguard waits for confirmations because the accuser may be the badly connected node. Through a server such as Redis,
+        // a node finds that out from its own messages (LinkOutage).
+        var confirmationsMax = state.Outage.UsesServer ? 0 : swim.ConfirmationsMax(nodes);
+        var suspicion = new Suspicion(swim.SuspicionMin(nodes), swim.SuspicionMax(nodes), confirmationsMax, accuser, step.Now);
         state.Members.Suspect(member, suspicion, step);
         Schedule(member, suspicion, step);
     }

@@ -130,6 +130,22 @@ public sealed class LinkOutageTests
         Assert.All(cluster.Nodes, node => Assert.Equal([dead.Address], node.MembersIn(MemberState.Down)));
     }
 
+    /// <summary>The replacement has a new address and has never met the dead node, so it cannot confirm a suspicion either.</summary>
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void A_killed_node_is_down_within_15_seconds_although_no_other_node_can_confirm_it(ulong seed)
+    {
+        var cluster = Start(seed);
+        var (dead, silent, observer) = (cluster.Nodes[0], cluster.Nodes[1], cluster.Nodes[2]);
+        cluster.Kill(dead);
+        cluster.Start("d:1", counter: 1, observer.Address);
+        cluster.Isolate(silent);
+
+        cluster.Run(15 * Second);
+
+        Assert.Contains(dead.Address, observer.MembersIn(MemberState.Down));
+    }
+
     [Theory]
     [MemberData(nameof(Seeds))]
     public void A_link_that_keeps_failing_does_not_keep_a_dead_node_listed(ulong seed)
