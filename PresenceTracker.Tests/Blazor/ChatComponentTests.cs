@@ -1,3 +1,4 @@
+using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Components;
 using Microsoft.AspNetCore.Components.Web;
 using Microsoft.Extensions.Logging;
@@ -20,6 +21,7 @@ public sealed class ChatComponentTests : WebServerTest
     private readonly FakeTimeProvider _pageTime = new();
     private readonly RecordingLoggerProvider _pageLog = new("");
     private HubApp _app = null!;
+    private Task _acceptsConnections = Task.CompletedTask;
     private bool _trustsTopics;
     private BlazorPage? _circuit;
     private InteractivePage _page = null!;
@@ -52,7 +54,12 @@ public sealed class ChatComponentTests : WebServerTest
     {
         _authorizer.IsListDenied = true;
         _authorizer.BeforeJoin = () => _authorizer.ListAsked.Task;
+
+        // A browser that connects in the middle of the render would listen before it knows of the join, and report that rejection as a gap.
+        var rendered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _acceptsConnections = rendered.Task;
         await OpenAsync(isBrowser);
+        rendered.SetResult();
         Assert.True(await SendAsync("hi"));
         await _page.ShowsOnlyAsync("typing()chat(ann:hi)");
 
@@ -378,7 +385,17 @@ public sealed class ChatComponentTests : WebServerTest
                     if (!_trustsTopics)
                         blazor.UsePresenceAuthorizer();
                 },
-                map: HubApp.SignInByQuery,
+                map: app =>
+                {
+                    app.Use(
+                        async (request, next) =>
+                        {
+                            await _acceptsConnections;
+                            await next(request);
+                        }
+                    );
+                    HubApp.SignInByQuery(app);
+                },
                 configure: configure,
                 authorizer: _authorizer
             )
