@@ -145,14 +145,10 @@ internal static class ScenariosCommand
             ?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
             .Select(ScenarioCatalog.ResolveAlias)
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
-        if (
-            names?.FirstOrDefault(name => !all.Any(scenario => scenario.Name.Equals(name, StringComparison.OrdinalIgnoreCase))) is
-            { } unknown
-        )
+        string[] available = [.. all.SelectMany(scenario => new[] { scenario.PartOf, scenario.Name }).Distinct()];
+        if (names?.Except(available, StringComparer.OrdinalIgnoreCase).FirstOrDefault() is { } unknown)
         {
-            output.WriteLine(
-                $"Unknown benchmark '{unknown}'. Available benchmarks: {string.Join(", ", all.Select(scenario => scenario.Name))}."
-            );
+            output.WriteLine($"Unknown benchmark '{unknown}'. Available benchmarks: {string.Join(", ", available)}.");
             return 2;
         }
 
