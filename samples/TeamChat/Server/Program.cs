@@ -4,12 +4,15 @@ using TeamChat;
 
 // One node of the chat. The launcher starts two, and gives them their ports, seeds, database and signing key.
 var builder = WebApplication.CreateBuilder(new WebApplicationOptions { Args = args, ContentRootPath = AppContext.BaseDirectory });
+
+// Each node keeps its last-seen times in a file of its own.
+var presenceFile = $"{builder.Configuration["Database"]}.presence-{builder.Configuration["Presence:NodePort"]}";
 builder
     .Services.AddSignalR()
     .AddPresence(options => (options.SortBy, options.GroupBy, options.RenewTokensInPlace) = ("name", "group", true));
 builder.Services.AddSingleton<IPresenceAuthorizer, ChatAuthorizer>();
 builder.Services.AddSingleton(await ChatDatabase.OpenAsync(builder.Configuration.GetRequiredSection("Database").Value!));
-builder.Services.AddPresenceTracker(options => options.Store = new SqliteTrackerStore($"{builder.Configuration["Database"]}.presence"));
+builder.Services.AddPresenceTracker(options => options.Store = new SqliteTrackerStore(presenceFile));
 builder.Services.AddHostedService<SimulatedMembers>();
 builder.Services.AddHealthChecks().AddPresenceTracker();
 builder.AddDemoSignIn();
