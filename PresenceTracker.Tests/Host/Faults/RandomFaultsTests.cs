@@ -62,7 +62,8 @@ public sealed class RandomFaultsTests(ITestOutputHelper output)
     private async Task RunAsync(string name, HostCluster cluster, ILinkFaults links, double coverageMin)
     {
         var seed = ReadInteger(SeedVariable) ?? DefaultSeed;
-        var replay = $"{SeedVariable}={seed} {SecondsVariable}={Seconds} dotnet test --filter {nameof(RandomFaultsTests)}";
+        var longTests = LongTests.AreOn ? "PRESENCE_LONG_TESTS=1 " : "";
+        var replay = $"{longTests}{SeedVariable}={seed} {SecondsVariable}={Seconds} dotnet test --filter {nameof(RandomFaultsTests)}";
         output.WriteLine(replay);
         await WarmUpAsync(cluster);
         var (history, clock) = (new History(), Stopwatch.StartNew());
