@@ -19,7 +19,8 @@ internal sealed class EqualStatesMeasurement()
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan Duration = TimeSpan.FromMinutes(1);
 
-    private static readonly (int Nodes, int Presences)[] States = [(3, 10), (3, 10_000), (10, 10), (10, 1_000), (50, 10)];
+    // The presences per node are multiples of the shard count.
+    private static readonly (int Nodes, int Presences)[] States = [(3, 8), (3, 10_000), (10, 8), (10, 1_000), (50, 8)];
 
     public override MeasurementReport Run(Action<string> progress)
     {
@@ -53,7 +54,7 @@ internal sealed class EqualStatesMeasurement()
         {
             for (var shard = 0; shard < Shards; shard++)
             {
-                cluster.Track(node, shard, Math.Max(1, presences / Shards));
+                cluster.Track(node, shard, presences / Shards);
             }
         }
 
