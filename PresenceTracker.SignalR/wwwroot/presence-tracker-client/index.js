@@ -429,6 +429,7 @@ function ignoreMessagesBeforeHandshake(socket) {
 
 // src/connections/signalr-internals.ts
 var interceptions = /* @__PURE__ */ new WeakMap();
+var tokenCallbacks = /* @__PURE__ */ new WeakSet();
 var innerConnectionOf = (hub) => hub.connection ?? {};
 function findField(fields, matches) {
   const found = Object.entries(fields).filter(([, value]) => matches(value));
@@ -446,13 +447,14 @@ function interceptWaits(hub, log, getSignal, wrapTokenCallback) {
     log.failure("Reading the connection's options", hub.baseUrl ? new Error(problem) : void 0, { isObserved: false });
     return;
   }
-  const original = interceptions.get(hub)?.original ?? connection[field];
-  const options = connection[field] = { ...original };
-  const interception = { original, options };
+  const interception = interceptions.get(hub) ?? { original: connection[field] };
+  const options = connection[field] = { ...interception.original };
   interceptions.set(hub, interception);
   if (options.accessTokenFactory && wrapTokenCallback) {
     const getToken = wrapTokenCallback(options.accessTokenFactory);
-    options.accessTokenFactory = async () => interception.token = await getToken();
+    const wrapper = async () => interception.token = await getToken();
+    tokenCallbacks.add(options.accessTokenFactory).add(wrapper);
+    options.accessTokenFactory = wrapper;
   }
   options.WebSocket &&= guardSocket(options.WebSocket, { getSignal, isHandshakeNext: () => !isOpen(hub) });
 }
@@ -464,8 +466,7 @@ function trySetHttpToken(hub, token) {
     httpClient[field] = interception.token = token;
     return true;
   }
-  const callbacks = [interception.original.accessTokenFactory, interception.options.accessTokenFactory];
-  const isRedirected = !Object.values(connection).some((value) => callbacks.includes(value));
+  const isRedirected = !Object.values(connection).some((value) => tokenCallbacks.has(value));
   const usesWebSocket = Object.values(connection.transport ?? {}).some((value) => value?.send && "readyState" in value);
   return isRedirected || usesWebSocket;
 }

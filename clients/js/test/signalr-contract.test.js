@@ -94,6 +94,17 @@ function checkPassedConnection(signalR) {
     assert.deepEqual([ann.http.lastToken, ann.http.connections, wrapper.added], [ann.token, 1, "text"]);
   });
 
+  test("long polling sends the token that a second client on the open connection has renewed", async t => {
+    const ann = setUpConnection(t, signalR, "LongPolling");
+    await ann.start();
+    ann.client = new PresenceClient(ann.hub);
+    ann.client.start();
+    await ann.wait(1000);
+    await ann.renew();
+    assert.equal(JSON.parse(ann.token).id, 1);
+    assert.deepEqual([ann.http.lastToken, ann.http.connections], [ann.token, 1]);
+  });
+
   for (const [transport, reconnects] of [["LongPolling", 1], ["WebSockets", 0]]) {
     test(`renewals reconnect ${reconnects} times if the application has started ${transport} with an unknown token`, async t => {
       const ann = setUpConnection(t, signalR, transport);

@@ -13,13 +13,15 @@ type Options = IHttpConnectionOptions & { WebSocket?: typeof WebSocket };
 interface Interception {
   /** Kept so that a second client on a connection does not wrap the wrappers of the first. */
   original: Options;
-  options: Options;
 
   /** The last token that SignalR was given. */
   token?: string;
 }
 
 const interceptions = new WeakMap<HubConnection, Interception>();
+
+// The applications' token callbacks and our wrappers. An open connection keeps the one that it started with.
+const tokenCallbacks = new WeakSet<object>();
 
 const innerConnectionOf = (hub: HubConnection) => (hub as unknown as { connection?: Record<string, any> }).connection ?? {};
 
@@ -56,13 +58,14 @@ export function interceptWaits(
   }
 
   // Copied, because connections from one builder share their options.
-  const original: Options = interceptions.get(hub)?.original ?? connection[field];
-  const options = (connection[field] = { ...original });
-  const interception: Interception = { original, options };
+  const interception: Interception = interceptions.get(hub) ?? { original: connection[field] };
+  const options = (connection[field] = { ...interception.original });
   interceptions.set(hub, interception);
   if (options.accessTokenFactory && wrapTokenCallback) {
     const getToken = wrapTokenCallback(options.accessTokenFactory);
-    options.accessTokenFactory = async () => (interception.token = await getToken());
+    const wrapper = async () => (interception.token = await getToken());
+    tokenCallbacks.add(options.accessTokenFactory).add(wrapper);
+    options.accessTokenFactory = wrapper;
   }
 
   options.WebSocket &&= guardSocket(options.WebSocket, { getSignal, isHandshakeNext: () => !isOpen(hub) });
@@ -82,8 +85,7 @@ export function trySetHttpToken(hub: HubConnection, token: string): boolean {
   }
 
   // After a redirect, as to Azure SignalR Service, SignalR drops the callback and sends that service's token.
-  const callbacks = [interception.original.accessTokenFactory, interception.options.accessTokenFactory];
-  const isRedirected = !Object.values(connection).some(value => callbacks.includes(value));
+  const isRedirected = !Object.values(connection).some(value => tokenCallbacks.has(value));
   const usesWebSocket = Object.values<any>(connection.transport ?? {}).some(value => value?.send && "readyState" in value);
   return isRedirected || usesWebSocket;
 }
