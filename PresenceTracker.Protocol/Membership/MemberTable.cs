@@ -33,6 +33,9 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
 
     public bool TryGet(string address, [MaybeNullWhen(false)] out Member member) => _members.TryGet(address, out member);
 
+    /// <summary>Returns the member that is exactly this incarnation; null if there is none.</summary>
+    public Member? Find(NodeId node) => TryGet(node.Address, out var member) && member.Node == node ? member : null;
+
     /// <summary>Returns the addresses of at most <paramref name="count"/> distinct random members that meet the condition.</summary>
     public IReadOnlyList<string> Choose(int count, Func<Member, bool> condition, Prng prng)
     {
@@ -54,8 +57,8 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
     /// <summary>Returns the update that notifies others of a member that is up.</summary>
     public static MemberUpdate AliveUpdate(Member member) => new(member.Node, member.Record.Refutation, UpdateKind.Alive);
 
-    /// <summary>Whether the address has a member that is up or suspect.</summary>
-    public bool IsLive(string address) => _members.TryGet(address, out var member) && member.State != MemberState.Down;
+    /// <summary>Returns the member at the address if it is up or suspect; otherwise null.</summary>
+    public Member? FindLive(string address) => TryGet(address, out var member) && member.State != MemberState.Down ? member : null;
 
     /// <summary>Whether the last incarnation known at the address has left gracefully.</summary>
     public bool HasLeft(string address) =>

@@ -354,14 +354,8 @@ public sealed class MembershipCore
     // epoch.
     private void RequestEpoch(ReplicaId replica, MembershipStep step)
     {
-        if (
-            _state.Members.TryGet(replica.Node.Address, out var member)
-            && member.Node == replica.Node
-            && member.Record.ReplicaOf(replica.Shard).Epoch < replica.Epoch
-        )
-        {
-            _contacts.ContactUnlessRecent(member.Address, step);
-        }
+        if (_state.Members.Find(replica.Node)?.Record.EpochOf(replica.Shard).Epoch < replica.Epoch)
+            _contacts.ContactUnlessRecent(replica.Node.Address, step);
     }
 
     private void OnShardEpoch(ShardEpoch epoch, MembershipStep step)

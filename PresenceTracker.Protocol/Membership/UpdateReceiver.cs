@@ -114,15 +114,8 @@ internal sealed class UpdateReceiver(
         var refutations = ImmutableArray.CreateBuilder<MemberUpdate>();
         foreach (var update in updates.Where(update => update.Kind == UpdateKind.Suspect && update.Accuser == from))
         {
-            if (
-                state.Members.TryGet(update.Node.Address, out var member)
-                && member.Node == update.Node
-                && member.State == MemberState.Up
-                && member.Record.Refutation > update.Refutation
-            )
-            {
+            if (state.Members.Find(update.Node) is { State: MemberState.Up } member && member.Record.Refutation > update.Refutation)
                 refutations.Add(MemberTable.AliveUpdate(member));
-            }
         }
 
         if (refutations.Count > 0)
@@ -140,7 +133,7 @@ internal sealed class UpdateReceiver(
         switch (state.Members.PrecedenceOf(new NodeRecord(update.Node, update.Refutation, [])))
         {
             case Precedence.SameIncarnation:
-                Apply(update, from, step);
+                Apply(update, state.Members.Find(update.Node)!, from, step);
                 break;
 
             // Deviation: in SWIM §3.2 a node becomes a member when others name it. This node only contacts it then. Only the node's own
@@ -159,13 +152,8 @@ internal sealed class UpdateReceiver(
         }
     }
 
-    private void Apply(MemberUpdate update, string from, MembershipStep step)
+    private void Apply(MemberUpdate update, Member member, string from, MembershipStep step)
     {
-        if (!state.Members.TryGet(update.Node.Address, out var member))
-        {
-            throw new InvariantViolationException($"Cannot apply an update for {update.Node}, which is not a member.");
-        }
-
         switch (update.Kind)
         {
             case UpdateKind.Alive:

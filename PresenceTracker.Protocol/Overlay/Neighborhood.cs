@@ -23,14 +23,7 @@ internal sealed class Neighborhood(OverlayOptions options, PartialView active, P
 
     public PassiveView Passive { get; } = passive;
 
-    /// <summary>Asks the peer for a link. If the peer grants it, this node drops another neighbor if it needs the room.</summary>
-    public void RequestLink(NodeId peer, OverlayStep step)
-    {
-        if (!Active.Contains(peer))
-            Request(peer, makesRoom: true, step);
-    }
-
-    /// <summary>Like <see cref="RequestLink"/>, but sends a join request, which starts the random walks that find more neighbors.</summary>
+    /// <summary>Asks the contact for a link, and to start the random walks that find more neighbors.</summary>
     public void Join(NodeId contact, OverlayStep step)
     {
         if (Active.Contains(contact))
@@ -45,14 +38,10 @@ internal sealed class Neighborhood(OverlayOptions options, PartialView active, P
     /// </summary>
     public void OnWalkEnded(NodeId newcomer, OverlayStep step)
     {
-        if (_requests.Count < options.RequestsMax)
-        {
-            RequestLink(newcomer, step);
-        }
-        else
-        {
+        if (_requests.Count >= options.RequestsMax)
             Passive.Add(newcomer, []);
-        }
+        else if (!Active.Contains(newcomer))
+            Request(newcomer, makesRoom: true, step);
     }
 
     /// <summary>

@@ -129,7 +129,7 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
         var targets = new SortedDictionary<string, Member>(StringComparer.Ordinal);
         foreach (var neighbor in neighbors)
         {
-            if (_schedule.FindLive(neighbor) is { } member)
+            if (state.Members.FindLive(neighbor) is { } member)
                 targets[neighbor] = member;
         }
 
@@ -153,7 +153,7 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
         // or once for each helper that stayed silent. In the paper every failed probe counts, so the failure of one node slows down all
         // others.
         state.Health.Worsen(round.HasHelpers ? round.MissedNacks : 1);
-        if (state.Members.TryGet(round.Target.Address, out var member) && member.Node == round.Target)
+        if (state.Members.Find(round.Target) is { } member)
             suspicions.Accuse(member, step);
     }
 

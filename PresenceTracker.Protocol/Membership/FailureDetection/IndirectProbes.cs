@@ -21,7 +21,7 @@ internal sealed class IndirectProbes(MembershipState state, Dissemination dissem
         var target = request.Target;
 
         // This node probes only members, so that a requester cannot make it send to an arbitrary address.
-        if (!state.Members.TryGet(target.Address, out var member) || member.Node != target)
+        if (state.Members.Find(target) is null)
         {
             SendNack(request.Token, requester, target, step);
             return;
@@ -70,8 +70,9 @@ internal sealed class IndirectProbes(MembershipState state, Dissemination dissem
 
     private void SendNack(ulong requestToken, NodeId requester, NodeId target, MembershipStep step)
     {
-        var isDown = state.Members.TryGet(target.Address, out var member) && member.Node == target && member.State == MemberState.Down;
-        var updates = isDown ? dissemination.UpdatesWith(dissemination.Accusation(member!)) : dissemination.UpdatesFor(requester.Address);
+        var updates = state.Members.Find(target) is { State: MemberState.Down } down
+            ? dissemination.UpdatesWith(dissemination.Accusation(down))
+            : dissemination.UpdatesFor(requester.Address);
         step.Send(requester.Address, new MembershipMessage.Nack(requestToken, state.Self.Record, updates));
     }
 

@@ -31,7 +31,7 @@ internal sealed class ProbeSchedule(MemberTable members, Prng prng)
         while (_urgent.Min is { } urgent)
         {
             _urgent.Remove(urgent);
-            if (FindLive(urgent) is { } member)
+            if (members.FindLive(urgent) is { } member)
                 return member;
         }
 
@@ -48,7 +48,7 @@ internal sealed class ProbeSchedule(MemberTable members, Prng prng)
         {
             if (_next == _round.Count)
                 Shuffle();
-            if (FindLive(_round[_next]) is { } member)
+            if (members.FindLive(_round[_next]) is { } member)
             {
                 _next++;
                 return member;
@@ -60,9 +60,6 @@ internal sealed class ProbeSchedule(MemberTable members, Prng prng)
 
         return null;
     }
-
-    /// <summary>Returns the member at the address if it is up or suspect; otherwise null.</summary>
-    public Member? FindLive(string address) => members.TryGet(address, out var member) && member.State != MemberState.Down ? member : null;
 
     private void Shuffle()
     {

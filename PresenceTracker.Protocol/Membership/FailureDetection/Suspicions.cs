@@ -83,13 +83,10 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     /// </summary>
     public void NotifySuspects(MembershipStep step)
     {
-        foreach (
-            var member in state.Members.All.Where(member =>
-                IsAccusedByThisNode(member) || member.Suspicion?.HasReachedMinimum(step.Now) == true
-            )
-        )
+        foreach (var member in state.Members.All)
         {
-            dissemination.Announce(member.Address, step);
+            if (IsAccusedByThisNode(member) || member.Suspicion?.HasReachedMinimum(step.Now) == true)
+                dissemination.Announce(member.Address, step);
         }
     }
 

@@ -135,7 +135,7 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
         // If a surrounding Akka.Cluster decides which nodes are peers, a former peer never comes back as the same incarnation.
         if (options.UsesAkkaCluster && !contact.IsSeed)
             return false;
-        if (members.IsLive(contact.AdvertisedAddress))
+        if (members.FindLive(contact.AdvertisedAddress) is not null)
         {
             contact.IsMember = true;
         }
