@@ -6,22 +6,12 @@ using PresenceTracker.Configuration;
 namespace PresenceTracker.Discovery;
 
 /// <summary>Discovers nodes with the application's Akka.Discovery plugin, for example for Kubernetes, Azure or AWS.</summary>
-/// <param name="self">The address that this node advertises.</param>
-/// <param name="countMax">The maximum number of addresses to use.</param>
-internal sealed class AkkaDiscovery(
-    ServiceDiscovery method,
-    PresenceSettings settings,
-    string self,
-    int countMax,
-    Func<string, CancellationToken, Task<IPAddress[]>> resolve,
-    TimeProvider clock
-) : IDiscovery
+internal sealed class AkkaDiscovery(ServiceDiscovery method, PresenceSettings settings, DiscoveryContext context) : IDiscovery
 {
     // The same timeout that Akka.Management uses.
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(3);
 
-    private readonly IPAddress? _ownAddress = IPAddress.TryParse(NodeAddress.HostOf(self), out var address) ? address : null;
-    private readonly int _ownPort = int.Parse(self.AsSpan(self.LastIndexOf(':') + 1), CultureInfo.InvariantCulture);
+    private readonly int _ownPort = int.Parse(context.Self.AsSpan(context.Self.LastIndexOf(':') + 1), CultureInfo.InvariantCulture);
 
     private readonly Lookup _service = new(
         settings.DiscoveryServiceName,
@@ -40,7 +30,7 @@ internal sealed class AkkaDiscovery(
         {
             // A third-party plugin may block or ignore its timeout, so use the thread pool and a timeout of our own.
             var answer = await Task.Run(() => method.Lookup(_service, WaitTimeout), cancellation)
-                .WaitAsync(2 * WaitTimeout, clock, cancellation)
+                .WaitAsync(2 * WaitTimeout, context.Clock, cancellation)
                 .ConfigureAwait(false);
             targets = answer.Addresses;
         }
@@ -54,8 +44,9 @@ internal sealed class AkkaDiscovery(
             return DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, "it lists no nodes, including this one");
         }
 
-        var found = await Task.WhenAll(targets.Take(countMax).Select(target => AddressesAsync(target, cancellation))).ConfigureAwait(false);
-        var all = DiscoveryResult.Of(found, DiscoveryFault.IfOverLimit(countMax, targets.Count, "nodes"));
+        var lookups = targets.Take(context.CountMax).Select(target => AddressesAsync(target, cancellation));
+        var found = await Task.WhenAll(lookups).ConfigureAwait(false);
+        var all = DiscoveryResult.Of(found, DiscoveryFault.IfOverLimit(context.CountMax, targets.Count, "nodes"));
         return all with { Addresses = all.Addresses?.Sort(StringComparer.Ordinal) };
     }
 
@@ -64,7 +55,7 @@ internal sealed class AkkaDiscovery(
     {
         var port = settings.DiscoveryPort > 0 ? settings.DiscoveryPort : target.Port ?? _ownPort;
         var address = target.Address ?? (IPAddress.TryParse(target.Host, out var host) ? host : null);
-        if (_ownAddress is not null && address?.AddressFamily == _ownAddress.AddressFamily)
+        if (address is not null && address.AddressFamily == context.OwnIp?.AddressFamily)
         {
             return DiscoveryResult.Of([$"{new IPEndPoint(address, port)}"]);
         }
@@ -72,7 +63,7 @@ internal sealed class AkkaDiscovery(
         var named = $"{target.Host}:{port}".ToLowerInvariant();
         return !NodeAddress.IsValid(named)
                 ? DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, $"it has a node at {named}, which is not a valid address")
-            : _ownAddress is null ? DiscoveryResult.Of([named])
-            : await new DnsDiscovery(named, self, countMax, resolve).PollAsync(cancellation).ConfigureAwait(false);
+            : context.OwnIp is null ? DiscoveryResult.Of([named])
+            : await new DnsDiscovery(named, context).PollAsync(cancellation).ConfigureAwait(false);
     }
 }

@@ -12,12 +12,9 @@ internal sealed class AnnouncedNodes(int countMax, TimeSpan retention, TimeProvi
     {
         lock (_lock)
         {
-            foreach (var (address, at) in _announcedAt.ToList())
+            foreach (var (address, _) in _announcedAt.Where(announced => clock.GetElapsedTime(announced.Value) > retention).ToList())
             {
-                if (clock.GetElapsedTime(at) > retention)
-                {
-                    _announcedAt.Remove(address);
-                }
+                _announcedAt.Remove(address);
             }
 
             return [.. _announcedAt.Keys];

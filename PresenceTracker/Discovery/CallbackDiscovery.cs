@@ -3,14 +3,8 @@ using PresenceTracker.Configuration;
 namespace PresenceTracker.Discovery;
 
 /// <summary>Gets node addresses from <see cref="PresenceTrackerOptions.DiscoveryCallback"/>.</summary>
-/// <param name="self">The address that this node advertises.</param>
-/// <param name="countMax">The maximum number of addresses to use.</param>
-internal sealed class CallbackDiscovery(
-    Func<string, CancellationToken, Task<IEnumerable<string>>> callback,
-    string self,
-    int countMax,
-    TimeProvider clock
-) : IDiscovery
+internal sealed class CallbackDiscovery(Func<string, CancellationToken, Task<IEnumerable<string>>> callback, DiscoveryContext context)
+    : IDiscovery
 {
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
@@ -28,13 +22,14 @@ internal sealed class CallbackDiscovery(
         if (_call is { IsCompleted: false })
             return timedOut;
 
-        using var timeout = new CancellationTokenSource(Timeout, clock);
+        using var timeout = new CancellationTokenSource(Timeout, context.Clock);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
         var token = linked.Token;
+        var readMax = context.CountMax + 1;
         try
         {
             // On the thread pool, because the callback may block, and so may enumerating its result.
-            _call = Task.Run(async () => (await callback(self, token).ConfigureAwait(false)).Take(countMax + 1).ToList(), token);
+            _call = Task.Run(async () => (await callback(context.Self, token).ConfigureAwait(false)).Take(readMax).ToList(), token);
             return Validate(await _call.WaitAsync(token).ConfigureAwait(false));
         }
         catch (Exception failure) when (!cancellation.IsCancellationRequested)
@@ -48,7 +43,7 @@ internal sealed class CallbackDiscovery(
     private DiscoveryResult Validate(List<string> returned)
     {
         var byValidity = returned
-            .Take(countMax)
+            .Take(context.CountMax)
             .Where(address => !string.IsNullOrWhiteSpace(address))
             .Select(PlainText.Address)
             .Distinct(StringComparer.Ordinal)
@@ -61,9 +56,9 @@ internal sealed class CallbackDiscovery(
             faults.Add(new DiscoveryFault(DiscoveryFaultKind.BadLine, byValidity[false].Count(), detail));
         }
 
-        if (returned.Count > countMax)
+        if (returned.Count > context.CountMax)
         {
-            faults.Add(new DiscoveryFault(DiscoveryFaultKind.TooMany, 1, $"only the first {countMax} of its addresses are used"));
+            faults.Add(new DiscoveryFault(DiscoveryFaultKind.TooMany, 1, $"only the first {context.CountMax} of its addresses are used"));
         }
 
         return new DiscoveryResult([.. byValidity[true]], [.. faults]);

@@ -1,4 +1,3 @@
-using System.Net;
 using DnsClient;
 using PresenceTracker.Configuration;
 
@@ -11,38 +10,35 @@ internal static class Discoveries
     /// <exception cref="PresenceConfigurationException">Akka.Discovery is enabled, but its method cannot be loaded.</exception>
     public static IEnumerable<IDiscovery> From(PresenceSettings settings, string self, ActorSystem system)
     {
-        const int countMax = WireLimits.NodesMax;
-        var clock = ClockSetup.SystemClockOf(system);
+        var context = new DiscoveryContext(self, WireLimits.NodesMax, ClockSetup.SystemClockOf(system));
         foreach (var name in settings.DiscoveryDns.Distinct(StringComparer.Ordinal))
         {
             yield return SrvName.IsValid(name)
-                ? new SrvDiscovery(name, self, countMax, NewDnsClient(), Dns.GetHostAddressesAsync)
-                : new DnsDiscovery(name, self, countMax, Dns.GetHostAddressesAsync);
+                ? new SrvDiscovery(name, new LookupClient(new LookupClientOptions { UseCache = false }), context)
+                : new DnsDiscovery(name, context);
         }
 
         if (settings.DiscoveryFile is { } file)
         {
-            yield return new FileDiscovery(file, countMax);
+            yield return new FileDiscovery(file, context.CountMax);
         }
 
         if (settings.DiscoveryMulticast)
         {
             var (group, bindHost) = (settings.DiscoveryMulticastGroup, system.Settings.Config.GetString(PresenceConfig.BindHost, ""));
-            yield return new MulticastDiscovery(group, bindHost, settings.ClusterName, self, settings.Token, countMax, clock);
+            yield return new MulticastDiscovery(group, bindHost, settings.ClusterName, settings.Token, context);
         }
 
         if (settings.DiscoveryServiceName.Length > 0)
         {
-            yield return new AkkaDiscovery(MethodOf(system), settings, self, countMax, Dns.GetHostAddressesAsync, clock);
+            yield return new AkkaDiscovery(MethodOf(system), settings, context);
         }
 
         if (settings.DiscoveryCallback is { } callback)
         {
-            yield return new CallbackDiscovery(callback, self, countMax, clock);
+            yield return new CallbackDiscovery(callback, context);
         }
     }
-
-    private static LookupClient NewDnsClient() => new(new LookupClientOptions { UseCache = false });
 
     private static Akka.Discovery.ServiceDiscovery MethodOf(ActorSystem system)
     {

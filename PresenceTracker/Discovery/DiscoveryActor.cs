@@ -31,7 +31,7 @@ internal sealed class DiscoveryActor : ReceiveActor, IWithTimers
         _options = options;
         _methods = [.. options.Discoveries.Select(discovery => new DiscoveryState(discovery))];
         _loopback = new LoopbackWarning(_log, options.Self);
-        Receive<PollDue>(due => Poll(_methods[due.Method]));
+        Receive<PollDue>(due => Poll(due.Method));
         Receive<Polled>(polled => OnPolled(polled.Method, polled.Result));
         Receive<Status.Failure>(failure => throw new InvalidOperationException("A discovery method failed.", failure.Cause));
     }
@@ -45,14 +45,14 @@ internal sealed class DiscoveryActor : ReceiveActor, IWithTimers
             _loopback.Warn("Multicast discovery is enabled");
 
         var self = Self;
-        foreach (var (index, method) in _methods.Index())
+        foreach (var method in _methods)
         {
             // Coalesce the notifications, so that at most one is in the mailbox.
             method.Discovery.Begin(() =>
             {
                 if (method.TryMarkChangePending())
                 {
-                    self.Tell(new PollDue(index));
+                    self.Tell(new PollDue(method));
                 }
             });
             Poll(method);
@@ -105,9 +105,8 @@ internal sealed class DiscoveryActor : ReceiveActor, IWithTimers
         }
         else
         {
-            var index = _methods.IndexOf(method);
             var isStartup = method.PollCount < StartupPolls && StartupInterval < _options.Interval;
-            Timers.StartSingleTimer(index, new PollDue(index), isStartup ? StartupInterval : _options.Interval);
+            Timers.StartSingleTimer(method, new PollDue(method), isStartup ? StartupInterval : _options.Interval);
         }
     }
 
@@ -127,7 +126,7 @@ internal sealed class DiscoveryActor : ReceiveActor, IWithTimers
         Context.Parent.Tell(found);
     }
 
-    private sealed record PollDue(int Method);
+    private sealed record PollDue(DiscoveryState Method);
 
     private sealed record Polled(DiscoveryState Method, DiscoveryResult Result);
 }

@@ -9,20 +9,14 @@ namespace PresenceTracker.Discovery;
 /// the operating system's resolver.
 /// </summary>
 /// <param name="nameAndPort">As <c>name:port</c>; every node listens on that port.</param>
-/// <param name="self">The address that this node advertises.</param>
-internal sealed class DnsDiscovery(
-    string nameAndPort,
-    string self,
-    int countMax,
-    Func<string, CancellationToken, Task<IPAddress[]>> resolve
-) : IDiscovery
+internal sealed class DnsDiscovery(string nameAndPort, DiscoveryContext context) : IDiscovery
 {
     private readonly string _name = NodeAddress.HostOf(nameAndPort);
     private readonly int _port = int.Parse(nameAndPort.AsSpan(nameAndPort.LastIndexOf(':') + 1), CultureInfo.InvariantCulture);
 
     // A node responds only at the one address that it advertises. If a name has both IPv4 and IPv6 addresses, assume that the other
     // nodes advertise the same family as this one.
-    private readonly AddressFamily? _family = IPAddress.TryParse(NodeAddress.HostOf(self), out var address) ? address.AddressFamily : null;
+    private readonly AddressFamily? _family = context.OwnIp?.AddressFamily;
 
     public string Name { get; } = $"the name {nameAndPort}";
 
@@ -33,7 +27,7 @@ internal sealed class DnsDiscovery(
         IPAddress[] resolved;
         try
         {
-            resolved = await resolve(_name, cancellation).ConfigureAwait(false);
+            resolved = await context.ResolveAsync(_name, cancellation).ConfigureAwait(false);
         }
         catch (Exception unresolved) when (unresolved is SocketException or ArgumentException)
         {
@@ -47,8 +41,9 @@ internal sealed class DnsDiscovery(
             .Distinct(StringComparer.Ordinal)
             .Order(StringComparer.Ordinal)
             .ToImmutableArray();
+        var overLimit = DiscoveryFault.IfOverLimit(context.CountMax, addresses.Length, "addresses");
         return addresses.IsEmpty
             ? DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, "it resolves to no address of the IP family that this node advertises")
-            : new DiscoveryResult([.. addresses.Take(countMax)], DiscoveryFault.IfOverLimit(countMax, addresses.Length, "addresses"));
+            : new DiscoveryResult([.. addresses.Take(context.CountMax)], overLimit);
     }
 }

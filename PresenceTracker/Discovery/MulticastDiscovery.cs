@@ -10,16 +10,12 @@ namespace PresenceTracker.Discovery;
 /// </summary>
 /// <param name="group">The IPv4 multicast group and port.</param>
 /// <param name="bindHost">The host that this node listens on. An IPv4 address selects the interface; otherwise routing does.</param>
-/// <param name="self">The address that this node advertises.</param>
-/// <param name="countMax">How many addresses are remembered.</param>
 internal sealed class MulticastDiscovery(
     IPEndPoint group,
     string bindHost,
     string clusterName,
-    string self,
     SharedToken? token,
-    int countMax,
-    TimeProvider clock
+    DiscoveryContext context
 ) : IDiscovery
 {
     // Twice the peak rate of the largest cluster. Excess datagrams stay in the socket's buffer, or are dropped there.
@@ -32,7 +28,7 @@ internal sealed class MulticastDiscovery(
         IPAddress.TryParse(bindHost, out var own) && own.AddressFamily == AddressFamily.InterNetwork ? own : IPAddress.Any;
 
     private readonly byte[] _clusterNameUtf8 = Encoding.UTF8.GetBytes(clusterName);
-    private readonly AnnouncedNodes _announced = new(countMax, Retention, clock);
+    private readonly AnnouncedNodes _announced = new(context.CountMax, Retention, context.Clock);
     private readonly long[] _faults = new long[Enum.GetValues<DiscoveryFaultKind>().Length];
     private readonly CancellationTokenSource _stopping = new();
     private Action _changed = () => { };
@@ -60,7 +56,8 @@ internal sealed class MulticastDiscovery(
             var socket = _socket ??= Join();
 
             // Written for each send, because the token can be rotated.
-            await socket.SendToAsync(Beacon.Write(clusterName, self, token), SocketFlags.None, group, cancellation).ConfigureAwait(false);
+            var beacon = Beacon.Write(clusterName, context.Self, token);
+            await socket.SendToAsync(beacon, SocketFlags.None, group, cancellation).ConfigureAwait(false);
         }
         catch (SocketException failed)
         {
@@ -119,7 +116,7 @@ internal sealed class MulticastDiscovery(
     {
         // The extra byte reveals an oversized datagram.
         var buffer = new byte[Beacon.BytesMax + 1];
-        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1), clock);
+        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1), context.Clock);
         try
         {
             while (true)
@@ -161,7 +158,7 @@ internal sealed class MulticastDiscovery(
     private void OnDatagram(ReadOnlySpan<byte> datagram)
     {
         var (address, fault) = Beacon.Read(datagram, _clusterNameUtf8, token);
-        if (address is not null && address != self)
+        if (address is not null && address != context.Self)
         {
             var isNew = _announced.Record(address);
             fault = isNew is null ? DiscoveryFaultKind.TooMany : null;

@@ -133,14 +133,9 @@ internal sealed class SeedAliases(ImmutableArray<string> seeds, string self, int
     private bool KeepLiveAliases()
     {
         var hasChanged = false;
-        foreach (var (seed, aliases) in _bySeed.ToList())
+        foreach (var (seed, aliases) in _bySeed.Where(entry => entry.Value.Any(_live.Contains)).ToList())
         {
             var liveAliases = aliases.RemoveAll(alias => !_live.Contains(alias));
-            if (liveAliases.IsEmpty)
-            {
-                continue;
-            }
-
             _answered.Add(seed);
             _bySeed[seed] = liveAliases;
             hasChanged |= liveAliases.Length < aliases.Length;

@@ -1,23 +1,12 @@
-using System.Net;
 using DnsClient;
 
 namespace PresenceTracker.Discovery;
 
 /// <summary>Discovers nodes and their ports from DNS SRV records (RFC 2782), such as those of a Kubernetes headless service.</summary>
 /// <param name="service">As <c>_service._proto.name</c>.</param>
-/// <param name="self">The address that this node advertises.</param>
 /// <param name="dns">The client for SRV queries, which .NET's resolver does not support.</param>
-internal sealed class SrvDiscovery(
-    string service,
-    string self,
-    int countMax,
-    ILookupClient dns,
-    Func<string, CancellationToken, Task<IPAddress[]>> resolve
-) : IDiscovery
+internal sealed class SrvDiscovery(string service, ILookupClient dns, DiscoveryContext context) : IDiscovery
 {
-    // Assumes that all nodes advertise the same form as this one: host names or IP addresses.
-    private readonly bool _advertisesName = !IPAddress.TryParse(NodeAddress.HostOf(self), out _);
-
     public string Name { get; } = $"the service {service}";
 
     public DiscoverySource Source => DiscoverySource.Dns;
@@ -46,15 +35,14 @@ internal sealed class SrvDiscovery(
             return DiscoveryResult.Failed(DiscoveryFaultKind.Unresolved, "it has no SRV records");
         }
 
-        var overLimit = DiscoveryFault.IfOverLimit(countMax, nodes.Length, "records");
-        var valid = nodes.Take(countMax).Where(node => NodeAddress.IsValid(node));
-        if (_advertisesName)
+        var overLimit = DiscoveryFault.IfOverLimit(context.CountMax, nodes.Length, "records");
+        var valid = nodes.Take(context.CountMax).Where(node => NodeAddress.IsValid(node));
+        if (context.OwnIp is null)
         {
             return new DiscoveryResult([.. valid], overLimit);
         }
 
-        var found = await Task.WhenAll(valid.Select(node => new DnsDiscovery(node, self, countMax, resolve).PollAsync(cancellation)))
-            .ConfigureAwait(false);
+        var found = await Task.WhenAll(valid.Select(node => new DnsDiscovery(node, context).PollAsync(cancellation))).ConfigureAwait(false);
         return DiscoveryResult.Of(found, overLimit);
     }
 }

@@ -78,10 +78,10 @@ public sealed class AkkaDiscoveryTests
         new(
             plugin,
             PresenceSettings.From(ConfigurationFactory.ParseString($"{Service}\n{settings}")),
-            self,
-            countMax: 9,
-            (host, _) => Task.FromResult<IPAddress[]>([IPAddress.Parse($"10.0.0.{host["pod-".Length]}")]),
-            TimeProvider.System
+            new DiscoveryContext(self, CountMax: 9, TimeProvider.System)
+            {
+                ResolveAsync = (host, _) => Task.FromResult<IPAddress[]>([IPAddress.Parse($"10.0.0.{host["pod-".Length]}")]),
+            }
         );
 
     /// <param name="targets">Null makes every lookup throw.</param>

@@ -33,7 +33,10 @@ public sealed class CallbackDiscoveryTests
     [Fact]
     public async Task A_callback_that_throws_yields_a_warning_and_no_result()
     {
-        var discovery = new CallbackDiscovery((_, _) => throw new IOException("No database."), "127.0.0.1:1", 2, new FakeTimeProvider());
+        var discovery = new CallbackDiscovery(
+            (_, _) => throw new IOException("No database."),
+            new("127.0.0.1:1", 2, new FakeTimeProvider())
+        );
 
         var result = await discovery.PollAsync(CancellationToken.None).InTime();
 
@@ -45,7 +48,7 @@ public sealed class CallbackDiscoveryTests
     public async Task An_endless_result_is_truncated_at_the_limit()
     {
         var endless = Enumerable.InfiniteSequence(1, 1).Select(port => $" LocalHost:{port} ");
-        var discovery = new CallbackDiscovery((_, _) => Task.FromResult(endless), "127.0.0.1:1", 2, new FakeTimeProvider());
+        var discovery = new CallbackDiscovery((_, _) => Task.FromResult(endless), new("127.0.0.1:1", 2, new FakeTimeProvider()));
 
         var result = await discovery.PollAsync(CancellationToken.None).InTime();
 
@@ -57,7 +60,7 @@ public sealed class CallbackDiscoveryTests
     public async Task A_callback_that_hangs_is_cancelled_and_not_called_again_until_it_returns()
     {
         var (clock, called, calls) = (new FakeTimeProvider(), new TaskCompletionSource<CancellationToken>(), 0);
-        var discovery = new CallbackDiscovery(Hang, "127.0.0.1:1", 2, clock);
+        var discovery = new CallbackDiscovery(Hang, new("127.0.0.1:1", 2, clock));
 
         var lookup = discovery.PollAsync(CancellationToken.None);
         var token = await called.Task.InTime();

@@ -36,10 +36,10 @@ public sealed class DnsDiscoveryTests
     [Fact]
     public async Task A_name_without_addresses_reports_an_error_and_no_result()
     {
-        var unknown = new DnsDiscovery("nowhere:1", "10.0.0.1:4053", countMax: 9, (_, _) =>
-            throw new SocketException((int)SocketError.HostNotFound)
-        );
-        var unspecified = new DnsDiscovery("0.0.0.0:1", "10.0.0.1:4053", countMax: 9, Dns.GetHostAddressesAsync);
+        var context = new DiscoveryContext("10.0.0.1:4053", CountMax: 9, TimeProvider.System);
+        var failing = context with { ResolveAsync = (_, _) => throw new SocketException((int)SocketError.HostNotFound) };
+        var unknown = new DnsDiscovery("nowhere:1", failing);
+        var unspecified = new DnsDiscovery("0.0.0.0:1", context);
         Assert.Equal(DiscoveryFaultKind.Unresolved, Assert.Single((await unspecified.PollAsync(default)).Faults).Kind);
         var empty = Create("empty:1", "10.0.0.1:4053");
 
@@ -55,7 +55,7 @@ public sealed class DnsDiscoveryTests
     public async Task Addresses_over_the_limit_are_dropped_and_reported()
     {
         _records = [.. Enumerable.Range(1, 5).Select(i => IPAddress.Parse($"10.0.0.{i}"))];
-        var discovery = new DnsDiscovery("many:1", "10.0.0.1:1", countMax: 3, (_, _) => Task.FromResult(_records));
+        var discovery = Create("many:1", "10.0.0.1:1", countMax: 3);
 
         var result = await discovery.PollAsync(CancellationToken.None);
 
@@ -63,11 +63,14 @@ public sealed class DnsDiscoveryTests
         Assert.Equal((DiscoveryFaultKind.TooMany, 2), Assert.Single(result.Faults.Select(fault => (fault.Kind, fault.Count))));
     }
 
-    private DnsDiscovery Create(string name, string self) => new(name, self, countMax: 9, (host, _) =>
-        {
-            _queries.Add(host);
-            return Task.FromResult(_records);
-        });
+    private DnsDiscovery Create(string name, string self, int countMax = 9) =>
+        new(name, new DiscoveryContext(self, countMax, TimeProvider.System) { ResolveAsync = ResolveAsync });
+
+    private Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancellation)
+    {
+        _queries.Add(host);
+        return Task.FromResult(_records);
+    }
 
     private static async Task<IEnumerable<string>> FoundAsync(DnsDiscovery discovery)
     {

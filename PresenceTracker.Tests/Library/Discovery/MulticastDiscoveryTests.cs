@@ -86,7 +86,7 @@ public sealed class MulticastDiscoveryTests : IDisposable
     public async Task A_group_that_cannot_be_joined_reports_one_error_per_poll()
     {
         // An address reserved for documentation (RFC 5737), which no machine has.
-        var discovery = new MulticastDiscovery(_group, "192.0.2.77", "mine", "a:1", token: null, countMax: 9, TimeProvider.System);
+        var discovery = new MulticastDiscovery(_group, "192.0.2.77", "mine", token: null, new("a:1", CountMax: 9, TimeProvider.System));
         _disposables.Add(discovery);
 
         for (var polls = 0; polls < 2; polls++)
@@ -99,7 +99,7 @@ public sealed class MulticastDiscoveryTests : IDisposable
 
     private MulticastDiscovery Join(string cluster, string self, SharedToken? token = null)
     {
-        var discovery = new MulticastDiscovery(_group, Loopback, cluster, self, token, countMax: 9, TimeProvider.System);
+        var discovery = new MulticastDiscovery(_group, Loopback, cluster, token, new(self, CountMax: 9, TimeProvider.System));
         _disposables.Add(discovery);
         return discovery;
     }

@@ -55,8 +55,10 @@ public sealed class SrvDiscoveryTests : IDisposable
         var options = hasServer ? new LookupClientOptions(_server.Address) : new LookupClientOptions();
         options.AutoResolveNameServers = false;
         options.UseCache = false;
-        return new SrvDiscovery(Service, self, countMax: 9, new LookupClient(options), (host, _) =>
-            Task.FromResult<IPAddress[]>([IPAddress.Parse($"10.0.0.{host["pod-".Length]}")])
-        );
+        var context = new DiscoveryContext(self, CountMax: 9, TimeProvider.System)
+        {
+            ResolveAsync = (host, _) => Task.FromResult<IPAddress[]>([IPAddress.Parse($"10.0.0.{host["pod-".Length]}")]),
+        };
+        return new SrvDiscovery(Service, new LookupClient(options), context);
     }
 }
