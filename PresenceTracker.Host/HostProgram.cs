@@ -34,32 +34,29 @@ internal static class HostProgram
 
         return arguments switch
         {
-            [TokenCommand.Name, .. var rest] => await RunTokenCommandAsync(rest),
-            [SchemaCommand.Name, .. var rest] => RunSchemaCommand(rest),
+            [TokenCommand.Name, .. var rest] when rest.Contains(TokenCheck.Switch) => await CheckTokenAsync(rest),
+            [TokenCommand.Name, .. var rest] => PrintResult(() => TokenCommand.Run(rest), failure: "cannot create a token"),
+            [SchemaCommand.Name, .. var rest] => PrintResult(() => SchemaCommand.Run(rest), failure: "cannot print the schema"),
             _ => await StartAndServeAsync(arguments),
         };
     }
 
-    private static int RunSchemaCommand(string[] arguments)
+    private static int PrintResult(Func<string> command, string failure)
     {
         try
         {
-            return Print(SchemaCommand.Run(arguments));
+            return Print(command());
         }
-        catch (HostStartException error)
+        catch (Exception error)
         {
-            return Fail("cannot print the schema", error);
+            return Fail(failure, error);
         }
     }
 
-    private static async Task<int> RunTokenCommandAsync(string[] arguments)
+    private static async Task<int> CheckTokenAsync(string[] arguments)
     {
-        var isCheck = arguments.Contains(TokenCheck.Switch);
         try
         {
-            if (!isCheck)
-                return Print(TokenCommand.Run(arguments));
-
             // Reading from a terminal would look like a hang, and terminals truncate long lines.
             var input = Console.IsInputRedirected ? Console.OpenStandardInput() : Stream.Null;
             string[] options = [.. arguments.Where(argument => argument != TokenCheck.Switch)];
@@ -67,7 +64,7 @@ internal static class HostProgram
         }
         catch (Exception error)
         {
-            return Fail(isCheck ? "cannot check a token" : "cannot create a token", error);
+            return Fail("cannot check a token", error);
         }
     }
 

@@ -14,48 +14,37 @@ internal static class OpenApiDescription
 {
     private const string Bearer = "bearer";
 
-    public static void Configure(OpenApiOptions options)
-    {
-        options.AddSchemaTransformer(
-            (schema, context, _) =>
-            {
-                DescribeSchema(schema, context.JsonTypeInfo.Type);
-                return Task.CompletedTask;
-            }
-        );
-        options.AddOperationTransformer(
-            (operation, context, _) =>
-            {
-                DescribeParameters(operation);
-                DescribeBody(operation);
-                if (!context.Description.ActionDescriptor.EndpointMetadata.Contains(EndpointAccess.Anyone))
-                    operation.Security = [new() { [new OpenApiSecuritySchemeReference(Bearer, context.Document)] = [] }];
-                return Task.CompletedTask;
-            }
-        );
-        options.AddDocumentTransformer(
-            (document, _, _) =>
-            {
-                document.Info = new OpenApiInfo { Title = HostProgram.Name, Version = HostProgram.Version };
-                document.AddComponent(
-                    Bearer,
-                    new OpenApiSecurityScheme
-                    {
-                        Type = SecuritySchemeType.Http,
-                        Scheme = Bearer,
-                        Description = "The API key or a user token. A server that is configured with neither needs no credential.",
-                    }
-                );
+    public static void Configure(OpenApiOptions options) =>
+        options.AddSchemaTransformer(DescribeSchema).AddOperationTransformer(DescribeOperation).AddDocumentTransformer(DescribeDocument);
 
-                // The only optional member of a request body.
-                document.Components!.Schemas!["PresenceLine"].Required!.Remove("meta");
-                return Task.CompletedTask;
-            }
-        );
+    private static Task DescribeDocument(OpenApiDocument document, OpenApiDocumentTransformerContext _1, CancellationToken _2)
+    {
+        document.Info = new OpenApiInfo { Title = HostProgram.Name, Version = HostProgram.Version };
+        var scheme = new OpenApiSecurityScheme
+        {
+            Type = SecuritySchemeType.Http,
+            Scheme = Bearer,
+            Description = "The API key or a user token. A server that is configured with neither needs no credential.",
+        };
+        document.AddComponent(Bearer, scheme);
+
+        // The only optional member of a request body.
+        document.Components!.Schemas!["PresenceLine"].Required!.Remove("meta");
+        return Task.CompletedTask;
     }
 
-    private static void DescribeSchema(OpenApiSchema schema, Type type)
+    private static Task DescribeOperation(OpenApiOperation operation, OpenApiOperationTransformerContext context, CancellationToken _)
     {
+        DescribeParameters(operation);
+        DescribeBody(operation);
+        if (!context.Description.ActionDescriptor.EndpointMetadata.Contains(EndpointAccess.Anyone))
+            operation.Security = [new() { [new OpenApiSecuritySchemeReference(Bearer, context.Document)] = [] }];
+        return Task.CompletedTask;
+    }
+
+    private static Task DescribeSchema(OpenApiSchema schema, OpenApiSchemaTransformerContext context, CancellationToken _)
+    {
+        var type = context.JsonTypeInfo.Type;
         if (type == typeof(JsonObject))
         {
             // Generators treat an object without declared members as one that must be empty.
@@ -83,6 +72,8 @@ internal static class OpenApiDescription
             // Only constructor parameters are inferred as required, but responses always have all their members.
             schema.Required = properties.Keys.ToHashSet();
         }
+
+        return Task.CompletedTask;
     }
 
     private static void DescribeParameters(OpenApiOperation operation)

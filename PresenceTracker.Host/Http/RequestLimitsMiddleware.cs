@@ -50,13 +50,10 @@ internal sealed class RequestLimitsMiddleware(RequestDelegate next)
     private static int TokenAllowance(HttpContext context) =>
         Math.Min(RequestCredentials.Of(context.Request).Sum(credential => credential.Length), TokenValidator.TokenLengthMax);
 
-    private static Task RejectAsync(HttpContext context, int status, string limit, string value, string allowed) =>
-        HostProblems
-            .Of(
-                status,
-                PresenceErrorCode.TooLarge,
-                $"Limit exceeded for {limit}: {value}. Allowed: {allowed}. A token can add {TokenValidator.TokenLengthMax} bytes.",
-                [new("limit", limit), new("value", value), new("allowed", allowed), new("option", "none")]
-            )
-            .ExecuteAsync(context);
+    private static Task RejectAsync(HttpContext context, int status, string limit, string value, string allowed)
+    {
+        var detail = $"Limit exceeded for {limit}: {value}. Allowed: {allowed}. A token can add {TokenValidator.TokenLengthMax} bytes.";
+        KeyValuePair<string, object?>[] fields = [new("limit", limit), new("value", value), new("allowed", allowed), new("option", "none")];
+        return HostProblems.Of(status, PresenceErrorCode.TooLarge, detail, fields).ExecuteAsync(context);
+    }
 }

@@ -3,23 +3,17 @@ using PresenceTracker.Configuration;
 namespace PresenceTracker.Host.Tokens;
 
 /// <summary>The values that an option allows for a claim, such as the issuer.</summary>
-internal sealed class ClaimValues
+/// <param name="Items">Never empty.</param>
+/// <param name="Accepted">The items and the option's whole text, because a single value can contain a comma: <c>Example, Inc.</c></param>
+internal sealed record ClaimValues(string[] Items, string[] Accepted)
 {
     public const string Format = "a value, or several separated by commas";
-
-    private ClaimValues(string[] items, string text) => (Items, Accepted) = (items, [.. items.Union([text])]);
-
-    /// <summary>Never empty.</summary>
-    public IReadOnlyList<string> Items { get; }
-
-    /// <summary>The items and the option's whole text, because a single value can contain a comma: <c>Example, Inc.</c></summary>
-    public IReadOnlyList<string> Accepted { get; }
 
     /// <returns>Null if the list is empty, or is written in a form that would match no token.</returns>
     public static ClaimValues? Parse(string text)
     {
         var items = ItemsOf(text);
-        return items.Length == 0 || text is ['[', .., ']'] || items.Any(HasSeveralUrls) ? null : new ClaimValues(items, text);
+        return items.Length == 0 || text is ['[', .., ']'] || items.Any(HasSeveralUrls) ? null : new(items, [.. items.Union([text])]);
     }
 
     /// <summary>Splits a list, and removes the quotes around it or around its items.</summary>

@@ -56,14 +56,7 @@ internal sealed class TokenGate(RequestDelegate next)
         if (isPolling)
         {
             // phoenix.js reads the status from the body.
-            await context.Response.WriteAsJsonAsync(
-                new
-                {
-                    status = StatusCodes.Status403Forbidden,
-                    reason,
-                    code = code.ToString(),
-                }
-            );
+            await context.Response.WriteAsJsonAsync(new PollRejection(StatusCodes.Status403Forbidden, reason, code.ToString()));
             return;
         }
 
@@ -75,4 +68,6 @@ internal sealed class TokenGate(RequestDelegate next)
     private static bool HasSession(HttpRequest request) =>
         (request.Headers["X-Phoenix-LongPoll-Token"].ToString() is { Length: > 0 } header ? header : request.Query["token"].ToString())
             is not ("" or "null");
+
+    private sealed record PollRejection(int Status, string Reason, string Code);
 }

@@ -4,22 +4,18 @@ using PresenceTracker.Errors;
 namespace PresenceTracker.Host.Tokens;
 
 /// <summary>Why a user token was rejected. The message is sent to the client, and never contains the token.</summary>
-internal sealed class TokenRejectedException : PresenceException
+internal sealed class TokenRejectedException(string reason, string message) : PresenceException(message)
 {
     private const string ExpiredReason = "expired";
 
-    public TokenRejectedException(string reason, string message)
-        : base(message)
-    {
-        (Reason, Cause) = (reason, message);
-        Code = reason == ExpiredReason ? PresenceErrorCode.TokenExpired : PresenceErrorCode.Unauthenticated;
-    }
-
     /// <summary>The value of the metric's tag.</summary>
-    public string Reason { get; }
+    public string Reason { get; } = reason;
 
     /// <summary>The key for throttling the log: the same for all tokens with one mistake. Forged tokens cannot add values.</summary>
-    public string Cause { get; init; }
+    public string Cause { get; init; } = message;
+
+    private protected override PresenceErrorCode DefaultCode =>
+        Reason == ExpiredReason ? PresenceErrorCode.TokenExpired : PresenceErrorCode.Unauthenticated;
 
     public static TokenRejectedException Expired(DateTime expiry) =>
         new(ExpiredReason, $"The token expired at {expiry:u}.") { Cause = ExpiredReason };
@@ -29,7 +25,7 @@ internal sealed class TokenRejectedException : PresenceException
     // Anyone can get this message, and a list of issuers is a list of customers.
     public static TokenRejectedException WrongIssuer(TokenSettings settings, string? hint = null)
     {
-        var expected = settings.Issuers is { Items.Count: 1 } issuer ? $"{issuer}" : "one of those in --jwt-issuer";
+        var expected = settings.Issuers is { Items.Length: 1 } issuer ? $"{issuer}" : "one of those in --jwt-issuer";
         return new("issuer", $"The token's issuer (iss) must be {expected}. {hint}".TrimEnd());
     }
 

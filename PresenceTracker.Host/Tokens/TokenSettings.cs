@@ -12,17 +12,10 @@ internal sealed class TokenSettings
     // RFC 7518, section 3.2. A shorter secret could be found by brute force from a single token.
     private const int SecretBytesMin = 32;
 
-    private static readonly HostOption[] Options =
-    [
-        HostOption.JwtSecret,
-        HostOption.JwtIssuer,
-        HostOption.JwtKeysUrl,
-        HostOption.JwtAudience,
-        HostOption.JwtAudienceClaim,
-        HostOption.JwtUserClaim,
-        HostOption.JwtPresenceClaim,
-        HostOption.JwtTopics,
-    ];
+    // Setting any of these enables user tokens. The other two options do so only if the switch is on, or a rule is valid.
+    private static readonly IEnumerable<HostOption> Options = HostOption
+        .All.Where(option => option.Name.StartsWith("jwt-", StringComparison.Ordinal))
+        .Except([HostOption.JwtAllowHttp, HostOption.JwtRequiredClaims]);
 
     /// <summary>The HMAC secrets. <see cref="SecretFiles"/> can change them.</summary>
     public required IReadOnlyList<string> Secrets { get; set; }
@@ -54,7 +47,8 @@ internal sealed class TokenSettings
     public static TokenSettings? Read(SettingValues values, SettingsReader reader, List<string> errors)
     {
         var allowsHttp = reader.Flag(HostOption.JwtAllowHttp.Name);
-        var rules = ReadRules(values[HostOption.JwtRequiredClaims.Name], errors);
+        var ruleTexts = ClaimValues.ItemsOf(values[HostOption.JwtRequiredClaims.Name]?.Joined ?? "");
+        var rules = ParseEach(HostOption.JwtRequiredClaims, ruleTexts, ClaimRule.Format, ClaimRule.Parse, errors);
         if (!allowsHttp && rules.Count == 0 && !Options.Any(IsSet))
             return null;
 
@@ -125,18 +119,11 @@ internal sealed class TokenSettings
             ? url
             : null;
 
-    private static List<ClaimRule> ReadRules(SettingValue? option, List<string> errors)
+    /// <summary>Parses the items of an option. Invalid ones are reported and left out.</summary>
+    private static List<T> ParseEach<T>(HostOption option, string[] items, string expected, Func<string, T?> parse, List<string> errors)
     {
-        List<ClaimRule> rules = [];
-        foreach (var item in ClaimValues.ItemsOf(option?.Joined ?? ""))
-        {
-            if (ClaimRule.Parse(item) is { } rule)
-                rules.Add(rule);
-            else
-                errors.Add($"{HostOption.JwtRequiredClaims.Argument} {item}: expected {ClaimRule.Format}");
-        }
-
-        return rules;
+        errors.AddRange(items.Where(item => parse(item) is null).Select(item => $"{option.Argument} {item}: expected {expected}"));
+        return [.. items.Select(parse).OfType<T>()];
     }
 
     private List<KeySource> ReadKeySources(SettingsReader reader, List<string> errors)
@@ -146,15 +133,9 @@ internal sealed class TokenSettings
         if (Secrets.Count > 0 || Issuers is null)
             return [];
 
-        List<KeySource> sources = [];
-        foreach (var issuer in Issuers.Items)
-        {
-            if (KeyUrlOf($"{issuer.TrimEnd('/')}/.well-known/openid-configuration") is { } url)
-                sources.Add(new KeySource(url, issuer));
-            else
-                errors.Add($"{HostOption.JwtIssuer.Argument} {issuer}: expected {ValidKeyUrl}");
-        }
+        return ParseEach(HostOption.JwtIssuer, Issuers.Items, ValidKeyUrl, DiscoveryDocumentOf, errors);
 
-        return sources;
+        KeySource? DiscoveryDocumentOf(string issuer) =>
+            KeyUrlOf($"{issuer.TrimEnd('/')}/.well-known/openid-configuration") is { } url ? new KeySource(url, issuer) : null;
     }
 }
