@@ -12,10 +12,7 @@ namespace PresenceTracker.AkkaHosting;
 /// </summary>
 public sealed class PresenceOptions
 {
-    /// <summary>
-    /// The cluster name, which must be the same on all nodes. Nodes with different names do not connect. 1 to 255 bytes of UTF-8. Default:
-    /// <c>presence</c>.
-    /// </summary>
+    /// <inheritdoc cref="PresenceSettings.ClusterName"/>
     public string? ClusterName { get; set; }
 
     /// <summary>A shared secret that a node needs to join the cluster. 16 to 255 bytes of UTF-8.</summary>
@@ -24,9 +21,7 @@ public sealed class PresenceOptions
     /// <summary>The old <see cref="Token"/>, which is still accepted during a rotation. Null or empty means none.</summary>
     public string? PreviousToken { get; set; }
 
-    /// <summary>
-    /// The number of shards, the actors that each process a subset of the topics. 1 to 256, and the same on all nodes. Default: 8.
-    /// </summary>
+    /// <inheritdoc cref="PresenceSettings.ShardCount"/>
     public int? Shards { get; set; }
 
     /// <summary>How long a presence stays listed after its connection is lost. At most 24 hours. Default: 3 seconds.</summary>
@@ -59,9 +54,7 @@ public sealed class PresenceOptions
     /// </summary>
     public IList<string> Seeds { get; set; } = [];
 
-    /// <summary>
-    /// DNS names that resolve to nodes: <c>name:port</c> for A and AAAA records, or <c>_service._proto.name</c> for SRV records.
-    /// </summary>
+    /// <inheritdoc cref="PresenceTrackerOptions.DiscoveryDns"/>
     public IList<string> DiscoveryDns { get; set; } = [];
 
     /// <summary>The service name to look up with the Akka.Discovery plugin selected by <c>akka.discovery.method</c>.</summary>
@@ -76,23 +69,20 @@ public sealed class PresenceOptions
     /// <exception cref="PresenceConfigurationException">The token is empty.</exception>
     internal Config ToConfig()
     {
+        var membershipKind = Membership switch
+        {
+            null => null,
+            PresenceMembership.Own => "own",
+            PresenceMembership.AkkaCluster => "akka-cluster",
+            _ => "auto",
+        };
         List<SettingValue> values = [];
         Add("cluster-name", ClusterName);
         Add("token", Token);
         Add("previous-token", PreviousToken);
         Add("shards", Shards?.ToString(CultureInfo.InvariantCulture), nameof(Shards));
         Add("leave-grace", LeaveGrace?.TotalMilliseconds.ToString("0 'ms'", CultureInfo.InvariantCulture), nameof(LeaveGrace));
-        Add(
-            "membership.kind",
-            Membership switch
-            {
-                null => null,
-                PresenceMembership.Own => "own",
-                PresenceMembership.AkkaCluster => "akka-cluster",
-                _ => "auto",
-            },
-            nameof(Membership)
-        );
+        Add("membership.kind", membershipKind, nameof(Membership));
         Add("cluster.role", Role);
         Add("cluster.gateway", Gateway?.ToString().ToLowerInvariant(), nameof(Gateway));
         Add("cluster.gateway-requires-token", GatewayRequiresToken?.ToString().ToLowerInvariant(), nameof(GatewayRequiresToken));

@@ -4,7 +4,6 @@ using System.Security.Cryptography;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.Logging.Console;
-using Microsoft.Extensions.Options;
 using PresenceTracker.Configuration;
 using PresenceTracker.Errors;
 using PresenceTracker.Host.Http;
@@ -12,6 +11,7 @@ using PresenceTracker.Host.Monitoring;
 using PresenceTracker.Host.Settings;
 using PresenceTracker.Host.Tokens;
 using PresenceTracker.Host.Webhooks;
+using PresenceTracker.SignalR.Configuration;
 using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Hubs;
 
@@ -42,7 +42,7 @@ internal static partial class HostApplication
         if (settings.AllowedHosts is { } hosts)
             builder.Configuration[AllowedHosts] = hosts;
         FrameworkSettings.IgnoreEmptyLogLevels(builder.Configuration);
-        builder.WebHost.UseUrls(LoopbackHosts.WidenToIpv6(settings.Urls, settings.NodePublicHost));
+        builder.WebHost.UseUrls(LoopbackHosts.WidenToIpv6(settings.Urls, settings.Node.NodePublicHost));
         builder
             .WebHost.ConfigureKestrel(kestrel => kestrel.AddServerHeader = false)
             .ConfigureKestrel(RequestLimitsMiddleware.RaiseKestrelLimits)
@@ -228,32 +228,13 @@ internal static partial class HostApplication
     /// <summary>Validates the settings of the tracker, the hub and Kestrel early, so that one start reports all errors.</summary>
     private static void ValidateComponents(IConfiguration configuration, HostSettings settings, List<string> errors)
     {
-        var options = new PresenceTrackerOptions();
-        settings.ApplyTo(options);
-        errors.AddRange(options.Faults().Select(StartupErrors.Of));
-        var services = new ServiceCollection();
-        services.AddSignalR().AddPresence(settings.ApplyTo);
-        using var provider = services.BuildServiceProvider();
-        try
-        {
-            _ = provider.GetRequiredService<IOptions<PresenceHubOptions>>().Value;
-        }
-        catch (OptionsValidationException error)
-        {
-            errors.AddRange(error.Failures.Select(failure => $"{failure} (section {HostOption.Section}:hub)"));
-        }
-
-        var ofEndpoints = configuration
-            .GetSection("Kestrel:Endpoints")
-            .GetChildren()
-            .Select(endpoint => endpoint.GetSection("Certificate"));
-        errors.AddRange(
-            from certificate in configuration.GetSection("Kestrel:Certificates").GetChildren().Concat(ofEndpoints)
-            where certificate["Path"] is { Length: > 0 }
-            let file = Path.Combine(AppContext.BaseDirectory, certificate["Path"]!)
-            where !File.Exists(file)
-            select $"{certificate.Path}:Path {file}: the file does not exist"
-        );
+        var (node, hub) = (new PresenceTrackerOptions(), new PresenceHubOptions());
+        settings.ApplyTo(node);
+        errors.AddRange(node.Faults().Select(StartupErrors.Of));
+        settings.ApplyTo(hub);
+        foreach (var failure in new PresenceHubOptionsValidator().Validate(name: null, hub).Failures ?? [])
+            errors.Add($"{failure} (section {HostOption.Section}:hub)");
+        errors.AddRange(FrameworkSettings.FindMissingCertificates(configuration));
     }
 
     private static IEnumerable<KeyValuePair<string, string?>> Variables() =>

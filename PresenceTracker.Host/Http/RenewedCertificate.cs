@@ -48,7 +48,8 @@ internal sealed partial class RenewedCertificate(string file, string? keyFile, s
         });
     }
 
-    private static string? PathOf(string? path) => string.IsNullOrEmpty(path) ? null : Path.Combine(AppContext.BaseDirectory, path);
+    /// <summary>Resolves a path in Kestrel's settings against the program's folder. Null if it is not set.</summary>
+    public static string? PathOf(string? path) => string.IsNullOrEmpty(path) ? null : Path.Combine(AppContext.BaseDirectory, path);
 
     /// <returns>Null if the file cannot be loaded. Kestrel then reports the error.</returns>
     private static string? ThumbprintOf(string file, string? password)

@@ -12,7 +12,7 @@ internal static class HealthEndpoints
     {
         var health = endpoints.MapGroup("/health").WithMetadata(EndpointAccess.Anyone);
         var keys = endpoints.ServiceProvider.GetService<PublicKeys>();
-        var hasStore = endpoints.ServiceProvider.GetRequiredService<HostSettings>().Store is not null;
+        var hasStore = endpoints.ServiceProvider.GetRequiredService<HostSettings>().Node.Store is not null;
         var live = () => TypedResults.Ok(new Liveness("live"));
         var ready = (Tracker tracker) =>
             (keys?.WhyNotLoaded ?? tracker.WhyNotReady) is { } reason

@@ -10,29 +10,23 @@ namespace PresenceTracker.Host.Monitoring;
 /// <remarks>
 /// The exporter library ignores the specification's per-signal variables unless it also exports logs, so they are resolved here.
 /// </remarks>
-internal sealed class Telemetry
+/// <param name="collector">The value of <c>--otlp-endpoint</c>, which overrides the endpoint variables.</param>
+internal sealed class Telemetry(IConfiguration configuration, Uri? collector)
 {
+    public const string UrlFormat = "a URL such as http://127.0.0.1:4317";
+
     private const string Prefix = "OTEL_EXPORTER_OTLP_";
     private const string Metrics = "METRICS";
     private const string Traces = "TRACES";
 
-    private readonly IConfiguration _configuration;
     private readonly HashSet<(string Name, string Expected)> _ignored = [];
-    private readonly Action<OtlpExporterOptions>? _metrics;
-    private readonly Action<OtlpExporterOptions>? _traces;
 
-    /// <param name="collector">The value of <c>--otlp-endpoint</c>, which overrides the endpoint variables.</param>
-    public Telemetry(IConfiguration configuration, Uri? collector)
-    {
-        _configuration = configuration;
-        (_metrics, _traces) = (ExporterOf(Metrics, collector), ExporterOf(Traces, collector));
-    }
-
-    /// <summary>Variables with invalid values. The specification asks for a warning instead of a failure.</summary>
+    /// <summary>The invalid variables that <see cref="AddTo"/> found. The specification asks for a warning instead of a failure.</summary>
     public IReadOnlyCollection<(string Name, string Expected)> IgnoredVariables => _ignored;
 
     public void AddTo(IServiceCollection services)
     {
+        var (metricsExporter, tracesExporter) = (ExporterOf(Metrics), ExporterOf(Traces));
         var telemetry = services.AddOpenTelemetry().ConfigureResource(NameService);
         telemetry.WithMetrics(metrics =>
         {
@@ -44,12 +38,12 @@ internal sealed class Telemetry
                 "System.Runtime"
             );
             metrics.AddPrometheusExporter();
-            if (_metrics is not null)
-                metrics.AddOtlpExporter(Metrics, _metrics);
+            if (metricsExporter is not null)
+                metrics.AddOtlpExporter(Metrics, metricsExporter);
         });
 
         // Tracing makes each call slower, so it is off without a collector.
-        if (_traces is null)
+        if (tracesExporter is null)
             return;
 
         telemetry.WithTracing(traces =>
@@ -57,7 +51,7 @@ internal sealed class Telemetry
                 .AddSource("PresenceTracker", "Microsoft.AspNetCore.SignalR.Server")
                 // Browsers send their token in the query, and an environment variable can turn off the library's redaction.
                 .AddAspNetCoreInstrumentation(requests => requests.EnrichWithHttpRequest = (span, _) => span.SetTag("url.query", null))
-                .AddOtlpExporter(Traces, _traces)
+                .AddOtlpExporter(Traces, tracesExporter)
         );
     }
 
@@ -78,7 +72,7 @@ internal sealed class Telemetry
     }
 
     /// <returns>Null if the signal is not exported.</returns>
-    private Action<OtlpExporterOptions>? ExporterOf(string signal, Uri? collector)
+    private Action<OtlpExporterOptions>? ExporterOf(string signal)
     {
         var signalUrl = collector is null ? ReadUrl($"{Prefix}{signal}_ENDPOINT") : null;
         var url = collector ?? signalUrl ?? ReadUrl($"{Prefix}ENDPOINT");
@@ -95,7 +89,7 @@ internal sealed class Telemetry
         };
     }
 
-    private Uri? ReadUrl(string variable) => Read(variable, "a URL such as http://127.0.0.1:4317", HostSettings.HttpUrlOf);
+    private Uri? ReadUrl(string variable) => Read(variable, UrlFormat, HostSettings.HttpUrlOf);
 
     private OtlpExportProtocol? ReadProtocol(string variable) =>
         Read<OtlpExportProtocol?>(variable, "grpc or http/protobuf", text => text.ToLowerInvariant() switch
@@ -116,5 +110,5 @@ internal sealed class Telemetry
         return value;
     }
 
-    private string? Text(string variable) => _configuration[variable]?.Trim() is { Length: > 0 } text ? text : null;
+    private string? Text(string variable) => configuration[variable]?.Trim() is { Length: > 0 } text ? text : null;
 }

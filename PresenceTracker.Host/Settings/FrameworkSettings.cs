@@ -44,6 +44,12 @@ internal static class FrameworkSettings
         }
     }
 
+    public static IEnumerable<string> FindMissingCertificates(IConfiguration configuration) =>
+        from certificate in configuration.GetSection("Kestrel:Certificates").GetChildren().Concat(EndpointCertificates(configuration))
+        let file = RenewedCertificate.PathOf(certificate["Path"])
+        where file is not null && !File.Exists(file)
+        select $"{certificate.Path}:Path {file}: the file does not exist";
+
     /// <summary>
     /// Makes an empty environment variable fall back to the log level in the settings files. Without a level, ASP.NET Core logs every
     /// request, including the API key that browsers put in the URL.
@@ -57,6 +63,9 @@ internal static class FrameworkSettings
                 .LastOrDefault(text => !string.IsNullOrEmpty(text));
         }
     }
+
+    private static IEnumerable<IConfigurationSection> EndpointCertificates(IConfiguration configuration) =>
+        configuration.GetSection("Kestrel:Endpoints").GetChildren().Select(endpoint => endpoint.GetSection("Certificate"));
 
     private static bool IsLogLevelSection(string name) => name.Equals(LogLevelSection, StringComparison.OrdinalIgnoreCase);
 }

@@ -8,32 +8,15 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.Host.Settings;
 
 /// <summary>The Host's parsed and validated options.</summary>
-internal sealed class HostSettings
+internal sealed class HostSettings(SettingValues values, SettingsReader reader)
 {
     // The tracker requires absolute paths, so these are resolved against the working directory.
     private static readonly string[] PathOptions = ["discovery.file", "tls.certificate", "tls.key", "tls.authority"];
 
-    private readonly SettingValues _values;
-    private readonly SettingsReader _reader;
-
-    private HostSettings(SettingValues values, SettingsReader reader) => (_values, _reader) = (values, reader);
-
     public required string Urls { get; init; }
 
-    public required string NodeHost { get; init; }
-
-    public string? NodePublicHost { get; init; }
-
-    public required int NodePort { get; init; }
-
-    public int? NodePublicPort { get; init; }
-
-    /// <summary>The file that <see cref="HostOption.Config"/> names. It is read once, because it can be a pipe.</summary>
-    public HoconDocument? Config { get; init; }
-
-    public NodeTransport? Transport { get; init; }
-
-    public ITrackerStore? Store { get; init; }
+    /// <summary>The node's address, HOCON file, transport and store. The file is read only once, because it can be a pipe.</summary>
+    public required PresenceTrackerOptions Node { get; init; }
 
     public string? ApiKey { get; init; }
 
@@ -79,7 +62,6 @@ internal sealed class HostSettings
             key => values[key] is { IsBlank: false } value ? value with { Text = value.Joined.Trim() } : null,
             (value, shown, expected) => errors.Add(StartupErrors.Of(value, shown, expected))
         );
-        var defaults = new PresenceTrackerOptions();
 
         // "urls" comes from ASPNETCORE_URLS. Always set a URL. Otherwise ASP.NET Core would listen on the ports that a container image
         // sets, and the check below that public URLs have an API key would miss them.
@@ -89,6 +71,8 @@ internal sealed class HostSettings
         var served = LoopbackHosts.ServedUrls(urls, configuration, errors);
         var hosts = LoopbackHosts.ReadAllowedHosts(configuration, errors);
         var tokens = TokenSettings.Read(values, reader, errors);
+
+        // Open means that writes need no credential, and that the operator has not accepted this with --insecure.
         var isOpen = tokens is null && values[HostOption.ApiKey.Name] is null && !reader.Flag(HostOption.Insecure.Name);
         var settings = new HostSettings(values, reader)
         {
@@ -96,13 +80,7 @@ internal sealed class HostSettings
             IsOpenThroughProxy = hosts?.Split(';').All(LoopbackHosts.IsLocal) == false && isOpen,
             Urls = string.Join(';', urls),
             AllowedHosts = hosts ?? LoopbackHosts.AllowedHosts(served),
-            NodeHost = reader.Text(HostOption.NodeHost.Name) ?? defaults.NodeHost,
-            NodePublicHost = reader.Text(HostOption.NodePublicHost.Name),
-            NodePort = reader.OptionalInteger(HostOption.NodePort.Name, 0, ushort.MaxValue) ?? defaults.NodePort,
-            NodePublicPort = reader.OptionalInteger(HostOption.NodePublicPort.Name, 1, ushort.MaxValue),
-            Config = LoadHocon(reader.Text(HostOption.Config.Name), errors),
-            Transport = ReadTransport(reader.Text(HostOption.Redis.Name), errors),
-            Store = StoreOption.Read(reader.Text(HostOption.Store.Name), errors),
+            Node = ReadNode(reader, errors),
             ApiKey = reader.Text(HostOption.ApiKey.Name),
             PreviousApiKey = reader.Text(HostOption.PreviousApiKey.Name),
             AllowedOrigins = reader.List(
@@ -111,33 +89,30 @@ internal sealed class HostSettings
                 OriginMiddleware.Normalize
             ),
             PathBase = reader.Read(HostOption.PathBase.Name, "a path such as /presence", NormalizePathBase),
-            Telemetry = new Telemetry(
-                configuration,
-                reader.Read(HostOption.OtlpEndpoint.Name, "a URL such as http://127.0.0.1:4317", HttpUrlOf)
-            ),
+            Telemetry = new(configuration, reader.Read(HostOption.OtlpEndpoint.Name, Telemetry.UrlFormat, HttpUrlOf)),
             EventStreamsMax = reader.OptionalInteger(HostOption.EventStreamsMax.Name, 1, int.MaxValue)
                 ?? new PresenceApiOptions().EventStreamsMax,
             WebhookUrl = reader.Read(HostOption.WebhookUrl.Name, "a URL such as https://backend.example/presence", HttpUrlOf),
             WebhookSecret = Secrets.WebhookKeyOf(reader.Text(HostOption.WebhookSecret.Name)),
             PreviousWebhookSecret = Secrets.WebhookKeyOf(reader.Text(HostOption.PreviousWebhookSecret.Name)),
         };
-        errors.AddRange(ValidateSecrets(values, reader));
+        errors.AddRange(settings.ValidateSecret(HostOption.WebhookSecret, HostOption.PreviousWebhookSecret));
+        errors.AddRange(settings.ValidateSecret(HostOption.ApiKey, HostOption.PreviousApiKey));
+        if (values[HostOption.WebhookUrl.Name] is not null && reader.Text(HostOption.WebhookSecret.Name) is null)
+        {
+            errors.Add($"{HostOption.WebhookSecret.Spellings}: expected {Secrets.WebhookFormat}; --webhook-url needs it");
+        }
 
         // Kestrel serves its own endpoints in place of the URLs, if it has any.
-        if (settings.Transport is null && !configuration.GetSection("Kestrel:Endpoints").GetChildren().Any())
-            errors.AddRange(PortConflicts(served, settings, reader));
+        if (settings.Node.Transport is null && !configuration.GetSection("Kestrel:Endpoints").GetChildren().Any())
+            errors.AddRange(settings.PortConflicts(served));
         errors.AddRange(FrameworkSettings.ValidateLogLevels(configuration));
-        if (isOpen)
+        foreach (var url in served.Where(url => isOpen && !LoopbackHosts.IsLoopback(url)))
         {
-            errors.AddRange(
-                served
-                    .Where(url => !LoopbackHosts.IsLoopback(url))
-                    .Select(url =>
-                        $"{url} can be reached from other machines, so anyone could write to it: set "
-                        + $"{HostOption.ApiKey.Argument} {HostOption.ApiKey.Value}, enable user tokens with "
-                        + $"{HostOption.JwtSecret.Argument} or "
-                        + $"{HostOption.JwtIssuer.Argument}, or allow this with {HostOption.Insecure.Argument}"
-                    )
+            errors.Add(
+                $"{url} can be reached from other machines, so anyone could write to it: set {HostOption.ApiKey.Argument} "
+                    + $"{HostOption.ApiKey.Value}, enable user tokens with {HostOption.JwtSecret.Argument} or "
+                    + $"{HostOption.JwtIssuer.Argument}, or allow this with {HostOption.Insecure.Argument}"
             );
         }
 
@@ -150,15 +125,15 @@ internal sealed class HostSettings
     public void ApplyTo(PresenceTrackerOptions options)
     {
         options.HasSection = true;
-        options.NodeHost = NodeHost;
-        options.NodePort = NodePort;
-        options.NodePublicHost = NodePublicHost;
-        options.NodePublicPort = NodePublicPort;
-        options.HoconDocument = Config;
-        options.Transport = Transport;
-        options.Store = Store;
+        options.NodeHost = Node.NodeHost;
+        options.NodePort = Node.NodePort;
+        options.NodePublicHost = Node.NodePublicHost;
+        options.NodePublicPort = Node.NodePublicPort;
+        options.HoconDocument = Node.HoconDocument;
+        options.Transport = Node.Transport;
+        options.Store = Node.Store;
         options.SectionValues.Override(
-            from value in _values
+            from value in values
             where !value.IsBlank && ReferenceSetting.Find(value.Key) is not null
             select PathOptions.Contains(value.Key) ? value with { Text = Path.GetFullPath(value.Joined.Trim()) } : value
         );
@@ -170,14 +145,20 @@ internal sealed class HostSettings
         // The authentication scheme applies all of the Host's rules for tokens.
         hub.RenewTokensInPlace = true;
         hub.DrainTimeout = TimeSpan.FromSeconds(20);
-        foreach (var property in typeof(PresenceHubOptions).GetProperties())
-        {
-            var option = HostOption.Find(HostOption.HubPrefix + property.Name);
-            if (option is not null && _reader.OfType(option.Name, property.PropertyType) is { } value)
-            {
-                property.SetValue(hub, value);
-            }
-        }
+        reader.SetProperties(hub, keyOf: property => HostOption.Find(HostOption.HubPrefix + property)!.Name);
+    }
+
+    private static PresenceTrackerOptions ReadNode(SettingsReader reader, List<string> errors)
+    {
+        var node = new PresenceTrackerOptions();
+        node.NodeHost = reader.Text(HostOption.NodeHost.Name) ?? node.NodeHost;
+        node.NodePublicHost = reader.Text(HostOption.NodePublicHost.Name);
+        node.NodePort = reader.OptionalInteger(HostOption.NodePort.Name, 0, ushort.MaxValue) ?? node.NodePort;
+        node.NodePublicPort = reader.OptionalInteger(HostOption.NodePublicPort.Name, 1, ushort.MaxValue);
+        node.HoconDocument = LoadHocon(reader.Text(HostOption.Config.Name), errors);
+        node.Transport = ReadTransport(reader.Text(HostOption.Redis.Name), errors);
+        node.Store = StoreOption.Read(reader.Text(HostOption.Store.Name), errors);
+        return node;
     }
 
     private static RedisTransport? ReadTransport(string? connectionString, List<string> errors)
@@ -205,43 +186,29 @@ internal sealed class HostSettings
     }
 
     // Checked in advance, because Kestrel's "address in use" error would not mention the node port.
-    private static IEnumerable<string> PortConflicts(IReadOnlyCollection<string> served, HostSettings settings, SettingsReader reader)
+    private IEnumerable<string> PortConflicts(IReadOnlyCollection<string> served)
     {
         // Without the option, the HOCON file may set the node port, so a conflict is not certain.
-        var nodePort = reader.Text(HostOption.NodePort.Name) is not null || settings.Config is null ? settings.NodePort : 0;
+        var nodePort = reader.Text(HostOption.NodePort.Name) is not null || Node.HoconDocument is null ? Node.NodePort : 0;
         return from url in served
-            where LoopbackHosts.ConflictsWith(url, settings.NodeHost, nodePort)
+            where LoopbackHosts.ConflictsWith(url, Node.NodeHost, nodePort)
             select $"{HostOption.Urls.Argument} {url} and {HostOption.NodePort.Argument} {nodePort} use the same port: change one of them";
     }
 
     // The tracker checks its own token. No message repeats a secret, which may be almost right.
-    private static IEnumerable<string> ValidateSecrets(SettingValues values, SettingsReader reader)
+    private IEnumerable<string> ValidateSecret(HostOption current, HostOption previous)
     {
-        (HostOption Current, HostOption Previous)[] secrets =
-        [
-            (HostOption.WebhookSecret, HostOption.PreviousWebhookSecret),
-            (HostOption.ApiKey, HostOption.PreviousApiKey),
-        ];
-        foreach (var (current, previous) in secrets)
+        foreach (var option in new[] { current, previous })
         {
-            foreach (var option in new[] { current, previous })
+            if (reader.Text(option.Name) is { } secret && Secrets.FindFormatError(option, secret) is { } expected)
             {
-                if (reader.Text(option.Name) is { } secret && Secrets.FindFormatError(option, secret) is { } expected)
-                {
-                    yield return $"{option.Spellings}: expected {expected}";
-                }
-            }
-
-            if (reader.Text(previous.Name) is not null && values[current.Name] is null)
-            {
-                yield return $"{previous.Spellings} requires {current.Argument}";
+                yield return $"{option.Spellings}: expected {expected}";
             }
         }
 
-        if (values[HostOption.WebhookUrl.Name] is not null && reader.Text(HostOption.WebhookSecret.Name) is null)
+        if (reader.Text(previous.Name) is not null && values[current.Name] is null)
         {
-            yield return $"{HostOption.WebhookSecret.Spellings}: expected {Secrets.WebhookFormat}; "
-                + $"{HostOption.WebhookUrl.Argument} needs it";
+            yield return $"{previous.Spellings} requires {current.Argument}";
         }
     }
 

@@ -17,10 +17,11 @@ internal static class LoopbackHosts
         try
         {
             var address = BindingAddress.Parse(url);
-            return IsPipe(address) ? null
-                : !IsHttp(address) ? "expected http://HOST:PORT without quotes; separate several URLs with a semicolon"
-                : address.Port is >= 0 and <= ushort.MaxValue ? null
-                : $"expected a port from 0 (any free port) to {ushort.MaxValue}";
+            if (IsPipe(address))
+                return null;
+            if (!IsHttp(address))
+                return "expected http://HOST:PORT without quotes; separate several URLs with a semicolon";
+            return address.Port is >= 0 and <= ushort.MaxValue ? null : $"expected a port from 0 (any free port) to {ushort.MaxValue}";
         }
         catch (FormatException malformed)
         {
@@ -35,20 +36,9 @@ internal static class LoopbackHosts
     public static IReadOnlyList<string> ServedUrls(IEnumerable<string> urls, IConfiguration configuration, List<string> errors)
     {
         var sections = configuration.GetSection("Kestrel:Endpoints").GetChildren().Select(endpoint => endpoint["Url"]).OfType<string>();
-        var served = new List<string>();
-        foreach (var url in urls.Concat(sections))
-        {
-            if (ValidateUrl(url) is { } error)
-            {
-                errors.Add($"{HostOption.Urls.Argument} {url}: {error}");
-            }
-            else
-            {
-                served.Add(url);
-            }
-        }
-
-        return served;
+        var all = urls.Concat(sections).Select(url => (Url: url, Error: ValidateUrl(url))).ToList();
+        errors.AddRange(from one in all where one.Error is not null select $"{HostOption.Urls.Argument} {one.Url}: {one.Error}");
+        return [.. from one in all where one.Error is null select one.Url];
     }
 
     /// <summary>
@@ -70,11 +60,7 @@ internal static class LoopbackHosts
     }
 
     /// <summary>Whether only this machine can reach the URL, which includes Unix sockets and named pipes.</summary>
-    public static bool IsLoopback(string url)
-    {
-        var address = BindingAddress.Parse(url);
-        return IsPipe(address) || IsLoopback(address);
-    }
+    public static bool IsLoopback(string url) => BindingAddress.Parse(url) is var address && (IsPipe(address) || IsLocal(address.Host));
 
     /// <summary>Whether serving the URL would conflict with a listener on the given host and port.</summary>
     /// <param name="port">The listener's port; 0 means any free port.</param>
@@ -86,9 +72,8 @@ internal static class LoopbackHosts
 
         // For any host name other than localhost, Kestrel binds to all addresses.
         var (served, listened) = (AddressOf(address.Host) ?? IPAddress.Any, AddressOf(host));
-        return IsAny(served) || (listened is not null && (IsAny(listened) || listened.Equals(served)));
+        return MachineAddress.IsAny(served) || (listened is not null && (MachineAddress.IsAny(listened) || listened.Equals(served)));
 
-        static bool IsAny(IPAddress ip) => ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any);
         static IPAddress? AddressOf(string host) =>
             IPAddress.TryParse(host, out var ip) ? ip
             : IsLocal(host) ? IPAddress.Loopback
@@ -106,7 +91,7 @@ internal static class LoopbackHosts
     public static string? AllowedHosts(IReadOnlyCollection<string> urls)
     {
         var addresses = urls.Select(BindingAddress.Parse).Where(address => !IsPipe(address)).ToList();
-        return addresses.Count > 0 && addresses.All(IsLoopback)
+        return addresses.Count > 0 && addresses.All(address => IsLocal(address.Host))
             ? string.Join(';', Names.Concat(addresses.Select(address => address.Host)).Distinct(StringComparer.OrdinalIgnoreCase))
             : null;
     }
@@ -121,7 +106,7 @@ internal static class LoopbackHosts
             ? urls.Replace(Ipv4Any, "://[::]", StringComparison.Ordinal)
             : urls;
 
-    private static bool IsIpv6(string? host) => IPAddress.TryParse(host, out var address) && MachineAddress.AreIpv6Only([address]);
+    private static bool IsIpv6(string? host) => IPAddress.TryParse(host, out var address) && MachineAddress.IsIpv6(address);
 
     // BindingAddress.Parse accepts any text that contains ://.
     private static bool IsHttp(BindingAddress address) =>
@@ -132,6 +117,4 @@ internal static class LoopbackHosts
     private static bool IsHost(string host) => host == "*" || Uri.CheckHostName(host.Trim('[', ']')) != UriHostNameType.Unknown;
 
     private static bool IsPipe(BindingAddress address) => address.IsUnixPipe || address.IsNamedPipe;
-
-    private static bool IsLoopback(BindingAddress address) => IsLocal(address.Host);
 }

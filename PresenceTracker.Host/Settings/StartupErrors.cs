@@ -6,16 +6,15 @@ namespace PresenceTracker.Host.Settings;
 /// <summary>Formats configuration errors, and adds the Host option that corresponds to each library setting.</summary>
 internal static class StartupErrors
 {
-    private const string Tcp = "akka.remote.dot-netty.tcp.";
     private const string Presence = "presence.";
 
     private static readonly Dictionary<string, HostOption> OptionsByLibraryKey = new()
     {
         [nameof(PresenceTrackerOptions.HoconFile)] = HostOption.Config,
-        [Tcp + "hostname"] = HostOption.NodeHost,
-        [Tcp + "port"] = HostOption.NodePort,
-        [Tcp + "public-hostname"] = HostOption.NodePublicHost,
-        [Tcp + "public-port"] = HostOption.NodePublicPort,
+        [PresenceConfig.BindHost] = HostOption.NodeHost,
+        [PresenceConfig.BindPort] = HostOption.NodePort,
+        [PresenceConfig.PublicHost] = HostOption.NodePublicHost,
+        [PresenceConfig.PublicPort] = HostOption.NodePublicPort,
     };
 
     public static HostStartException From(NodeStartException error)

@@ -22,7 +22,7 @@ public sealed class ConnectionStringTests
             (host, "ann", password, "chat", SslMode.VerifyFull),
             (settings.Host, settings.Username, settings.Password, settings.Database, settings.SslMode)
         );
-        Assert.IsType<PostgreSqlTrackerStore>(HostApplication.ReadSettings(["--store", text]).Store);
+        Assert.IsType<PostgreSqlTrackerStore>(HostApplication.ReadSettings(["--store", text]).Node.Store);
     }
 
     [Theory]

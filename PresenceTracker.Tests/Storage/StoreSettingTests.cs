@@ -145,7 +145,7 @@ public sealed class StoreSettingTests(PostgresServer server) : IClassFixture<Pos
         string[] others = ["data/presence.db", "\"presence.db\"", "sqlite:Node1", "file:Node1", "Data Source=Node1", "Filename='a b'"];
 
         Assert.All([.. names, .. oddNames, .. others], text =>
-            Assert.IsType<SqliteTrackerStore>(HostApplication.ReadSettings(["--store", text]).Store)
+            Assert.IsType<SqliteTrackerStore>(HostApplication.ReadSettings(["--store", text]).Node.Store)
         );
     }
 

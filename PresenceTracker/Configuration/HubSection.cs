@@ -22,17 +22,10 @@ internal sealed partial class HubSection(IConfiguration? configuration = null, I
             return errors;
 
         List<ConfigurationFault> unknown = [];
-        var properties = options.GetType().GetProperties();
-        var values = new SectionSource(new OptionNames(properties.Select(property => property.Name)), errors, unknown).Read(
-            Path,
-            SectionSource.EntriesOf(configuration.GetSection(Path))
-        );
+        var names = new OptionNames(options.GetType().GetProperties().Select(property => property.Name));
+        var values = new SectionSource(names, errors, unknown).Read(Path, SectionSource.EntriesOf(configuration.GetSection(Path)));
         var reader = new SettingsReader(key => values.Find(value => value.Key == key && !value.IsBlank), errors);
-        foreach (var property in properties)
-        {
-            if (reader.OfType(property.Name, property.PropertyType) is { } value)
-                property.SetValue(options, value);
-        }
+        reader.SetProperties(options, keyOf: property => property);
 
         // Not an error, because the application may keep settings of its own in this section.
         if (unknown.Count > 0 && logger is not null && !Interlocked.Exchange(ref _hasWarned, true))

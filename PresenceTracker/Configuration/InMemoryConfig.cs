@@ -7,17 +7,6 @@ namespace PresenceTracker.Configuration;
 /// </summary>
 internal static class InMemoryConfig
 {
-    private static readonly string[] NetworkSettings =
-    [
-        "seeds",
-        "token",
-        "previous-token",
-        "discovery.",
-        "tls.",
-        "cluster.",
-        "membership.kind",
-    ];
-
     public static Config Over(Config config)
     {
         var overrides = new ConfigBuilder().Set(ClusterMembership.Provider, "local").Set(PresenceConfig.EnableTls, "off");
@@ -30,5 +19,6 @@ internal static class InMemoryConfig
     }
 
     private static bool IsNetworkSetting(ReferenceSetting setting) =>
-        NetworkSettings.Any(prefix => setting.Key.StartsWith(prefix, StringComparison.Ordinal));
+        setting.Key is "seeds" or "token" or "previous-token" or "membership.kind"
+        || setting.Key.Split('.')[0] is "discovery" or "tls" or "cluster";
 }

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Akka.Configuration;
+using static PresenceTracker.Configuration.MachineAddress;
 
 namespace PresenceTracker.Configuration;
 
@@ -48,9 +49,9 @@ internal sealed class ListenAddress(Func<string, IPAddress[]> resolve, Func<IPAd
         if (advertised.Length > 0 && !advertised.Any(IsIpv6))
             return config;
 
-        var hasIpv6Only = MachineAddress.AreIpv6Only(machine());
-        var isBoundToIpv6 = MachineAddress.AreIpv6Only(bound) && !bound.Any(IsAny);
-        var isReachedByIpv6 = MachineAddress.AreIpv6Only(advertised) || isBoundToIpv6 || (hasIpv6Only && !bound.Any(IPAddress.IsLoopback));
+        var hasIpv6Only = AreIpv6Only(machine());
+        var isBoundToIpv6 = AreIpv6Only(bound) && !bound.Any(IsAny);
+        var isReachedByIpv6 = AreIpv6Only(advertised) || isBoundToIpv6 || (hasIpv6Only && !bound.Any(IPAddress.IsLoopback));
         if (!isReachedByIpv6)
             return config;
 
@@ -79,12 +80,8 @@ internal sealed class ListenAddress(Func<string, IPAddress[]> resolve, Func<IPAd
         }
     }
 
-    private static bool IsIpv6(IPAddress address) => address.AddressFamily == AddressFamily.InterNetworkV6;
-
-    private static bool IsAny(IPAddress address) => address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
-
     private IPAddress[] AddressesOf(string host) =>
-        IPAddress.TryParse(host, out var address) ? [address] : [.. resolve(host).Where(found => !MachineAddress.IsLinkLocal(found))];
+        IPAddress.TryParse(host, out var address) ? [address] : [.. resolve(host).Where(found => !IsLinkLocal(found))];
 
     // Returns false only if the node is certainly unreachable. NAT may translate another machine's address to the bind address.
     private bool CanServe(IPAddress[] bound, IPAddress[] advertised, bool isName)

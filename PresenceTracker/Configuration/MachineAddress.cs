@@ -20,8 +20,12 @@ internal static class MachineAddress
         [.. InterfaceAddresses().Select(candidate => candidate.Address).Where(address => !IsLinkLocal(address))];
 
     /// <summary>Whether there is at least one address, and all of them are IPv6.</summary>
-    public static bool AreIpv6Only(IPAddress[] addresses) =>
-        addresses.Length > 0 && Array.TrueForAll(addresses, address => address.AddressFamily == AddressFamily.InterNetworkV6);
+    public static bool AreIpv6Only(IPAddress[] addresses) => addresses.Length > 0 && addresses.All(IsIpv6);
+
+    public static bool IsIpv6(IPAddress address) => address.AddressFamily == AddressFamily.InterNetworkV6;
+
+    /// <summary>Whether the address stands for all interfaces: <c>0.0.0.0</c> or <c>::</c>.</summary>
+    public static bool IsAny(IPAddress address) => address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
 
     /// <summary>Such an address is valid on one link only. Unconfigured machines and cloud metadata services use them.</summary>
     public static bool IsLinkLocal(IPAddress address) => address.IsIPv6LinkLocal || address.GetAddressBytes() is [169, 254, _, _];
@@ -33,10 +37,7 @@ internal static class MachineAddress
     {
         var best = addresses
             .Where(candidate => !IsLinkLocal(candidate.Address))
-            .GroupBy(
-                candidate => (IsIpv4: candidate.Address.AddressFamily == AddressFamily.InterNetwork, candidate.HasGateway),
-                candidate => candidate.Address
-            )
+            .GroupBy(candidate => (IsIpv4: !IsIpv6(candidate.Address), candidate.HasGateway), candidate => candidate.Address)
             .MaxBy(group => group.Key);
         return best?.Distinct().ToList() is [var only] ? only.ToString() : null;
     }

@@ -6,11 +6,9 @@ namespace PresenceTracker.Configuration;
 /// <summary>The complete configuration of a node, validated before it opens a port.</summary>
 /// <param name="Config">The configuration of the actor system.</param>
 /// <param name="Tls">Null if <c>presence.tls</c> is not set.</param>
-internal sealed record NodeConfiguration(Config Config, PresenceSettings Settings, NodeTls? Tls)
+/// <param name="HasConfiguredPort">Whether any source sets the port, even to its default.</param>
+internal sealed record NodeConfiguration(Config Config, PresenceSettings Settings, NodeTls? Tls, bool HasConfiguredPort)
 {
-    /// <summary>Whether any source sets the port, even to its default.</summary>
-    public bool HasConfiguredPort { get; init; }
-
     public NodeConfiguration OnFreePort() =>
         this with
         {

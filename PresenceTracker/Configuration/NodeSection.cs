@@ -1,4 +1,3 @@
-using Akka.Configuration;
 using Microsoft.Extensions.Configuration;
 
 namespace PresenceTracker.Configuration;
@@ -17,26 +16,9 @@ internal static class NodeSection
 
     private const string Ports = "a port from 0 to 65535";
 
-    public static readonly OptionNames Names = new([
-        Host,
-        PublicHost,
-        Port,
-        PublicPort,
-        InMemory,
-        Hocon,
-        HoconFile,
-        .. ReferenceSetting.All.Select(setting => setting.Key),
-    ]);
+    private static readonly string[] PropertyKeys = [Host, PublicHost, Port, PublicPort, InMemory, Hocon, HoconFile];
 
-    /// <summary>Returns the settings for a tracker in an actor system that is created by other code.</summary>
-    /// <exception cref="PresenceConfigurationException">The section contains an entry that is not a tracker setting.</exception>
-    public static Config ToConfig(IConfiguration section)
-    {
-        List<ConfigurationFault> faults = [];
-        var values = new SectionSource(new OptionNames(ReferenceSetting.All.Select(setting => setting.Key)), faults).Read(section);
-        faults.AddRange(EmptySecret.FaultsIn(values));
-        return faults.Count == 0 ? ConfigBuilder.From(values) : throw new PresenceConfigurationException([.. faults]);
-    }
+    public static readonly OptionNames Names = new([.. PropertyKeys, .. ReferenceSetting.Keys]);
 
     /// <summary>Reads a section that the application passed in. Its errors are reported when the node starts.</summary>
     public static void Read(IConfiguration section, PresenceTrackerOptions options)

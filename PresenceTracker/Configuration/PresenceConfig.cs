@@ -73,12 +73,9 @@ public static class PresenceConfig
             computed.Set(setting.Key, setting.Value);
         }
 
-        // OwnedSystemHocon takes priority, because it replaces the fork-join executor that RemotingSetting.All sets for Akka.Remote.
-        var config = ConfigurationFactory
-            .ParseString(OwnedSystemHocon)
-            .WithFallback(computed.Build())
-            .WithFallback(ConfigurationFactory.ParseString(hasCluster ? "" : TrackerOnlyHocon))
-            .WithFallback(Reference);
+        // This replaces the fork-join executor that RemotingSetting.All recommends for other actor systems.
+        computed.Set($"{RemoteDispatcher}.executor", HoconTypeNames.Executor);
+        var config = computed.Build().WithFallback(Reference);
         return own is null ? config : own.WithFallback(config);
     }
 
@@ -97,7 +94,13 @@ public static class PresenceConfig
     /// section can contain any setting from <c>reference.conf</c>, in kebab case or Pascal case.
     /// </summary>
     /// <exception cref="PresenceConfigurationException">The section contains unknown keys. The exception lists all of them.</exception>
-    public static Config FromSection(IConfiguration section) => NodeSection.ToConfig(section);
+    public static Config FromSection(IConfiguration section)
+    {
+        List<ConfigurationFault> faults = [];
+        var values = new SectionSource(new OptionNames(ReferenceSetting.Keys), faults).Read(section);
+        faults.AddRange(EmptySecret.FaultsIn(values));
+        return faults.Count == 0 ? ConfigBuilder.From(values) : throw new PresenceConfigurationException([.. faults]);
+    }
 
     /// <summary>
     /// Returns the Akka.NET settings of your own actor system that differ from the recommended values. Only recommendations that are safe
@@ -133,42 +136,6 @@ public static class PresenceConfig
 
     /// <summary>Whether remote death watch and deployment are disabled, as in an actor system that only runs the tracker.</summary>
     internal static bool RefusesSystemMessages(Config config) => config.GetString(SystemMessages) == HoconTypeNames.RefusingSerializer;
-
-    // Disables the serializers for actor selections, Identify and system messages, which the tracker does not need. Two of them (ids 16
-    // and 22) deserialize exceptions, and instantiate any type with a serialization constructor that a peer names. Deeply nested
-    // selections overflow the receiver's stack. Akka.Cluster needs these serializers, and an application's system may too.
-    private const string TrackerOnlyHocon = $$"""
-        akka {
-          actor.serializers {
-            akka-containers = "{{HoconTypeNames.RefusingSerializer}}"
-            akka-misc = "{{HoconTypeNames.RefusingSerializer}}"
-            akka-system-msg = "{{HoconTypeNames.RefusingSerializer}}"
-          }
-          remote.untrusted-mode = on
-        }
-        """;
-
-    // Dead letters are not logged, because a lost node is contacted about every second for an hour, and each attempt produces one.
-    private const string OwnedSystemHocon = $$"""
-        akka {
-          loglevel = INFO
-          log-dead-letters = off
-          log-dead-letters-during-shutdown = off
-          actor.provider = remote
-          scheduler.implementation = "{{HoconTypeNames.Scheduler}}"
-          remote {
-            log-remote-lifecycle-events = off
-            default-remote-dispatcher {
-              executor = "{{HoconTypeNames.Executor}}"
-              fork-join-executor {
-                parallelism-min = 2
-                parallelism-factor = 1.0
-                parallelism-max = 4
-              }
-            }
-          }
-        }
-        """;
 
     internal static ImmutableArray<ConfigurationFault> FaultsOf(RemotingAddress address)
     {

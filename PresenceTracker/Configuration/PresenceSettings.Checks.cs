@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 
 namespace PresenceTracker.Configuration;
@@ -78,14 +77,12 @@ public sealed partial class PresenceSettings
 
         if (length < 1 || length > bytesMax)
         {
-            throw Exceeded(limit, Bytes(length), $"1 to {Bytes(bytesMax)}", option);
+            throw Exceeded(limit, $"{length} bytes", $"1 to {bytesMax} bytes", option);
         }
     }
 
-    private static string Bytes(int count) => string.Create(CultureInfo.InvariantCulture, $"{count} bytes");
-
     internal static LimitExceededException TooLarge(string limit, int bytes, int bytesMax, string option) =>
-        new(limit, Bytes(bytes), $"at most {Bytes(bytesMax)}", option) { Code = PresenceErrorCode.TooLarge };
+        new(limit, $"{bytes} bytes", $"at most {bytesMax} bytes", option) { Code = PresenceErrorCode.TooLarge };
 
     private static LimitExceededException Exceeded(string limit, string value, string allowed, string? option) =>
         new(limit, value, allowed, option ?? $"presence.limits.{limit}");

@@ -1,5 +1,6 @@
 using System.Net;
 using Akka.Configuration;
+using static System.TimeSpan;
 
 namespace PresenceTracker.Configuration;
 
@@ -16,14 +17,7 @@ public sealed partial class PresenceSettings
     // Akka.Discovery defines no limit. We assume that no plugin uses longer names.
     private const int ServiceNameBytesMax = 255;
 
-    private static readonly TimeSpan AutoFlushWindowMin = TimeSpan.FromMilliseconds(5);
-
-    private static readonly ImmutableSortedDictionary<string, SwimOptions> Presets = new Dictionary<string, SwimOptions>
-    {
-        ["lan"] = SwimOptions.Lan,
-        ["local"] = SwimOptions.Local,
-        ["wan"] = SwimOptions.Wan,
-    }.ToImmutableSortedDictionary(StringComparer.Ordinal);
+    private static readonly TimeSpan AutoFlushWindowMin = FromMilliseconds(5);
 
     private PresenceSettings(SettingsReader reader)
     {
@@ -44,30 +38,26 @@ public sealed partial class PresenceSettings
         DiscoveryPortName = reader.Text("discovery.akka.port-name", 0, ServiceNameBytesMax);
         DiscoveryPort = reader.Integer("discovery.akka.port", 0, ushort.MaxValue);
         reader.OnlyWith("discovery.akka.service-name", "discovery.akka.port-name", "discovery.akka.port");
-        DiscoveryInterval = reader.Duration("discovery.interval", TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1));
+        DiscoveryInterval = reader.Duration("discovery.interval", FromSeconds(1), FromMinutes(1));
         ShardCount = reader.Integer("shards", 1, WireLimits.ShardsMax);
-        FixedFlushWindow = reader.DurationOrAuto("flush-window", TimeSpan.Zero, TimeSpan.FromSeconds(1));
-        RemovedAfter = reader.Duration("removed-after", TimeSpan.FromSeconds(1), TimeSpan.FromDays(30));
+        FixedFlushWindow = reader.DurationOrAuto("flush-window", TimeSpan.Zero, FromSeconds(1));
+        RemovedAfter = reader.Duration("removed-after", FromSeconds(1), FromDays(30));
         LeaveGrace = reader.Duration("leave-grace", TimeSpan.Zero, WireLimits.LeaveGraceMax);
-        LastSeenRetention = reader.DurationOrAuto("last-seen-retention", TimeSpan.FromDays(1), TimeSpan.FromDays(36_500));
+        LastSeenRetention = reader.DurationOrAuto("last-seen-retention", FromDays(1), FromDays(36_500));
         SubscriberQueue = reader.Integer("subscriber-queue", 1, 1_000_000);
         OperationLogBytesMax = reader.Bytes("operation-log-size", 4 * 1024, 1024 * 1024 * 1024);
 
         MembershipKind = reader.Choice("membership.kind", "auto", "own", "akka-cluster");
-        MembershipPreset = reader.Choice("membership.preset", [.. Presets.Keys]);
-        var preset = Presets[MembershipPreset];
-        ProtocolPeriod = reader.Duration(
-            "membership.protocol-period",
-            TimeSpan.FromMilliseconds(100),
-            TimeSpan.FromMinutes(1),
-            preset.ProtocolPeriod
-        );
-        ProbeTimeout = reader.Duration(
-            "membership.probe-timeout",
-            TimeSpan.FromMilliseconds(10),
-            ProtocolPeriod * ProbeShareMax,
-            preset.ProbeTimeout
-        );
+        MembershipPreset = reader.Choice("membership.preset", "lan", "local", "wan");
+        var preset = MembershipPreset switch
+        {
+            "local" => SwimOptions.Local,
+            "wan" => SwimOptions.Wan,
+            _ => SwimOptions.Lan,
+        };
+        ProtocolPeriod = reader.Duration("membership.protocol-period", FromMilliseconds(100), FromMinutes(1), preset.ProtocolPeriod);
+        var probeTimeoutMax = ProtocolPeriod * ProbeShareMax;
+        ProbeTimeout = reader.Duration("membership.probe-timeout", FromMilliseconds(10), probeTimeoutMax, preset.ProbeTimeout);
         IndirectProbes = reader.Integer("membership.indirect-probes", 0, 16, preset.IndirectProbes);
         SuspicionAlpha = reader.Integer("membership.suspicion-alpha", 1, 100, preset.SuspicionAlpha);
         SuspicionBeta = reader.Integer("membership.suspicion-beta", 1, 100, preset.SuspicionBeta);
@@ -83,7 +73,7 @@ public sealed partial class PresenceSettings
             reader.Requires("cluster.gateway-requires-token", "on", "token", Token is not null);
         ClusterDiffs = reader.Flag("cluster.diffs");
 
-        GossipInterval = reader.Duration("gossip.interval", TimeSpan.FromMilliseconds(10), TimeSpan.FromMinutes(1));
+        GossipInterval = reader.Duration("gossip.interval", FromMilliseconds(10), FromMinutes(1));
         GossipFanOut = reader.Integer("gossip.fan-out", 1, 16);
         PushEnabled = reader.Flag("gossip.push-enabled");
         FullMeshLimit = reader.Integer("overlay.full-mesh-limit", 2, 1_000);

@@ -249,10 +249,8 @@ public sealed class PresenceTrackerOptions
             return null;
 
         var hasPortInCode = _assigned.Contains(NodeSection.Port) || NodePublicPort is not null;
-        return new NodeConfiguration(PresenceConfig.ForNewSystem(address, own), settings, tls)
-        {
-            HasConfiguredPort = hasPortInCode || own.HasPath(PresenceConfig.BindPort) || own.HasPath(PresenceConfig.PublicPort),
-        };
+        var hasConfiguredPort = hasPortInCode || own.HasPath(PresenceConfig.BindPort) || own.HasPath(PresenceConfig.PublicPort);
+        return new NodeConfiguration(PresenceConfig.ForNewSystem(address, own), settings, tls, hasConfiguredPort);
 
         bool IsOverridden(string key) => text?.SourceOf(key) is not null || options.HasPath(key);
     }

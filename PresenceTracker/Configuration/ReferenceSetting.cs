@@ -15,6 +15,8 @@ internal sealed record ReferenceSetting(string Key, string Default, string Summa
 
     public static ImmutableArray<ReferenceSetting> All { get; } = [.. Read(Text)];
 
+    public static IEnumerable<string> Keys => All.Select(setting => setting.Key);
+
     public static ReferenceSetting? Find(string key) => All.FirstOrDefault(setting => setting.Key == key);
 
     // Relies on the layout of reference.conf: one section or setting per line, and each comment directly above its setting.

@@ -46,10 +46,27 @@ internal sealed record RemotingSetting(
     /// </summary>
     public static readonly ImmutableArray<RemotingSetting> All =
     [
+        new(SettingScope.Ours, "akka.actor.provider", "remote"),
+        new(SettingScope.Ours, "akka.scheduler.implementation", HoconTypeNames.Scheduler),
+        new(SettingScope.Ours, "akka.loglevel", "INFO"),
+        new(SettingScope.Ours, $"{Remote}.log-remote-lifecycle-events", "off"),
+        // A lost node is contacted about every second for an hour, and each attempt produces a dead letter.
+        new(SettingScope.Ours, "akka.log-dead-letters", "off"),
+        new(SettingScope.Ours, "akka.log-dead-letters-during-shutdown", "off"),
+        new(SettingScope.Ours, $"{Remote}.default-remote-dispatcher.fork-join-executor.parallelism-min", "2"),
+        new(SettingScope.Ours, $"{Remote}.default-remote-dispatcher.fork-join-executor.parallelism-factor", "1.0"),
+        new(SettingScope.Ours, $"{Remote}.default-remote-dispatcher.fork-join-executor.parallelism-max", "4"),
         // With these serializers, any peer that reaches the port could instantiate any type, or start actors in this process.
         new(SettingScope.Ours, $"{Serializers}.json", HoconTypeNames.RefusingSerializer),
         new(SettingScope.Ours, $"{Serializers}.proto", HoconTypeNames.RefusingSerializer),
         new(SettingScope.Ours, $"{Serializers}.daemon-create", HoconTypeNames.RefusingSerializer),
+        // The tracker needs no actor selections, Identify or system messages, but Akka.Cluster does. Two of their serializers (ids 16 and
+        // 22) deserialize exceptions, and instantiate any type with a serialization constructor that a peer names. Deeply nested
+        // selections overflow the receiver's stack.
+        new(SettingScope.TrackerOnly, $"{Serializers}.akka-containers", HoconTypeNames.RefusingSerializer),
+        new(SettingScope.TrackerOnly, $"{Serializers}.akka-misc", HoconTypeNames.RefusingSerializer),
+        new(SettingScope.TrackerOnly, $"{Serializers}.akka-system-msg", HoconTypeNames.RefusingSerializer),
+        new(SettingScope.TrackerOnly, $"{Remote}.untrusted-mode", "on"),
         // An unanswered connection attempt, or a lost handshake on a transport other than TCP, blocks the next attempt for this long.
         new(SettingScope.TrackerOnly, $"{Remote}.dot-netty.tcp.connection-timeout", "2000ms"),
         new(SettingScope.TrackerOnly, $"{Remote}.handshake-timeout", "2000ms"),

@@ -101,13 +101,11 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
     public int Integer(string key, int min, int max, int? preset = null) => OptionalInteger(key, min, max, preset) ?? min;
 
     /// <summary>Reads a whole number. Null if it is not set.</summary>
-    public int? OptionalInteger(string key, int min, int max, int? preset = null) =>
-        Read(
-            key,
-            $"a whole number from {min} to {max}{(preset is null ? "" : $" or {AsPreset}")}",
-            text => Within(PlainText.Whole(text), min, max),
-            preset?.ToString(CultureInfo.InvariantCulture)
-        );
+    public int? OptionalInteger(string key, int min, int max, int? preset = null)
+    {
+        var expected = $"a whole number from {min} to {max}{(preset is null ? "" : $" or {AsPreset}")}";
+        return Read(key, expected, text => Within(PlainText.Whole(text), min, max), preset?.ToString(CultureInfo.InvariantCulture));
+    }
 
     public int Bytes(string key, int min, int max)
     {
@@ -134,15 +132,16 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
 
     public bool Flag(string key) => Read(key, PlainText.Flags, PlainText.Flag) ?? false;
 
-    /// <summary>Reads a value of the type <see cref="TimeSpan"/>, <c>bool</c>, <c>double</c>, <c>int</c> or an enum.</summary>
-    /// <returns>Null if it is not set or invalid.</returns>
-    public object? OfType(string key, Type type) =>
-        type == typeof(TimeSpan) || type == typeof(TimeSpan?) ? Read(key, $"a duration, {TimeText.Forms}", TimeText.Parse)
-        : type == typeof(bool) ? Read(key, PlainText.Flags, PlainText.Flag)
-        : type == typeof(string) ? Read<object>(key, "text", PlainText.Unquoted)
-        : type == typeof(double) ? Read<object>(key, "a number", text => (double?)PlainText.Number(text))
-        : type.IsEnum ? EnumMember(key, type)
-        : Read(key, "a whole number", PlainText.Whole);
+    /// <summary>Sets each public property that has a valid value.</summary>
+    /// <param name="keyOf">Returns the key of the property with the given name.</param>
+    public void SetProperties(object options, Func<string, string> keyOf)
+    {
+        foreach (var property in options.GetType().GetProperties())
+        {
+            if (OfType(keyOf(property.Name), property.PropertyType) is { } value)
+                property.SetValue(options, value);
+        }
+    }
 
     /// <summary>Reads a list, which can also be comma-separated text. Invalid items are reported and left out.</summary>
     public IReadOnlyList<T> List<T>(string key, string expected, Func<string, T?> parse)
@@ -201,6 +200,14 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
         var text = value.Text == AsPreset ? preset ?? AsPreset : value.Text;
         return Checked(key, text ?? value.Description, expected, text is null ? default : parse(text) ?? parse(PlainText.Unquoted(text)));
     }
+
+    private object? OfType(string key, Type type) =>
+        type == typeof(TimeSpan) || type == typeof(TimeSpan?) ? Read(key, $"a duration, {TimeText.Forms}", TimeText.Parse)
+        : type == typeof(bool) ? Read(key, PlainText.Flags, PlainText.Flag)
+        : type == typeof(string) ? Read<object>(key, "text", PlainText.Unquoted)
+        : type == typeof(double) ? Read<object>(key, "a number", text => (double?)PlainText.Number(text))
+        : type.IsEnum ? EnumMember(key, type)
+        : Read(key, "a whole number", PlainText.Whole);
 
     private object? EnumMember(string key, Type type)
     {

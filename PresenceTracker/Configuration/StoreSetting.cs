@@ -8,6 +8,23 @@ namespace PresenceTracker.Configuration;
 /// </summary>
 internal static partial class StoreSetting
 {
+    // The first pattern that matches explains the text.
+    private static readonly (string Pattern, string Explanation)[] Mistakes =
+    [
+        (@"[\0\uFFFD]", "it is not text in UTF-8"),
+        (@"^(\$[\w{(]|%\w+%|\{\{|#\{|<|@Microsoft\.|arn:)", "it looks like a variable or reference that was not replaced by its value"),
+        ("""^["']?[{[]""", "it looks like JSON, such as a cloud secret; build a connection string from its fields"),
+        (@"(^|\s)psql\s", "it is a psql command; remove the command and its options"),
+        (
+            @"^((export|set)\s+\w+|[A-Z]+_[A-Z_\d]+|PG[A-Z]+)\s*=",
+            "it starts with the name of a variable; remove the name and the equals sign"
+        ),
+        (@"[\r\n]", "it has more than one line"),
+        ("""^["']""", "its opening quote has no matching quote at the end"),
+        (@"(?i)^(?!(jdbc:)?postgres).+postgres(ql)?://", "it has text before postgres://"),
+        ("^(?=.*[A-Z])(?=.*[a-z])[A-Za-z0-9+/]{32,}={0,2}$", "it looks like base64; decode it"),
+    ];
+
     /// <summary>Removes the quotes and the command <c>psql</c> that are often copied with a connection string.</summary>
     public static string Unwrap(string text)
     {
@@ -32,16 +49,7 @@ internal static partial class StoreSetting
     /// <summary>Guesses why text that is not a valid setting was given. The result does not repeat the text.</summary>
     /// <returns>Null if the text resembles no common mistake.</returns>
     public static string? FindMistake(string text) =>
-        text.AsSpan().ContainsAny('\0', '\uFFFD') ? "it is not text in UTF-8"
-        : Reference().IsMatch(text) ? "it looks like a variable or reference that was not replaced by its value"
-        : Json().IsMatch(text) ? "it looks like JSON, such as a cloud secret; build a connection string from its fields"
-        : Command().IsMatch(text) ? "it is a psql command; remove the command and its options"
-        : Assignment().IsMatch(text) ? "it starts with the name of a variable; remove the name and the equals sign"
-        : text.AsSpan().ContainsAny('\r', '\n') ? "it has more than one line"
-        : text is ['"' or '\'', ..] ? "its opening quote has no matching quote at the end"
-        : LateUrl().IsMatch(text) ? "it has text before postgres://"
-        : Base64().IsMatch(text) ? "it looks like base64; decode it"
-        : null;
+        Array.Find(Mistakes, mistake => Regex.IsMatch(text, mistake.Pattern, RegexOptions.CultureInvariant)).Explanation;
 
     private static string Unquote(string text) =>
         text is ['"', .., '"'] or ['\'', .., '\''] or ['`', .., '`'] or ['“', .., '”'] or ['‘', .., '’'] ? text[1..^1].Trim() : text;
@@ -61,22 +69,4 @@ internal static partial class StoreSetting
         RegexOptions.IgnoreCase
     )]
     private static partial Regex PlainPath();
-
-    [GeneratedRegex(@"^(\$[\w{(]|%\w+%|\{\{|#\{|<|@Microsoft\.|arn:)")]
-    private static partial Regex Reference();
-
-    [GeneratedRegex("""^["']?[{[]""")]
-    private static partial Regex Json();
-
-    [GeneratedRegex(@"(^|\s)psql\s")]
-    private static partial Regex Command();
-
-    [GeneratedRegex(@"^((export|set)\s+\w+|[A-Z]+_[A-Z_\d]+|PG[A-Z]+)\s*=")]
-    private static partial Regex Assignment();
-
-    [GeneratedRegex(@"^(?!(jdbc:)?postgres).+postgres(ql)?://", RegexOptions.IgnoreCase)]
-    private static partial Regex LateUrl();
-
-    [GeneratedRegex("^(?=.*[A-Z])(?=.*[a-z])[A-Za-z0-9+/]{32,}={0,2}$")]
-    private static partial Regex Base64();
 }

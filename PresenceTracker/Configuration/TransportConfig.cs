@@ -9,20 +9,15 @@ internal static class TransportConfig
     public const string Option = nameof(PresenceTrackerOptions.Transport);
 
     /// <summary>Replaces Akka.Remote's TCP driver, so that the node listens on no port.</summary>
-    public static Config Over(Config config, NodeTransport transport) =>
-        ConfigurationFactory
-            .ParseString(
-                $$"""
-                akka.remote {
-                  enabled-transports = ["akka.remote.presence"]
-                  presence {
-                    transport-class = "{{transport.Driver.FullName}}, {{transport.Driver.Assembly.GetName().Name}}"
-                    applied-adapters = []
-                  }
-                }
-                """
-            )
-            .WithFallback(config);
+    public static Config Over(Config config, NodeTransport transport)
+    {
+        var hocon = $"""
+            akka.remote.enabled-transports = ["akka.remote.presence"]
+            akka.remote.presence.transport-class = "{transport.Driver.FullName}, {transport.Driver.Assembly.GetName().Name}"
+            akka.remote.presence.applied-adapters = []
+            """;
+        return ConfigurationFactory.ParseString(hocon).WithFallback(config);
+    }
 
     /// <param name="userConfig">The user's configuration, without defaults.</param>
     public static void Check(Config userConfig, PresenceSettings settings, NodeTransport transport, List<ConfigurationFault> faults)

@@ -1,4 +1,3 @@
-using System.Globalization;
 using PresenceTracker.Protocol.Node;
 
 namespace PresenceTracker.Errors;
@@ -14,10 +13,10 @@ internal static class RequestFaults
         {
             RequestFault.Crashed(var shard, var cause) => new ShardUnavailableException(shard, cause),
             RequestFault.StaysDown(var shard) => new ShardUnavailableException(shard, cause: null),
-            RequestFault.QueueFull(var max) when max.ToString(CultureInfo.InvariantCulture) is var limit => new LimitExceededException(
+            RequestFault.QueueFull(var max) => new LimitExceededException(
                 "waiting-writes",
-                $"more than {limit} at one time",
-                $"at most {limit} waiting for a restarting shard",
+                $"more than {max} at one time",
+                $"at most {max} waiting for a restarting shard",
                 option: LimitExceededException.CallLater
             )
             {

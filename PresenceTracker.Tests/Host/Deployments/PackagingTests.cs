@@ -62,7 +62,7 @@ public sealed partial class PackagingTests
     {
         var settings = ImageSettingsWith(name, value);
 
-        Assert.Equal(("http://0.0.0.0:5000", host), (settings.Urls, settings.NodeHost));
+        Assert.Equal(("http://0.0.0.0:5000", host), (settings.Urls, settings.Node.NodeHost));
     }
 
     [Theory]

@@ -18,7 +18,7 @@ public sealed class ConfigFileTests : IDisposable
     {
         var settings = HostApplication.ReadSettings(["--config", _folder.Write("settings.json", json), "--node-port", "4056"]);
 
-        Assert.Equal(("key", 4056, 16), (settings.ApiKey, settings.NodePort, OptionsOf(settings).Read().Settings.ShardCount));
+        Assert.Equal(("key", 4056, 16), (settings.ApiKey, settings.Node.NodePort, OptionsOf(settings).Read().Settings.ShardCount));
     }
 
     [Fact]

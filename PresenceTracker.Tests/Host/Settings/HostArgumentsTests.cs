@@ -163,7 +163,7 @@ public sealed class HostArgumentsTests
     {
         var settings = Read([]);
 
-        Assert.Equal(("http://127.0.0.1:5000", "127.0.0.1", 4053), (settings.Urls, settings.NodeHost, settings.NodePort));
+        Assert.Equal(("http://127.0.0.1:5000", "127.0.0.1", 4053), (settings.Urls, settings.Node.NodeHost, settings.Node.NodePort));
     }
 
     [Theory]

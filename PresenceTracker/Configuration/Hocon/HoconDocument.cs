@@ -3,7 +3,7 @@ using Akka.Configuration;
 namespace PresenceTracker.Configuration.Hocon;
 
 /// <summary>A parsed and validated HOCON text, including the files that it includes.</summary>
-internal sealed class HoconDocument
+internal sealed class HoconDocument(List<ConfigurationFault> faults)
 {
     /// <summary>Ten times the size of the longest seed list. A larger file is assumed to be the wrong file.</summary>
     public const int LengthMax = 512 * 1024;
@@ -13,12 +13,9 @@ internal sealed class HoconDocument
 
     private const int IncludesMax = 16;
 
-    private readonly List<ConfigurationFault> _faults;
     private readonly Dictionary<string, string> _sources = new(StringComparer.Ordinal);
     private readonly HashSet<string> _inProgress = new(StringComparer.Ordinal);
     private int _includes;
-
-    private HoconDocument(List<ConfigurationFault> faults) => _faults = faults;
 
     /// <summary>The result, with all includes and substitutions resolved.</summary>
     public Config Config { get; private set; } = ConfigurationFactory.Empty;
@@ -47,15 +44,14 @@ internal sealed class HoconDocument
 
     private void Resolve(SectionNode root)
     {
-        var resolver = new HoconResolver(root, _sources, _faults);
+        var resolver = new HoconResolver(root, _sources, faults);
         Config = resolver.Resolve();
-        _faults.AddRange(
-            SettingsShape.UnknownRoots(Config, resolver.ReferencedRoots).Select(fault => fault with { Source = SourceOf(fault.Key) })
-        );
+        var unknown = SettingsShape.UnknownRoots(Config, resolver.ReferencedRoots);
+        faults.AddRange(unknown.Select(fault => fault with { Source = SourceOf(fault.Key) }));
     }
 
     private SectionNode ParseText(string text, string name, string folder, string section) =>
-        new HoconParser(text, name, section, _faults, (file, within, location) =>
+        new HoconParser(text, name, section, faults, (file, within, location) =>
             ParseFile(Path.Combine(folder, file), within, location)
         ).Parse();
 
@@ -64,7 +60,7 @@ internal sealed class HoconDocument
         // A file that is already being parsed is a circular include.
         if (!_inProgress.Add(file) || ++_includes > IncludesMax)
         {
-            _faults.Add(Key, $"include {file}", $"at most {IncludesMax} included files, without circular includes", location);
+            faults.Add(Key, $"include {file}", $"at most {IncludesMax} included files, without circular includes", location);
             return null;
         }
 
@@ -76,7 +72,7 @@ internal sealed class HoconDocument
             when (unreadable is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)
         {
             var (key, shown) = location is null ? (nameof(PresenceTrackerOptions.HoconFile), file) : (Key, $"include {file}");
-            _faults.Add(key, $"{shown} ({unreadable.Message})", "a readable file", location);
+            faults.Add(key, $"{shown} ({unreadable.Message})", "a readable file", location);
             return null;
         }
         finally

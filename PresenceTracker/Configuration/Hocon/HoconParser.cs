@@ -175,6 +175,7 @@ internal sealed partial class HoconParser(
         if (parts.Count == 0)
         {
             ReportError(key, "nothing", "a value (use \"\" for an empty one)", source);
+            return null;
         }
 
         // Invalid UTF-8 is decoded as U+FFFD. Only values are checked, because it is harmless in comments.
@@ -183,12 +184,7 @@ internal sealed partial class HoconParser(
             ReportError(key, SettingsReader.Hidden, "a file saved as UTF-8", source);
         }
 
-        return parts.Count switch
-        {
-            0 => null,
-            1 => parts[0],
-            _ => new ConcatenationNode(parts, source),
-        };
+        return parts is [var only] ? only : new ConcatenationNode(parts, source);
     }
 
     private HoconNode? ParsePart(string key)
@@ -252,21 +248,17 @@ internal sealed partial class HoconParser(
         }
 
         _depth++;
-        HoconNode node;
-        if (_scanner.Take("["))
-        {
-            node = new ListNode(ParseItems(key, openedAt));
-        }
-        else
-        {
-            _scanner.Take("{");
-            var section = new SectionNode();
-            ParseFields(section, key, openedAt);
-            node = section;
-        }
-
+        HoconNode node = _scanner.Take("[") ? new ListNode(ParseItems(key, openedAt)) : ParseSection(key, openedAt);
         _depth--;
         return node;
+    }
+
+    private SectionNode ParseSection(string key, string openedAt)
+    {
+        _scanner.Take("{");
+        var section = new SectionNode();
+        ParseFields(section, key, openedAt);
+        return section;
     }
 
     private List<HoconNode> ParseItems(string key, string openedAt)

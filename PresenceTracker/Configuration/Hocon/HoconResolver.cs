@@ -88,15 +88,15 @@ internal sealed class HoconResolver(SectionNode root, Dictionary<string, string>
         var text = string.Concat(parts.OfType<TextNode>().Select(part => part.Text));
         if (text.Length > HoconDocument.LengthMax)
             Abort(HoconDocument.Key);
+
+        // White space between the parts does not count as text.
         var kinds =
             parts.Where(part => part is not TextNode).Select(part => part.GetType()).Distinct().Count()
             + (string.IsNullOrWhiteSpace(text) ? 0 : 1);
         if (kinds > 1)
         {
-            var fault = new ConfigurationFault(HoconDocument.Key, SettingsReader.Hidden, "text, a list or a section, but not a mix of them")
-            {
-                Source = joined.Source,
-            };
+            const string allowed = "text, a list or a section, but not a mix of them";
+            var fault = new ConfigurationFault(HoconDocument.Key, SettingsReader.Hidden, allowed) { Source = joined.Source };
             if (!faults.Contains(fault))
                 faults.Add(fault);
         }
