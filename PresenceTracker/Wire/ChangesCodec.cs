@@ -54,19 +54,19 @@ internal static class ChangesCodec
         var asOf = to + asOfStep;
         var (dot, sequence) = (from, from);
         uint? since = null;
-        var entries = fields.All(Schema.Dots.EntriesFieldNumber, WireLimits.EntriesMax, entry =>
+        var entries = fields.All(Schema.Dots.EntriesFieldNumber, WireLimits.EntriesMax, (in entry) =>
             DecodeEntry(entry, replica, to, ref dot, ref since)
         );
         if (fields.Has(Schema.Dots.InvisibleEntriesFieldNumber))
         {
             (dot, since) = (from, null);
-            var invisible = fields.All(Schema.Dots.InvisibleEntriesFieldNumber, WireLimits.EntriesMax - entries.Length, entry =>
+            var invisible = fields.All(Schema.Dots.InvisibleEntriesFieldNumber, WireLimits.EntriesMax - entries.Length, (in entry) =>
                 DecodeEntry(entry, replica, to, ref dot, ref since, isInvisible: true)
             );
             entries = entries.AddRange(invisible).Sort((left, right) => left.Dot.CompareTo(right.Dot));
         }
 
-        var removals = fields.All(Schema.Dots.RemovalsFieldNumber, WireLimits.RemovalsMax, removal =>
+        var removals = fields.All(Schema.Dots.RemovalsFieldNumber, WireLimits.RemovalsMax, (in removal) =>
             DecodeRemoval(removal, to, ref sequence)
         );
         if (!isDelta && !removals.IsEmpty)
@@ -192,7 +192,7 @@ internal static class ChangesCodec
     /// On input, the previous entry's dot; on output, this entry's. <paramref name="since"/> does the same for the join time.
     /// </param>
     public static Presence DecodeEntry(
-        ReadOnlySpan<byte> message,
+        in FieldIndex fields,
         ReplicaId replica,
         ulong to,
         ref ulong dot,
@@ -200,66 +200,24 @@ internal static class ChangesCodec
         bool isInvisible = false
     )
     {
-        ulong step = 1;
-        var topic = "";
-        var key = "";
-        scoped ReadOnlySpan<byte> owner = [];
-        Span<byte> connection = stackalloc byte[WireLimits.OwnerBytesMax];
-        scoped ReadOnlySpan<byte> @ref = [];
-        Span<byte> refUtf8 = stackalloc byte[RefSource.Length];
-        var grace = 0;
-        var term = 0;
-        ulong loginStamp = 0;
-        ClientAttempt attempt = default;
-        Meta? meta = null;
-        var reader = new FieldReader(message);
-        while (reader.Next())
+        var step = fields.OptionalNumber(Schema.Entry.DotStepFieldNumber) ?? 1;
+        var topic = fields.Text(Schema.Entry.TopicFieldNumber, WireLimits.TopicBytesMax, "a topic");
+        var key = fields.Text(Schema.Entry.KeyFieldNumber, WireLimits.KeyBytesMax, "a key");
+        var owner = DecodeOwner(fields, stackalloc byte[WireLimits.OwnerBytesMax]);
+        var @ref = DecodeRef(fields, replica.Node, stackalloc byte[RefSource.Length]);
+        var meta = fields.Optional(Schema.Entry.MetaFieldNumber, DecodeMeta);
+        var graceMax = (int)WireLimits.LeaveGraceMax.TotalMilliseconds;
+        var grace = fields.Number(Schema.Entry.LeaveGraceMsFieldNumber, 0, graceMax, "a leave grace in ms");
+        var term = fields.Number(Schema.Entry.TermFieldNumber, 0, int.MaxValue, "a term");
+        if (fields.Has(Schema.Entry.SinceStepFieldNumber))
         {
-            switch (reader.Field)
-            {
-                case Schema.Entry.DotStepFieldNumber:
-                    step = reader.Number();
-                    break;
-                case Schema.Entry.TopicFieldNumber:
-                    topic = reader.Text(WireLimits.TopicBytesMax, "a topic");
-                    break;
-                case Schema.Entry.KeyFieldNumber:
-                    key = reader.Text(WireLimits.KeyBytesMax, "a key");
-                    break;
-                case Schema.Entry.OwnerFieldNumber:
-                    owner = reader.Utf8Text(WireLimits.OwnerBytesMax, "an owner");
-                    break;
-                case Schema.Entry.ConnectionFieldNumber:
-                    owner = OwnerOf(reader.Utf8Text(WireLimits.OwnerBytesMax - ConnectionPrefix.Length, "a connection"), connection);
-                    break;
-                case Schema.Entry.RefFieldNumber:
-                    @ref = reader.Utf8Text(WireLimits.RefBytesMax, "a ref");
-                    break;
-                case Schema.Entry.RefNumberFieldNumber:
-                    @ref = RefOf(replica.Node, reader.Number(), refUtf8);
-                    break;
-                case Schema.Entry.MetaFieldNumber:
-                    meta = DecodeMeta(reader.Bytes());
-                    break;
-                case Schema.Entry.LeaveGraceMsFieldNumber:
-                    grace = reader.Number(0, (int)WireLimits.LeaveGraceMax.TotalMilliseconds, "a leave grace in ms");
-                    break;
-                case Schema.Entry.TermFieldNumber:
-                    term = reader.Number(0, int.MaxValue, "a term");
-                    break;
-                case Schema.Entry.LoginStampFieldNumber:
-                    loginStamp = reader.Number();
-                    break;
-                case Schema.Entry.ClientAttemptFieldNumber:
-                    attempt = DecodeAttempt(reader.Bytes());
-                    break;
-                case Schema.Entry.SinceStepFieldNumber:
-                    // The 32-bit time wraps around.
-                    since = unchecked((since ?? (uint)replica.Node.Incarnation.Counter) + (uint)reader.SignedNumber());
-                    break;
-            }
+            // The 32-bit time wraps around.
+            var sinceStep = fields.SignedNumber(Schema.Entry.SinceStepFieldNumber);
+            since = unchecked((since ?? (uint)replica.Node.Incarnation.Counter) + (uint)sinceStep);
         }
 
+        var loginStamp = fields.Number(Schema.Entry.LoginStampFieldNumber);
+        var attempt = fields.Has(Schema.Entry.ClientAttemptFieldNumber) ? DecodeAttempt(fields) : default;
         if (loginStamp > long.MaxValue || ((loginStamp > 0 || attempt.Client != 0) && term > 0))
             throw new WireFormatException("a login stamp is out of range, or belongs to a lease");
 
@@ -284,56 +242,46 @@ internal static class ChangesCodec
         };
     }
 
-    private static ClientAttempt DecodeAttempt(ReadOnlySpan<byte> bytes) =>
-        bytes.Length == ClientAttempt.Bytes
+    private static ClientAttempt DecodeAttempt(in FieldIndex fields) =>
+        fields.Bytes(Schema.Entry.ClientAttemptFieldNumber) is var bytes && bytes.Length == ClientAttempt.Bytes
             ? ClientAttempt.Read(bytes)
             : throw new WireFormatException($"a client attempt has {bytes.Length} bytes instead of {ClientAttempt.Bytes}");
 
-    private static ReadOnlySpan<byte> OwnerOf(ReadOnlySpan<byte> connection, Span<byte> owner)
+    /// <summary>Reads the owner, or rebuilds it in the buffer from a connection id.</summary>
+    private static ReadOnlySpan<byte> DecodeOwner(in FieldIndex fields, Span<byte> buffer)
     {
-        ConnectionPrefix.CopyTo(owner);
-        connection.CopyTo(owner[ConnectionPrefix.Length..]);
-        return owner[..(ConnectionPrefix.Length + connection.Length)];
+        var owner = fields.Utf8Text(Schema.Entry.OwnerFieldNumber, WireLimits.OwnerBytesMax, "an owner");
+        if (!fields.Has(Schema.Entry.ConnectionFieldNumber))
+            return owner;
+
+        var connection = fields.Utf8Text(Schema.Entry.ConnectionFieldNumber, buffer.Length - ConnectionPrefix.Length, "a connection");
+        ConnectionPrefix.CopyTo(buffer);
+        connection.CopyTo(buffer[ConnectionPrefix.Length..]);
+        return buffer[..(ConnectionPrefix.Length + connection.Length)];
     }
 
-    private static ReadOnlySpan<byte> RefOf(NodeId node, ulong number, Span<byte> refUtf8)
+    /// <summary>Reads the ref, or rebuilds it in the buffer from its counter.</summary>
+    private static ReadOnlySpan<byte> DecodeRef(in FieldIndex fields, NodeId node, Span<byte> buffer)
     {
+        var @ref = fields.Utf8Text(Schema.Entry.RefFieldNumber, WireLimits.RefBytesMax, "a ref");
+        if (fields.OptionalNumber(Schema.Entry.RefNumberFieldNumber) is not { } number)
+            return @ref;
         if (number > RefSource.NumberMax)
             throw new WireFormatException($"the ref number {number} is out of range");
 
-        RefSource.Write(node.Incarnation.ProcessId, number, refUtf8);
-        return refUtf8;
+        RefSource.Write(node.Incarnation.ProcessId, number, buffer);
+        return buffer;
     }
 
-    private static Removal DecodeRemoval(ReadOnlySpan<byte> message, ulong to, ref ulong sequence)
+    private static Removal DecodeRemoval(in FieldIndex fields, ulong to, ref ulong sequence)
     {
-        ulong step = 0;
-        ulong distance = 0;
-        var cause = 0;
-        var isSuperseded = false;
-        string? text = null;
-        var reader = new FieldReader(message);
-        while (reader.Next())
-        {
-            switch (reader.Field)
-            {
-                case Schema.Removal.SequenceStepFieldNumber:
-                    step = reader.Number();
-                    break;
-                case Schema.Removal.DistanceFieldNumber:
-                    distance = reader.Number();
-                    break;
-                case Schema.Removal.CauseFieldNumber:
-                    cause = reader.Number(0, (int)RemovalCause.LeaseExpired, "the cause of a removal");
-                    break;
-                case Schema.Removal.IsSupersededFieldNumber:
-                    isSuperseded = reader.Flag();
-                    break;
-                case Schema.Removal.RemovedForFieldNumber:
-                    text = reader.Text(WireLimits.RemovalTextBytesMax, "the reason of a removal");
-                    break;
-            }
-        }
+        var step = fields.Number(Schema.Removal.SequenceStepFieldNumber);
+        var distance = fields.Number(Schema.Removal.DistanceFieldNumber);
+        var cause = (RemovalCause)
+            fields.Number(Schema.Removal.CauseFieldNumber, 0, (int)RemovalCause.LeaseExpired, "the cause of a removal");
+        var text = fields.OptionalText(Schema.Removal.RemovedForFieldNumber, WireLimits.RemovalTextBytesMax, "the reason of a removal");
+        if (fields.Flag(Schema.Removal.IsSupersededFieldNumber) && cause == RemovalCause.Replaced)
+            cause = RemovalCause.Superseded;
 
         sequence = Step(sequence, step, to, "the sequence of a removal");
         if (distance == 0 || distance >= sequence)
@@ -341,12 +289,9 @@ internal static class ChangesCodec
             throw new WireFormatException("a removed dot is not below its removal");
         }
 
-        if (isSuperseded && cause == (int)RemovalCause.Replaced)
-            cause = (int)RemovalCause.Superseded;
-
         // A removal reason is invalid for an update, because the presence continues.
-        return text is null || cause != (int)RemovalCause.Updated
-            ? new Removal(sequence, sequence - distance, text is null ? (RemovalCause)cause : RemovalCause.Removed) { Text = text }
+        return text is null || cause != RemovalCause.Updated
+            ? new Removal(sequence, sequence - distance, text is null ? cause : RemovalCause.Removed) { Text = text }
             : throw new WireFormatException("an update that ends a presence");
     }
 

@@ -60,7 +60,7 @@ internal static class ClientCodec
             fields.Number(Schema.ClientCalls.TokenFieldNumber),
             fields.All(Schema.ClientCalls.LeasesFieldNumber, WireLimits.LeaseCallsMax, LeaseCodec.DecodeCall),
             fields.All(Schema.ClientCalls.TopicsFieldNumber, WireLimits.LeaseCallsMax, topic =>
-                FieldReader.TextOf(topic, WireLimits.TopicBytesMax, "a topic")
+                FieldIndex.TextOf(topic, WireLimits.TopicBytesMax, "a topic")
             )
         );
 
@@ -118,7 +118,7 @@ internal static class ClientCodec
         // The other fields have the same numbers as in LeaseResult.
         return new ClientResult(
             LeaseCodec.DecodeResult(fields),
-            refusal.IsEmpty ? null : FieldReader.TextOf(refusal, WireLimits.RefusalBytesMax, "a refusal")
+            refusal.IsEmpty ? null : FieldIndex.TextOf(refusal, WireLimits.RefusalBytesMax, "a refusal")
         );
     }
 }

@@ -110,32 +110,11 @@ internal static class DeliveryCodec
             IsGroupNews = part.IsGroupNews,
         };
 
-    private static MessagePart DecodePart(ReadOnlySpan<byte> message)
-    {
-        var startsAt = 0;
-        var rest = 0;
-        var isGroupNews = false;
-        ReadOnlySpan<byte> content = default;
-        var reader = new FieldReader(message);
-        while (reader.Next())
-        {
-            switch (reader.Field)
-            {
-                case Schema.MessagePart.StartsAtFieldNumber:
-                    startsAt = reader.Number(0, int.MaxValue, "the start of a part");
-                    break;
-                case Schema.MessagePart.RestBytesFieldNumber:
-                    rest = reader.Number(0, int.MaxValue, "the rest of a message");
-                    break;
-                case Schema.MessagePart.ContentFieldNumber:
-                    content = reader.Bytes();
-                    break;
-                case Schema.MessagePart.IsGroupNewsFieldNumber:
-                    isGroupNews = reader.Flag();
-                    break;
-            }
-        }
-
-        return new MessagePart(startsAt, rest, content.ToArray(), isGroupNews);
-    }
+    private static MessagePart DecodePart(in FieldIndex fields) =>
+        new(
+            fields.Number(Schema.MessagePart.StartsAtFieldNumber, 0, int.MaxValue, "the start of a part"),
+            fields.Number(Schema.MessagePart.RestBytesFieldNumber, 0, int.MaxValue, "the rest of a message"),
+            fields.Bytes(Schema.MessagePart.ContentFieldNumber).ToArray(),
+            fields.Flag(Schema.MessagePart.IsGroupNewsFieldNumber)
+        );
 }

@@ -104,7 +104,7 @@ internal static class DigestCodec
         return new DigestContexts(
             bucketsPerShard,
             DecodeBucketSteps(fields.Bytes(Schema.DigestContexts.BucketStepsFieldNumber), bucketsPerShard, bytes),
-            fields.All(Schema.DigestContexts.ContextsFieldNumber, WireLimits.ContextsMax, item => DecodeContext(item, from, nodes)),
+            fields.All(Schema.DigestContexts.ContextsFieldNumber, WireLimits.ContextsMax, (in item) => DecodeContext(item, from, nodes)),
             fields.Flag(Schema.DigestContexts.ReplyFieldNumber),
             fields.Flag(Schema.DigestContexts.SyncedFieldNumber),
             fields.Number(Schema.DigestContexts.QuestionFieldNumber),
@@ -183,32 +183,12 @@ internal static class DigestCodec
         return buckets.MoveToImmutable();
     }
 
-    private static ReplicaContext DecodeContext(ReadOnlySpan<byte> message, NodeId sender, ImmutableArray<NodeId> nodes)
+    private static ReplicaContext DecodeContext(in FieldIndex fields, NodeId sender, ImmutableArray<NodeId> nodes)
     {
-        var node = 0;
-        var shard = 0;
-        var epoch = 0;
-        ulong context = 0;
-        var reader = new FieldReader(message);
-        while (reader.Next())
-        {
-            switch (reader.Field)
-            {
-                case Schema.Context.NodeFieldNumber:
-                    node = reader.Number(0, nodes.Length, "the number of a node");
-                    break;
-                case Schema.Context.ShardFieldNumber:
-                    shard = NamesCodec.DecodeShard(ref reader);
-                    break;
-                case Schema.Context.EpochFieldNumber:
-                    epoch = NamesCodec.DecodeEpoch(ref reader);
-                    break;
-                case Schema.Context.Context_FieldNumber:
-                    context = reader.Number();
-                    break;
-            }
-        }
-
+        var node = fields.Number(Schema.Context.NodeFieldNumber, 0, nodes.Length, "the number of a node");
+        var shard = NamesCodec.DecodeShard(fields, Schema.Context.ShardFieldNumber);
+        var epoch = NamesCodec.DecodeEpoch(fields, Schema.Context.EpochFieldNumber);
+        var context = fields.Number(Schema.Context.Context_FieldNumber);
         return context > 0
             ? new ReplicaContext(new ReplicaId(node == 0 ? sender : nodes[node - 1], shard, epoch), context)
             : throw NamesCodec.Missing("a context", "number");

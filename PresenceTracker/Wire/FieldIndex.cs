@@ -1,16 +1,18 @@
 using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Unicode;
 
 namespace PresenceTracker.Wire;
 
 /// <summary>
-/// Random access to the fields of a Protobuf message, indexed in one pass. Each field is validated when it is read, and an absent field
-/// is 0 or empty. For elements that repeat many times, using <see cref="FieldReader"/> directly is faster.
+/// Random access to the fields of a Protobuf message, indexed in place and in one pass. An absent field is 0 or empty. Each field is
+/// validated when it is read, before anything is allocated. The generated parsers are not used, because they build lists of any length and
+/// silently replace invalid UTF-8. A singular field that appears twice is rejected, although in standard Protobuf the last value wins.
 /// </summary>
 internal readonly ref struct FieldIndex
 {
     // Higher field numbers are skipped as unknown. Raise this before you read such a field.
     private const int FieldMax = 15;
-    private const int Repeated = int.MaxValue;
 
     /// <summary>Decodes a message from its fields.</summary>
     public delegate T Decoder<out T>(in FieldIndex fields);
@@ -19,64 +21,68 @@ internal readonly ref struct FieldIndex
     public delegate T Decoder<in TContext, out T>(in FieldIndex fields, TContext context);
 
     private readonly ReadOnlySpan<byte> _message;
-    private readonly Offsets _offsets;
+    private readonly InlineArray16<Slot> _slots;
 
     /// <exception cref="WireFormatException">The bytes are not a valid Protobuf message.</exception>
     public FieldIndex(ReadOnlySpan<byte> message)
     {
         _message = message;
         var reader = new FieldReader(message);
-        for (var offset = 1; reader.Next(); offset = message.Length - reader.Remaining + 1)
+        while (reader.Next())
         {
             if (reader.Field <= FieldMax)
-                _offsets[reader.Field] = _offsets[reader.Field] == 0 ? offset : Repeated;
+                _slots[reader.Field] = SlotOf(reader, count: _slots[reader.Field].Count + 1);
         }
     }
 
-    public bool Has(int field) => _offsets[field] != 0;
+    public bool Has(int field) => _slots[field].Count > 0;
 
-    public ulong Number(int field) => Has(field) ? Find(field).Number() : 0;
+    public ulong Number(int field) => Find(field, WireType.Varint).Value;
 
     /// <param name="min">The minimum for a field that is present. An absent field returns 0.</param>
-    public int Number(int field, int min, int max, string what) => Has(field) ? Find(field).Number(min, max, what) : 0;
+    /// <param name="what">What the error message calls the value.</param>
+    public int Number(int field, int min, int max, string what)
+    {
+        var number = Number(field);
+        return (number <= (ulong)max && (int)number >= min) || !Has(field)
+            ? (int)number
+            : throw new WireFormatException($"{what} is {number}, not {min} to {max}");
+    }
 
     public ulong? OptionalNumber(int field) => Has(field) ? Number(field) : null;
 
-    public ulong Fixed64(int field) => Has(field) ? Find(field).Fixed64() : 0;
+    /// <summary>Reads a ZigZag-encoded <c>sint32</c>.</summary>
+    public int SignedNumber(int field) =>
+        Number(field) is var number && number <= uint.MaxValue
+            ? (int)(number >> 1) ^ -(int)(number & 1)
+            : throw new WireFormatException($"field {field} is {number}, which exceeds 32 bits");
+
+    public ulong Fixed64(int field) => Find(field, WireType.Fixed64).Value;
 
     public bool Flag(int field) => Number(field) != 0;
 
-    public string Text(int field, int bytesMax, string what) => FieldReader.TextOf(Bytes(field), bytesMax, what);
+    public string Text(int field, int bytesMax, string what) => TextOf(Bytes(field), bytesMax, what);
 
     public string? OptionalText(int field, int bytesMax, string what) => Has(field) ? Text(field, bytesMax, what) : null;
+
+    /// <summary>Reads and validates text without converting it to a string.</summary>
+    public ReadOnlySpan<byte> Utf8Text(int field, int bytesMax, string what) => CheckedText(Bytes(field), bytesMax, what);
 
     /// <summary>Decodes the bytes of a field, or returns null if it is absent.</summary>
     public T? Optional<T>(int field, Func<ReadOnlySpan<byte>, T> decode)
         where T : class => Has(field) ? decode(Bytes(field)) : null;
 
     /// <summary>A nested message, or plain bytes.</summary>
-    public ReadOnlySpan<byte> Bytes(int field) => Has(field) ? Find(field).Bytes() : [];
+    public ReadOnlySpan<byte> Bytes(int field) => BytesOf(Find(field, WireType.Bytes));
 
     /// <summary>Like <see cref="Bytes(int)"/>, but throws if the field is absent.</summary>
     public ReadOnlySpan<byte> Bytes(int field, string message, string name) =>
-        Has(field) ? Find(field).Bytes() : throw NamesCodec.Missing(message, name);
+        Has(field) ? Bytes(field) : throw NamesCodec.Missing(message, name);
 
     /// <summary>Counts the occurrences of a field, so that a list's length can be checked before it is allocated.</summary>
     /// <exception cref="WireFormatException">More than <paramref name="max"/> times.</exception>
-    public int Count(int field, int max)
-    {
-        var count = 0;
-        var reader = new FieldReader(_message);
-        while (reader.Next())
-        {
-            if (reader.Field == field && ++count > max)
-            {
-                throw new WireFormatException($"more than {max} of one field");
-            }
-        }
-
-        return count;
-    }
+    public int Count(int field, int max) =>
+        _slots[field].Count <= max ? _slots[field].Count : throw new WireFormatException($"more than {max} of one field");
 
     /// <summary>Decodes a repeated field of nested messages. The count is checked before anything is allocated.</summary>
     public ImmutableArray<T> All<T>(int field, int max, Decoder<T> decode)
@@ -86,7 +92,7 @@ internal readonly ref struct FieldIndex
         while (all.Count < all.Capacity && reader.Next())
         {
             if (reader.Field == field)
-                all.Add(decode(new FieldIndex(reader.Element())));
+                all.Add(decode(new FieldIndex(ElementAt(reader))));
         }
 
         return all.MoveToImmutable();
@@ -100,26 +106,41 @@ internal readonly ref struct FieldIndex
         while (all.Count < all.Capacity && reader.Next())
         {
             if (reader.Field == field)
-                all.Add(decode(reader.Element()));
+                all.Add(decode(ElementAt(reader)));
         }
 
         return all.MoveToImmutable();
     }
 
-    private FieldReader Find(int field)
-    {
-        if (_offsets[field] == Repeated)
-            throw new WireFormatException($"field {field} appears twice");
+    public static string TextOf(ReadOnlySpan<byte> bytes, int bytesMax, string what) =>
+        Encoding.UTF8.GetString(CheckedText(bytes, bytesMax, what));
 
-        var reader = new FieldReader(_message[(_offsets[field] - 1)..]);
-        reader.Next();
-        return reader;
+    private static ReadOnlySpan<byte> CheckedText(ReadOnlySpan<byte> bytes, int bytesMax, string what)
+    {
+        if (bytes.Length > bytesMax)
+        {
+            throw new WireFormatException($"{what} has {bytes.Length} bytes, more than {bytesMax}");
+        }
+
+        return Utf8.IsValid(bytes) ? bytes : throw new WireFormatException($"{what} is not valid UTF-8");
     }
 
-    /// <summary>The offset of each field plus one, by field number. Zero means that the field is absent.</summary>
-    [InlineArray(FieldMax + 1)]
-    private struct Offsets
+    private Slot Find(int field, WireType type)
     {
-        private int _first;
+        var slot = _slots[field];
+        return slot.Count == 0 || (slot.Count == 1 && slot.Type == type) ? slot : throw Invalid(field, slot);
     }
+
+    private ReadOnlySpan<byte> ElementAt(in FieldReader reader) =>
+        reader.Type == WireType.Bytes ? BytesOf(SlotOf(reader, count: 1)) : throw Invalid(reader.Field, SlotOf(reader, count: 1));
+
+    private Slot SlotOf(in FieldReader reader, int count) => new(count, reader.Type, reader.Value, _message.Length - reader.Remaining);
+
+    private ReadOnlySpan<byte> BytesOf(Slot slot) => _message[(slot.End - (int)slot.Value)..slot.End];
+
+    private static WireFormatException Invalid(int field, Slot slot) =>
+        new(slot.Count > 1 ? $"field {field} appears twice" : $"field {field} is of type {slot.Type}");
+
+    /// <summary>How often a field occurs, and its last occurrence: a number, or the length of bytes that end at an offset.</summary>
+    private readonly record struct Slot(int Count, WireType Type, ulong Value, int End);
 }

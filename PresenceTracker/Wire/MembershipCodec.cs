@@ -103,8 +103,8 @@ internal static class MembershipCodec
 
     private static ShardEpoch DecodeShardEpoch(in FieldIndex fields) =>
         new(
-            fields.Number(Schema.ShardEpoch.ShardFieldNumber, 0, WireLimits.ShardsMax - 1, "a shard"),
-            fields.Number(Schema.ShardEpoch.EpochFieldNumber, 0, int.MaxValue, "an epoch"),
+            NamesCodec.DecodeShard(fields, Schema.ShardEpoch.ShardFieldNumber),
+            NamesCodec.DecodeEpoch(fields, Schema.ShardEpoch.EpochFieldNumber),
             fields.Number(Schema.ShardEpoch.CompleteAtFieldNumber)
         );
 }

@@ -26,27 +26,10 @@ internal static class NamesCodec
 
     public static NodeId DecodeNode(ReadOnlySpan<byte> message)
     {
-        var reader = new FieldReader(message);
-        string? address = null;
-        ulong counter = 0;
-        ulong processId = 0;
-        while (reader.Next())
-        {
-            switch (reader.Field)
-            {
-                case Schema.Node.AddressFieldNumber:
-                    address = DecodeAddress(reader.Bytes());
-                    break;
-                case Schema.Node.CounterFieldNumber:
-                    counter = reader.Number();
-                    break;
-                case Schema.Node.ProcessIdFieldNumber:
-                    processId = reader.Fixed64();
-                    break;
-            }
-        }
-
-        return new NodeId(address ?? throw Missing("a node", "address"), new Incarnation(counter, processId));
+        var fields = new FieldIndex(message);
+        var address = fields.Optional(Schema.Node.AddressFieldNumber, DecodeAddress);
+        var incarnation = new Incarnation(fields.Number(Schema.Node.CounterFieldNumber), fields.Fixed64(Schema.Node.ProcessIdFieldNumber));
+        return new NodeId(address ?? throw Missing("a node", "address"), incarnation);
     }
 
     /// <summary>Decodes the sender's node id, which has the same field number in every message that contains it.</summary>
@@ -59,21 +42,21 @@ internal static class NamesCodec
         var fields = new FieldIndex(message);
         return new ReplicaId(
             fields.Optional(Schema.Replica.NodeFieldNumber, DecodeNode) ?? sender ?? throw Missing("a replica", "node"),
-            fields.Number(Schema.Replica.ShardFieldNumber, 0, WireLimits.ShardsMax - 1, "a shard"),
-            fields.Number(Schema.Replica.EpochFieldNumber, 0, int.MaxValue, "an epoch")
+            DecodeShard(fields, Schema.Replica.ShardFieldNumber),
+            DecodeEpoch(fields, Schema.Replica.EpochFieldNumber)
         );
     }
 
     /// <summary>Decodes an address and validates it, because it becomes part of an actor path.</summary>
     public static string DecodeAddress(ReadOnlySpan<byte> utf8)
     {
-        var address = FieldReader.TextOf(utf8, WireLimits.AddressBytesMax, "an address");
+        var address = FieldIndex.TextOf(utf8, WireLimits.AddressBytesMax, "an address");
         return NodeAddress.IsValid(address) ? address : throw new WireFormatException($"an address is not {NodeAddress.Form}");
     }
 
-    public static int DecodeShard(ref FieldReader reader) => reader.Number(0, WireLimits.ShardsMax - 1, "a shard");
+    public static int DecodeShard(in FieldIndex fields, int field) => fields.Number(field, 0, WireLimits.ShardsMax - 1, "a shard");
 
-    public static int DecodeEpoch(ref FieldReader reader) => reader.Number(0, int.MaxValue, "an epoch");
+    public static int DecodeEpoch(in FieldIndex fields, int field) => fields.Number(field, 0, int.MaxValue, "an epoch");
 
     /// <summary>Creates a presence id, and rejects an empty topic, key or owner.</summary>
     public static PresenceId IdOf(string message, string topic, string key, string owner) =>

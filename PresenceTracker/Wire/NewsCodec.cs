@@ -109,6 +109,6 @@ internal static class NewsCodec
         var replica = NamesCodec.DecodeReplica(fields.Bytes(Schema.Listed.ReplicaFieldNumber, "a presence", "replica"), previousNode);
         previousNode = replica.Node;
         var (dot, since) = (0UL, (uint?)null);
-        return ChangesCodec.DecodeEntry(fields.Bytes(Schema.Listed.EntryFieldNumber), replica, ulong.MaxValue, ref dot, ref since);
+        return ChangesCodec.DecodeEntry(new(fields.Bytes(Schema.Listed.EntryFieldNumber)), replica, ulong.MaxValue, ref dot, ref since);
     }
 }
