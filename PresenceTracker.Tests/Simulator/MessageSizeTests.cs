@@ -1,4 +1,3 @@
-using Google.Protobuf;
 using PresenceTracker.Simulator.Network;
 using PresenceTracker.Tests.Library.Wire;
 
@@ -11,27 +10,24 @@ public sealed class MessageSizeTests
     [Fact]
     public void Encoded_messages_never_exceed_their_estimated_size()
     {
-        WireGen.Gossip.ForAll(
-            envelope => Check(GossipCodec.Encode(envelope), MessageSize.Of(envelope.From, envelope.Message)),
-            iter: Suite.SampleSize(20_000)
-        );
+        WireGen.Gossip.ForAll(envelope => Check(envelope, MessageSize.Of(envelope.From, envelope.Message)), iter: Suite.SampleSize(20_000));
         WireGen.Membership.ForAll(
-            envelope => Check(MembershipCodec.Encode(envelope), MessageSize.Of(envelope.FromAddress, envelope.Message)),
+            envelope => Check(envelope, MessageSize.Of(envelope.FromAddress, envelope.Message)),
             iter: Suite.SampleSize(20_000)
         );
         WireGen.Overlay.ForAll(
-            envelope => Check(OverlayCodec.Encode(envelope), MessageSize.Of(envelope.From, envelope.Message)),
+            envelope => Check(envelope, MessageSize.Of(envelope.From, envelope.Message)),
             iter: Suite.SampleSize(20_000)
         );
         WireGen.Broadcast.ForAll(
-            envelope => Check(BroadcastCodec.Encode(envelope), MessageSize.Of(envelope.From, envelope.Message)),
+            envelope => Check(envelope, MessageSize.Of(envelope.From, envelope.Message)),
             iter: Suite.SampleSize(20_000)
         );
     }
 
-    private static void Check(IMessage written, int counted)
+    private static void Check(object envelope, int counted)
     {
-        var bytes = written.CalculateSize();
-        Assert.True(bytes <= counted, $"{written.Descriptor.Name} takes {bytes} bytes; {counted} are counted");
+        var bytes = PresenceSerializer.Encode(envelope).Length;
+        Assert.True(bytes <= counted, $"{envelope} takes {bytes} bytes; {counted} are counted");
     }
 }

@@ -15,34 +15,25 @@ internal static class BroadcastCodec
     public static MessageKind[] Kinds =>
         [Kind("bg", DecodeGossip), Kind("bi", DecodeIHave), Kind("bt", DecodeGraft), Kind("bp", (in _, _) => new Prune())];
 
-    public static IMessage Encode(BroadcastEnvelope envelope)
-    {
-        var sender = envelope.From;
-        var from = NamesCodec.Encode(sender);
-        return envelope.Message switch
+    public static IMessage Encode(BroadcastMessage message, NodeId sender) =>
+        message switch
         {
             Gossip gossip => new Schema.Gossip
             {
-                From = from,
                 Id = Encode(gossip.Id, sender),
                 Hops = (uint)gossip.Hops,
                 Payload = UnsafeByteOperations.UnsafeWrap(gossip.Payload.AsMemory()),
             },
-            IHave have => new Schema.IHave
-            {
-                From = from,
-                Announcements = { have.Announcements.Select(announced => Encode(announced, sender)) },
-            },
-            Graft graft => new Schema.Graft { From = from, Missing = graft.Missing is { } missing ? Encode(missing, sender) : null },
-            Prune => new Schema.Prune { From = from },
+            IHave have => new Schema.IHave { Announcements = { have.Announcements.Select(announced => Encode(announced, sender)) } },
+            Graft graft => new Schema.Graft { Missing = graft.Missing is { } missing ? Encode(missing, sender) : null },
+            Prune => new Schema.Prune(),
             var unknown => throw new WireFormatException($"{unknown.GetType()} is not part of the wire format"),
         };
-    }
 
     private static MessageKind Kind<T>(string manifest, FieldIndex.Decoder<NodeId, T> decode)
-        where T : BroadcastMessage => MessageKind.Of<T>(manifest, (in fields) =>
+        where T : BroadcastMessage => MessageKind.Of<T, BroadcastEnvelope>(manifest, (in fields) =>
         {
-            var from = NamesCodec.DecodeSender(fields);
+            var from = SenderCodec.Decode(fields);
             return new BroadcastEnvelope(from, decode(fields, from));
         });
 

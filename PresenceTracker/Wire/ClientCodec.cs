@@ -51,7 +51,7 @@ internal static class ClientCodec
 
     private static MessageKind Kind<T>(string manifest, FieldIndex.Decoder<T> decode, int? proofField = null)
         where T : ClientMessage =>
-        MessageKind.Of<T>(manifest, (in fields) =>
+        MessageKind.Of<T, ClientEnvelope>(manifest, (in fields) =>
             new ClientEnvelope(decode(fields)) { Proof = proofField is { } field ? DecodeProof(fields.Bytes(field)) : default }
         );
 

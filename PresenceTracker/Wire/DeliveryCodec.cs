@@ -22,14 +22,11 @@ internal static class DeliveryCodec
             Kind("do", DecodeLinkOffer),
         ];
 
-    public static IMessage Encode(DeliveryEnvelope envelope)
-    {
-        var from = NamesCodec.Encode(envelope.From);
-        return envelope.Message switch
+    public static IMessage Encode(DeliveryMessage message) =>
+        message switch
         {
             Frame frame => new Schema.Frame
             {
-                From = from,
                 Stream = frame.Stream,
                 Sequence = frame.Sequence,
                 Parts = { frame.Parts.Select(Encode) },
@@ -38,22 +35,15 @@ internal static class DeliveryCodec
             },
             Received received => new Schema.Received
             {
-                From = from,
                 Stream = received.Stream,
                 Sequence = received.Sequence,
                 IsMissing = received.IsMissing,
             },
-            GroupsKnown known => new Schema.GroupsKnown { From = from, Version = known.Version },
-            Ask ask => new Schema.Ask
-            {
-                From = from,
-                Stream = ask.Stream,
-                Sequence = ask.Sequence,
-            },
-            LinkRequest request => new Schema.LinkRequest { From = from, Token = request.Token },
+            GroupsKnown known => new Schema.GroupsKnown { Version = known.Version },
+            Ask ask => new Schema.Ask { Stream = ask.Stream, Sequence = ask.Sequence },
+            LinkRequest request => new Schema.LinkRequest { Token = request.Token },
             LinkOffer offer => new Schema.LinkOffer
             {
-                From = from,
                 Token = offer.Token,
                 Port = (uint)offer.Port,
                 Key = ByteString.CopyFrom(offer.Key.Span),
@@ -61,11 +51,10 @@ internal static class DeliveryCodec
             },
             var unknown => throw new WireFormatException($"{unknown.GetType()} is not part of the wire format"),
         };
-    }
 
     private static MessageKind Kind<T>(string manifest, FieldIndex.Decoder<T> decode)
         where T : DeliveryMessage =>
-        MessageKind.Of<T>(manifest, (in fields) => new DeliveryEnvelope(NamesCodec.DecodeSender(fields), decode(fields)));
+        MessageKind.Of<T, DeliveryEnvelope>(manifest, (in fields) => new(SenderCodec.Decode(fields), decode(fields)));
 
     private static Frame DecodeFrame(in FieldIndex fields) =>
         new(

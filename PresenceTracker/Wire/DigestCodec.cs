@@ -22,21 +22,19 @@ internal static class DigestCodec
     private const int ContextBytes = 48;
     private const int BucketBytes = 3;
 
-    public static Schema.DigestBuckets Encode(DigestBuckets buckets, Schema.Node from) =>
+    public static Schema.DigestBuckets Encode(DigestBuckets buckets) =>
         new()
         {
-            From = from,
             BucketsPerShard = (uint)buckets.BucketsPerShard,
             Hashes = { buckets.Hashes },
             Synced = buckets.Synced,
             Question = buckets.Question,
         };
 
-    public static Schema.DigestContexts Encode(DigestContexts digest, Schema.Node from, NodeId sender)
+    public static Schema.DigestContexts Encode(DigestContexts digest, NodeId sender)
     {
         var encoded = new Schema.DigestContexts
         {
-            From = from,
             BucketsPerShard = (uint)digest.BucketsPerShard,
             Reply = digest.Reply,
             Synced = digest.Synced,

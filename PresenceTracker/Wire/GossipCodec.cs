@@ -25,22 +25,18 @@ internal static class GossipCodec
             Kind("gd", DecodePullReply),
         ];
 
-    public static IMessage Encode(GossipEnvelope envelope)
-    {
-        var from = envelope.AcceptsBriefEncoding ? new() { Hash = KnownSenders.HashOf(envelope.From) } : NamesCodec.Encode(envelope.From);
-        return envelope.Message switch
+    public static IMessage Encode(GossipEnvelope envelope) =>
+        envelope.Message switch
         {
             Push push => new Schema.Push
             {
-                From = from,
                 Number = push.Number,
                 Replica = NamesCodec.Encode(push.Changes.Replica, envelope.From),
                 Dots = ChangesCodec.Encode(push.Changes, envelope.AcceptsBriefEncoding),
             },
-            PushAck ack => new Schema.PushAck { From = from, Number = ack.Number },
+            PushAck ack => new Schema.PushAck { Number = ack.Number },
             DigestRoot root => new Schema.DigestRoot
             {
-                From = from,
                 Root = root.Root,
                 LastPush = root.LastPush,
                 Synced = root.Synced,
@@ -48,32 +44,29 @@ internal static class GossipCodec
             },
             DigestEqual equal => new Schema.DigestEqual
             {
-                From = from,
                 Synced = equal.Synced,
                 TakesBrief = true,
                 ToSynced = equal.ToSynced,
                 Root = equal.Root,
             },
-            DigestBuckets buckets => DigestCodec.Encode(buckets, from),
-            DigestContexts contexts => DigestCodec.Encode(contexts, from, envelope.From),
+            DigestBuckets buckets => DigestCodec.Encode(buckets),
+            DigestContexts contexts => DigestCodec.Encode(contexts, envelope.From),
             Pull pull => new Schema.Pull
             {
-                From = from,
                 Token = pull.Token,
                 Replica = NamesCodec.Encode(pull.Replica, envelope.From),
                 Context = pull.Position.Context,
                 CoveredTo = pull.Position.SnapshotReceivedTo,
                 CoveredAsOf = pull.Position.SnapshotVersion,
             },
-            PullReply reply => Encode(reply, from, envelope),
+            PullReply reply => Encode(reply, envelope),
             var unknown => throw new WireFormatException($"{unknown.GetType()} is not part of the wire format"),
         };
-    }
 
     private static MessageKind Kind<T>(string manifest, FieldIndex.Decoder<NodeId, T> decode, int? takesBriefField = null)
-        where T : GossipMessage => new(manifest, typeof(T), (in fields, senders) =>
+        where T : GossipMessage => new(manifest, typeof(T), typeof(GossipEnvelope), (in fields, senders) =>
         {
-            var from = DecodeSender(fields, senders);
+            var from = SenderCodec.Decode(fields, senders);
             return new GossipEnvelope(from, decode(fields, from)) { AcceptsBriefEncoding = takesBriefField is { } at && fields.Flag(at) };
         });
 
@@ -123,22 +116,10 @@ internal static class GossipCodec
         return new(fields.Number(Schema.PullReply.TokenFieldNumber), replica, changes, fields.Flag(Schema.PullReply.LastFieldNumber));
     }
 
-    /// <summary>Decodes the sender of a gossip message, which is either a full node id or its hash.</summary>
-    private static NodeId DecodeSender(in FieldIndex fields, KnownSenders senders)
-    {
-        // The sender has the same field number in all gossip messages.
-        var sender = fields.Bytes(Schema.Push.FromFieldNumber, "a message", "sender");
-        var brief = new FieldIndex(sender);
-        return brief.Has(Schema.Node.HashFieldNumber)
-            ? senders.Find(brief.Fixed64(Schema.Node.HashFieldNumber))
-            : NamesCodec.DecodeNode(sender);
-    }
-
-    private static Schema.PullReply Encode(PullReply reply, Schema.Node from, GossipEnvelope envelope)
+    private static Schema.PullReply Encode(PullReply reply, GossipEnvelope envelope)
     {
         var encoded = new Schema.PullReply
         {
-            From = from,
             Token = reply.Token,
             Replica = NamesCodec.Encode(reply.Replica, envelope.From),
             Last = reply.Last,

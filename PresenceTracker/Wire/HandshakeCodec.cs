@@ -15,16 +15,15 @@ internal static class HandshakeCodec
 
     public static MessageKind[] Kinds =>
         [
-            MessageKind.Of<Hello>("mh", DecodeHello),
+            MessageKind.Of<Hello, MembershipEnvelope>("mh", DecodeHello),
             MembershipCodec.Kind("mw", "a welcome", DecodeWelcome),
             MembershipCodec.Kind("mr", "a refusal", DecodeRefused),
         ];
 
-    public static Schema.Hello Encode(Hello hello, string from)
+    public static Schema.Hello Encode(Hello hello)
     {
         var encoded = new Schema.Hello
         {
-            From = from,
             Self = MembershipCodec.Encode(hello.Self),
             Target = hello.Target,
             ProtocolVersion = hello.Versions.Newest,
@@ -42,11 +41,10 @@ internal static class HandshakeCodec
         return encoded;
     }
 
-    public static Schema.Welcome Encode(Welcome welcome, string from)
+    public static Schema.Welcome Encode(Welcome welcome)
     {
         var encoded = new Schema.Welcome
         {
-            From = from,
             Self = MembershipCodec.Encode(welcome.Self),
             Target = welcome.Target,
             // Nonzero if the sender knows a newer id for the joining node's address. The counter in that node's id must then exceed it.
@@ -57,10 +55,9 @@ internal static class HandshakeCodec
         return encoded;
     }
 
-    public static Schema.Refused Encode(Refused refused, string from) =>
+    public static Schema.Refused Encode(Refused refused) =>
         new()
         {
-            From = from,
             Setting = refused.Setting,
             Expected = refused.Expected,
             Received = refused.Received,

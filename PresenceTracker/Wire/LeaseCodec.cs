@@ -7,37 +7,35 @@ using static PresenceTracker.Protocol.Leases.LeaseMessage;
 
 namespace PresenceTracker.Wire;
 
-/// <summary>Encodes and decodes lease requests and their responses.</summary>
+/// <summary>Encodes and decodes the requests to the node that holds a presence, and their responses.</summary>
+/// <remarks>A lease request renews or ends leases. A holder request removes, disconnects or refreshes presences of any owner.</remarks>
 internal static class LeaseCodec
 {
-    public static MessageKind[] Kinds => [Kind("lq", DecodeRequest), Kind("la", DecodeAnswer), Kind("lh", HolderCodec.Decode)];
+    public static MessageKind[] Kinds => [Kind("lq", DecodeRequest), Kind("la", DecodeAnswer), Kind("lh", DecodeHolderRequest)];
 
-    public static IMessage Encode(LeaseEnvelope envelope)
-    {
-        var from = NamesCodec.Encode(envelope.From);
-        return envelope.Message switch
+    public static IMessage Encode(LeaseMessage message) =>
+        message switch
         {
-            LeaseRequest request => new Schema.LeaseRequest
-            {
-                From = from,
-                Token = request.Token,
-                Calls = { request.Calls.Select(Encode) },
-            },
+            LeaseRequest request => new Schema.LeaseRequest { Token = request.Token, Calls = { request.Calls.Select(Encode) } },
             LeaseAnswer answer => new Schema.LeaseAnswer
             {
-                From = from,
                 Token = answer.Token,
                 Results = { answer.Results.Select(Encode) },
                 Clock = (ulong)answer.Clock.Ticks,
             },
-            HolderRequest request => HolderCodec.Encode(from, request),
+            HolderRequest request => new Schema.HolderRequest
+            {
+                Token = request.Token,
+                Action = (uint)request.Call.Action,
+                Text = request.Call.Text,
+                Presences = { request.Call.Ids.Select(Encode) },
+            },
             var unknown => throw new WireFormatException($"{unknown.GetType()} is not part of the wire format"),
         };
-    }
 
     private static MessageKind Kind<T>(string manifest, FieldIndex.Decoder<T> decode)
         where T : LeaseMessage =>
-        MessageKind.Of<T>(manifest, (in fields) => new LeaseEnvelope(NamesCodec.DecodeSender(fields), decode(fields)));
+        MessageKind.Of<T, LeaseEnvelope>(manifest, (in fields) => new(SenderCodec.Decode(fields), decode(fields)));
 
     private static LeaseRequest DecodeRequest(in FieldIndex fields) =>
         new(
@@ -51,6 +49,37 @@ internal static class LeaseCodec
             fields.All(Schema.LeaseAnswer.ResultsFieldNumber, WireLimits.LeaseCallsMax, DecodeResult),
             DecodeTime(fields.Number(Schema.LeaseAnswer.ClockFieldNumber))
         );
+
+    private static HolderRequest DecodeHolderRequest(in FieldIndex fields) =>
+        new(
+            fields.Number(Schema.HolderRequest.TokenFieldNumber),
+            new HolderCall(
+                (HolderAction)fields.Number(Schema.HolderRequest.ActionFieldNumber, 0, (int)HolderAction.Disconnect, "an action"),
+                fields.All(Schema.HolderRequest.PresencesFieldNumber, WireLimits.LeaseCallsMax, (in id) => DecodeId(id, DecodeOwner(id))),
+                fields.Text(Schema.HolderRequest.TextFieldNumber, WireLimits.RemovalTextBytesMax, "the reason of a removal")
+            )
+        );
+
+    // The topic, key and owner have the same field numbers in LeaseCall and HeldPresence.
+    private static string DecodeOwner(in FieldIndex fields) =>
+        fields.Text(Schema.LeaseCall.OwnerFieldNumber, WireLimits.OwnerBytesMax, "an owner");
+
+    private static PresenceId DecodeId(in FieldIndex fields, string owner)
+    {
+        var topic = fields.Text(Schema.LeaseCall.TopicFieldNumber, WireLimits.TopicBytesMax, "a topic");
+        var key = fields.Text(Schema.LeaseCall.KeyFieldNumber, WireLimits.KeyBytesMax, "a key");
+        return new(Required(topic, "topic"), Required(key, "key"), Required(owner, "owner"));
+
+        static string Required(string text, string name) => text.Length > 0 ? text : throw NamesCodec.Missing("a call", name);
+    }
+
+    private static Schema.HeldPresence Encode(PresenceId id) =>
+        new()
+        {
+            Topic = id.Topic,
+            Key = id.Key,
+            Owner = id.Owner,
+        };
 
     public static Schema.LeaseCall Encode(LeaseCall call)
     {
@@ -96,7 +125,7 @@ internal static class LeaseCodec
 
     public static LeaseCall DecodeCall(in FieldIndex fields)
     {
-        var owner = fields.Text(Schema.LeaseCall.OwnerFieldNumber, WireLimits.OwnerBytesMax, "an owner");
+        var owner = DecodeOwner(fields);
         var isInvisible = fields.Flag(Schema.LeaseCall.InvisibleDurationMsFieldNumber);
         var duration = fields.Number(
             isInvisible ? Schema.LeaseCall.InvisibleDurationMsFieldNumber : Schema.LeaseCall.DurationMsFieldNumber,
@@ -124,12 +153,7 @@ internal static class LeaseCodec
         }
 
         return new LeaseCall(
-            NamesCodec.IdOf(
-                "a call",
-                fields.Text(Schema.LeaseCall.TopicFieldNumber, WireLimits.TopicBytesMax, "a topic"),
-                fields.Text(Schema.LeaseCall.KeyFieldNumber, WireLimits.KeyBytesMax, "a key"),
-                owner
-            ),
+            DecodeId(fields, owner),
             TimeSpan.FromMilliseconds(duration),
             meta,
             fields.OptionalNumber(Schema.LeaseCall.UnrenewedSinceFieldNumber) is { } since ? DecodeTime(since) : null,

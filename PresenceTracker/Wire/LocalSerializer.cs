@@ -1,5 +1,4 @@
 using System.Runtime.Serialization;
-using Akka.Configuration;
 using Akka.Serialization;
 
 namespace PresenceTracker.Wire;
@@ -11,7 +10,7 @@ namespace PresenceTracker.Wire;
 /// </summary>
 internal sealed class LocalSerializer(ExtendedActorSystem system) : Serializer(system)
 {
-    private const string Setting = "akka.actor.serializers.presence-local";
+    private const string Name = "presence-local";
 
     [ThreadStatic]
     private static object? _message;
@@ -23,7 +22,7 @@ internal sealed class LocalSerializer(ExtendedActorSystem system) : Serializer(s
     /// <summary>Registers this serializer, but only if the system has <c>serialize-messages</c> enabled.</summary>
     public static void Register(ExtendedActorSystem system)
     {
-        if (!system.Settings.SerializeAllMessages || system.Settings.Config.HasPath(Setting))
+        if (!system.Settings.SerializeAllMessages || system.Settings.Config.HasPath($"akka.actor.serializers.{Name}"))
             return;
 
         var types = new[] { typeof(LocalSerializer).Assembly, typeof(Protocol.Presences.Meta).Assembly }
@@ -34,14 +33,7 @@ internal sealed class LocalSerializer(ExtendedActorSystem system) : Serializer(s
             )
             // The gateway replies with this type on errors. With remoting, Akka.Remote's own binding for it takes priority.
             .Append(typeof(Status.Failure));
-        string[] hocon =
-        [
-            $"{Setting} = \"{PresenceSerializer.NameOf(typeof(LocalSerializer))}\"",
-            "akka.actor.serialization-bindings {",
-            .. types.Select(type => $"\"{PresenceSerializer.NameOf(type)}\" = presence-local"),
-            "}",
-        ];
-        system.Settings.InjectTopLevelFallback(ConfigurationFactory.ParseString(string.Join('\n', hocon)));
+        PresenceSerializer.Register<LocalSerializer>(system, Name, types);
     }
 
     public override byte[] ToBinary(object obj)

@@ -1,4 +1,3 @@
-using Google.Protobuf;
 using static PresenceTracker.Protocol.Membership.MembershipMessage;
 
 namespace PresenceTracker.Wire;
@@ -18,33 +17,27 @@ internal static class MembershipCodec
             ),
         ];
 
-    public static IMessage Encode(MembershipEnvelope envelope)
+    public static byte[] Encode(MembershipEnvelope envelope)
     {
-        var from = envelope.FromAddress;
-        return envelope.Message switch
+        var body = envelope.Message switch
         {
-            Hello hello => HandshakeCodec.Encode(hello, from),
-            Welcome welcome => HandshakeCodec.Encode(welcome, from),
-            Refused refused => HandshakeCodec.Encode(refused, from),
-            Leaving leaving => new Schema.Leaving { From = from, Node = NamesCodec.Encode(leaving.Node) },
-            RemovalNotice notice => new Schema.RemovalNotice
-            {
-                From = from,
-                Node = NamesCodec.Encode(notice.Node),
-                Refutation = notice.Refutation,
-            },
-            Ping or PingRequest or Ack or Nack or Announcement => ProbeCodec.Encode(
-                envelope.Message,
-                envelope.AcceptsBriefEncoding ? "" : from,
-                envelope.MemoryMib
-            ),
-            var unknown => throw new WireFormatException($"{unknown.GetType()} is not part of the wire format"),
+            Hello hello => HandshakeCodec.Encode(hello),
+            Welcome welcome => HandshakeCodec.Encode(welcome),
+            Refused refused => HandshakeCodec.Encode(refused),
+            Leaving leaving => new Schema.Leaving { Node = NamesCodec.Encode(leaving.Node) },
+            RemovalNotice notice => new Schema.RemovalNotice { Node = NamesCodec.Encode(notice.Node), Refutation = notice.Refutation },
+            var probe => ProbeCodec.Encode(probe, envelope.MemoryMib),
         };
+
+        // The receiver of a brief probe takes the address from the sender's record.
+        var isBrief = envelope is { AcceptsBriefEncoding: true, Message: Ping or PingRequest or Ack or Nack or Announcement };
+        return SenderCodec.Prepend(isBrief ? "" : envelope.FromAddress, body);
     }
 
     /// <param name="name">What error messages call the message.</param>
     public static MessageKind Kind<T>(string manifest, string name, FieldIndex.Decoder<T> decode)
-        where T : MembershipMessage => MessageKind.Of<T>(manifest, (in fields) => EnvelopeOf(fields, name, decode(fields)));
+        where T : MembershipMessage =>
+        MessageKind.Of<T, MembershipEnvelope>(manifest, (in fields) => EnvelopeOf(fields, name, decode(fields)));
 
     /// <summary>Wraps a message with its sender's address, which has the same field number in all membership messages.</summary>
     public static MembershipEnvelope EnvelopeOf(in FieldIndex fields, string name, MembershipMessage message) =>

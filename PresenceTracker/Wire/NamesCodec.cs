@@ -1,6 +1,6 @@
 namespace PresenceTracker.Wire;
 
-/// <summary>Encodes and decodes the ids of nodes, replicas and presences.</summary>
+/// <summary>Encodes and decodes the ids of nodes and replicas.</summary>
 /// <remarks>
 /// A node's incarnation identifies one process at its address. A replica is one shard of one node, and its epoch counts the restarts of
 /// that shard.
@@ -32,10 +32,6 @@ internal static class NamesCodec
         return new NodeId(address ?? throw Missing("a node", "address"), incarnation);
     }
 
-    /// <summary>Decodes the sender's node id, which has the same field number in every message that contains it.</summary>
-    public static NodeId DecodeSender(in FieldIndex fields) =>
-        DecodeNode(fields.Bytes(Schema.LeaseRequest.FromFieldNumber, "a message", "sender"));
-
     /// <param name="sender">The node to use if the message omits it.</param>
     public static ReplicaId DecodeReplica(ReadOnlySpan<byte> message, NodeId? sender)
     {
@@ -57,13 +53,6 @@ internal static class NamesCodec
     public static int DecodeShard(in FieldIndex fields, int field) => fields.Number(field, 0, WireLimits.ShardsMax - 1, "a shard");
 
     public static int DecodeEpoch(in FieldIndex fields, int field) => fields.Number(field, 0, int.MaxValue, "an epoch");
-
-    /// <summary>Creates a presence id, and rejects an empty topic, key or owner.</summary>
-    public static PresenceId IdOf(string message, string topic, string key, string owner) =>
-        topic.Length == 0 ? throw Missing(message, "topic")
-        : key.Length == 0 ? throw Missing(message, "key")
-        : owner.Length == 0 ? throw Missing(message, "owner")
-        : new PresenceId(topic, key, owner);
 
     public static WireFormatException Missing(string message, string field) => new($"{message} without its {field}");
 }

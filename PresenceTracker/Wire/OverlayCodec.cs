@@ -23,54 +23,30 @@ internal static class OverlayCodec
             Kind("ot", DecodeShuffleReply),
         ];
 
-    public static IMessage Encode(OverlayEnvelope envelope)
-    {
-        var from = NamesCodec.Encode(envelope.From);
-        return envelope.Message switch
+    public static IMessage Encode(OverlayMessage message, NodeId sender) =>
+        message switch
         {
-            Join join => new Schema.Join { From = from, Token = join.Token },
-            ForwardJoin walk => new Schema.ForwardJoin
-            {
-                From = from,
-                Newcomer = NamesCodec.Encode(walk.Newcomer),
-                HopsLeft = (uint)walk.HopsLeft,
-            },
-            NeighborRequest request => new Schema.NeighborRequest
-            {
-                From = from,
-                Token = request.Token,
-                Priority = (uint)request.Priority,
-            },
-            NeighborReply reply => new Schema.NeighborReply
-            {
-                From = from,
-                Token = reply.Token,
-                Granted = reply.IsGranted,
-            },
-            Disconnect => new Schema.Disconnect { From = from },
-            KeepLink => new Schema.KeepLink { From = from },
+            Join join => new Schema.Join { Token = join.Token },
+            ForwardJoin walk => new Schema.ForwardJoin { Newcomer = NamesCodec.Encode(walk.Newcomer), HopsLeft = (uint)walk.HopsLeft },
+            NeighborRequest request => new Schema.NeighborRequest { Token = request.Token, Priority = (uint)request.Priority },
+            NeighborReply reply => new Schema.NeighborReply { Token = reply.Token, Granted = reply.IsGranted },
+            Disconnect => new Schema.Disconnect(),
+            KeepLink => new Schema.KeepLink(),
             Shuffle shuffle => new Schema.Shuffle
             {
-                From = from,
-                Origin = shuffle.Origin == envelope.From ? null : NamesCodec.Encode(shuffle.Origin),
+                Origin = shuffle.Origin == sender ? null : NamesCodec.Encode(shuffle.Origin),
                 Token = shuffle.Token,
                 HopsLeft = (uint)shuffle.HopsLeft,
                 Nodes = { shuffle.Nodes.Select(NamesCodec.Encode) },
             },
-            ShuffleReply reply => new Schema.ShuffleReply
-            {
-                From = from,
-                Token = reply.Token,
-                Nodes = { reply.Nodes.Select(NamesCodec.Encode) },
-            },
+            ShuffleReply reply => new Schema.ShuffleReply { Token = reply.Token, Nodes = { reply.Nodes.Select(NamesCodec.Encode) } },
             var unknown => throw new WireFormatException($"{unknown.GetType()} is not part of the wire format"),
         };
-    }
 
     // The message is decoded before the sender, so that its error is the one that is reported.
     private static MessageKind Kind<T>(string manifest, FieldIndex.Decoder<T> decode)
         where T : OverlayMessage =>
-        MessageKind.Of<T>(manifest, (in fields) => new OverlayEnvelope(Message: decode(fields), From: NamesCodec.DecodeSender(fields)));
+        MessageKind.Of<T, OverlayEnvelope>(manifest, (in fields) => new(Message: decode(fields), From: SenderCodec.Decode(fields)));
 
     private static ForwardJoin DecodeForwardJoin(in FieldIndex fields) =>
         new(
@@ -90,7 +66,7 @@ internal static class OverlayCodec
 
     private static Shuffle DecodeShuffle(in FieldIndex fields) =>
         new(
-            fields.Optional(Schema.Shuffle.OriginFieldNumber, NamesCodec.DecodeNode) ?? NamesCodec.DecodeSender(fields),
+            fields.Optional(Schema.Shuffle.OriginFieldNumber, NamesCodec.DecodeNode) ?? SenderCodec.Decode(fields),
             fields.Number(Schema.Shuffle.TokenFieldNumber),
             DecodeHops(fields, Schema.Shuffle.HopsLeftFieldNumber),
             DecodeNodes(fields, Schema.Shuffle.NodesFieldNumber)

@@ -16,7 +16,7 @@ internal static class PayloadCodec
 
     /// <param name="origin">The node that starts the broadcast, which is also the announcement's sender.</param>
     public static ImmutableArray<byte> Encode(MembershipMessage.Announcement announcement, NodeId origin) =>
-        Encode(new Schema.BroadcastPayload { Announcement = ProbeCodec.Encode(announcement, origin.Address).ToByteString() });
+        Encode(new() { Announcement = ByteString.CopyFrom(MembershipCodec.Encode(new MembershipEnvelope(origin.Address, announcement))) });
 
     /// <returns>A <see cref="ReplicaChanges"/>, or a <see cref="MembershipEnvelope"/> of the origin.</returns>
     /// <exception cref="WireFormatException">The payload is malformed.</exception>

@@ -29,7 +29,7 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
         .. DeliveryCodec.Kinds,
         .. TableCodec.Kinds,
         .. ClientCodec.Kinds,
-        MessageKind.Of<PresenceNews>("pn", NewsCodec.DecodePublished),
+        MessageKind.Of<PresenceNews, PresenceNews>("pn", NewsCodec.DecodePublished),
     ];
 
     private static readonly FrozenDictionary<string, MessageKind> ByManifest = Kinds.ToFrozenDictionary(kind => kind.Manifest);
@@ -40,28 +40,6 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
 
     // Not "presence", because an application may use that name for its own serializer.
     private const string Name = "presence-tracker";
-    private const string Setting = $"akka.actor.serializers.{Name}";
-
-    private static readonly Config Registration = ConfigurationFactory.ParseString(
-        string.Join(
-            '\n',
-            [
-                $"{Setting} = \"{NameOf(typeof(PresenceSerializer))}\"",
-                .. new[]
-                {
-                    typeof(GossipEnvelope),
-                    typeof(MembershipEnvelope),
-                    typeof(LeaseEnvelope),
-                    typeof(OverlayEnvelope),
-                    typeof(BroadcastEnvelope),
-                    typeof(DeliveryEnvelope),
-                    typeof(TableEnvelope),
-                    typeof(ClientEnvelope),
-                    typeof(PresenceNews),
-                }.Select(type => $"akka.actor.serialization-bindings {{ \"{NameOf(type)}\" = {Name} }}"),
-            ]
-        )
-    );
 
     // This state is kept per actor system, because Akka.NET can recreate its serializers.
     private static readonly ConditionalWeakTable<ExtendedActorSystem, StrongBox<long>> RefusedBySystem = [];
@@ -84,9 +62,9 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
     /// </summary>
     public static PresenceSerializer Of(ExtendedActorSystem system)
     {
-        if (!system.Settings.Config.HasPath(Setting))
+        if (!system.Settings.Config.HasPath($"akka.actor.serializers.{Name}"))
         {
-            system.Settings.InjectTopLevelFallback(Registration);
+            Register<PresenceSerializer>(system, Name, Kinds.Select(kind => kind.Envelope).Distinct());
         }
 
         return (PresenceSerializer)system.Serialization.FindSerializerForType(typeof(GossipEnvelope));
@@ -110,27 +88,14 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
     /// <exception cref="WireFormatException">The message exceeds <see cref="WireLimits.MessageBytesMax"/>.</exception>
     public override byte[] ToBinary(object obj)
     {
-        var message = obj switch
+        var bytes = Encode(obj);
+        if (bytes.Length > WireLimits.MessageBytesMax)
         {
-            GossipEnvelope gossip => GossipCodec.Encode(gossip),
-            MembershipEnvelope membership => MembershipCodec.Encode(membership),
-            LeaseEnvelope lease => LeaseCodec.Encode(lease),
-            OverlayEnvelope overlay => OverlayCodec.Encode(overlay),
-            BroadcastEnvelope broadcast => BroadcastCodec.Encode(broadcast),
-            DeliveryEnvelope delivery => DeliveryCodec.Encode(delivery),
-            TableEnvelope table => TableCodec.Encode(table),
-            ClientEnvelope client => ClientCodec.Encode(client),
-            PresenceNews news => NewsCodec.Encode(news),
-            _ => throw new WireFormatException($"{obj.GetType()} is not part of the wire format"),
-        };
-        var length = message.CalculateSize();
-        if (length > WireLimits.MessageBytesMax)
-        {
-            throw new WireFormatException($"a {Manifest(obj)} of {length} bytes is longer than {WireLimits.MessageBytesMax}");
+            throw new WireFormatException($"a {Manifest(obj)} of {bytes.Length} bytes is longer than {WireLimits.MessageBytesMax}");
         }
 
-        (obj as Envelope)?.Traffic?.CountSent(length);
-        return message.ToByteArray();
+        (obj as Envelope)?.Traffic?.CountSent(bytes.Length);
+        return bytes;
     }
 
     /// <exception cref="WireFormatException">It is not a message of the tracker.</exception>
@@ -149,7 +114,31 @@ internal sealed class PresenceSerializer(ExtendedActorSystem system) : Serialize
         }
     }
 
+    /// <summary>Adds a serializer to the system's configuration under the name, and binds the types to it.</summary>
+    internal static void Register<TSerializer>(ExtendedActorSystem system, string name, IEnumerable<Type> types)
+    {
+        var serializer = $"akka.actor.serializers.{name} = \"{NameOf(typeof(TSerializer))}\"";
+        var bindings = string.Join('\n', types.Select(type => $"\"{NameOf(type)}\" = {name}"));
+        var hocon = $"{serializer}\nakka.actor.serialization-bindings {{\n{bindings}\n}}";
+        system.Settings.InjectTopLevelFallback(ConfigurationFactory.ParseString(hocon));
+    }
+
     internal static string NameOf(Type type) => $"{type.FullName}, {type.Assembly.GetName().Name}";
+
+    internal static byte[] Encode(object obj) =>
+        obj switch
+        {
+            GossipEnvelope gossip => SenderCodec.Prepend(gossip.From, GossipCodec.Encode(gossip), gossip.AcceptsBriefEncoding),
+            MembershipEnvelope membership => MembershipCodec.Encode(membership),
+            LeaseEnvelope(var from, var message) => SenderCodec.Prepend(from, LeaseCodec.Encode(message)),
+            OverlayEnvelope(var from, var message) => SenderCodec.Prepend(from, OverlayCodec.Encode(message, from)),
+            BroadcastEnvelope(var from, var message) => SenderCodec.Prepend(from, BroadcastCodec.Encode(message, from)),
+            DeliveryEnvelope(var from, var message) => SenderCodec.Prepend(from, DeliveryCodec.Encode(message)),
+            TableEnvelope(var from, var message) => SenderCodec.Prepend(from, TableCodec.Encode(message)),
+            ClientEnvelope client => ClientCodec.Encode(client).ToByteArray(),
+            PresenceNews news => NewsCodec.Encode(news).ToByteArray(),
+            _ => throw new WireFormatException($"{obj.GetType()} is not part of the wire format"),
+        };
 
     // These events reach the application without passing through a shard, which applies the JSON options to all other presences.
     private static ImmutableArray<PresenceEvent> EventsForApplication(object message) =>

@@ -14,76 +14,34 @@ internal static class ProbeCodec
         [
             Kind("mp", "a ping", (in fields, self) => new Ping(TokenOf(fields), self, UpdatesOf(fields), RootOf(fields))),
             Kind("mq", "a ping request", DecodePingRequest),
-            MessageKind.Of<Ack>("ma", DecodeAck),
+            MessageKind.Of<Ack, MembershipEnvelope>("ma", DecodeAck),
             Kind("mk", "a nack", (in fields, self) => new Nack(TokenOf(fields), self, UpdatesOf(fields))),
-            MessageKind.Of<Announcement>("mt", DecodeAnnouncement),
+            MessageKind.Of<Announcement, MembershipEnvelope>("mt", DecodeAnnouncement),
         ];
 
-    /// <param name="from">The sender's address; empty if the receiver can take it from the sender's record.</param>
     /// <param name="memoryMib">The memory usage of this process, which only an ack carries.</param>
-    public static IMessage Encode(MembershipMessage message, string from, int memoryMib = 0)
-    {
-        switch (message)
+    public static IMessage Encode(MembershipMessage message, int memoryMib = 0) =>
+        message switch
         {
-            case Ping ping:
-                var encodedPing = new Schema.Ping
-                {
-                    From = from,
-                    Self = MembershipCodec.Encode(ping.Self),
-                    Token = ping.Token,
-                    Updates = { ping.Updates.Select(Encode) },
-                };
-                if (ping.Root is { } pingRoot)
-                    encodedPing.Root = pingRoot;
-                return encodedPing;
-            case PingRequest request:
-                return new Schema.PingRequest
-                {
-                    From = from,
-                    Self = MembershipCodec.Encode(request.Self),
-                    Token = request.Token,
-                    Target = NamesCodec.Encode(request.Target),
-                    Updates = { request.Updates.Select(Encode) },
-                };
-            case Ack ack:
-                var encodedAck = new Schema.Ack
-                {
-                    From = from,
-                    Self = MembershipCodec.Encode(ack.Self),
-                    Token = ack.Token,
-                    Updates = { ack.Updates.Select(Encode) },
-                    MemoryMib = (uint)memoryMib,
-                };
-                if (ack.Root is { } ackRoot)
-                    encodedAck.Root = ackRoot;
-                if (!ack.Neighbors.IsDefault)
-                    encodedAck.Neighbors.AddRange(ack.Neighbors);
-                return encodedAck;
-            case Nack nack:
-                return new Schema.Nack
-                {
-                    From = from,
-                    Self = MembershipCodec.Encode(nack.Self),
-                    Token = nack.Token,
-                    Updates = { nack.Updates.Select(Encode) },
-                };
-            case Announcement announcement:
-                return new Schema.Announcement
-                {
-                    From = from,
-                    Self = MembershipCodec.Encode(announcement.Self),
-                    Updates = { announcement.Updates.Select(Encode) },
-                };
-            default:
-                throw new WireFormatException($"{message.GetType()} is not a failure detector message");
-        }
-    }
+            Ping ping => EncodeShared(ping.Self, ping.Updates, ping.Token, ping.Root),
+            PingRequest request => new Schema.PingRequest
+            {
+                Self = MembershipCodec.Encode(request.Self),
+                Token = request.Token,
+                Target = NamesCodec.Encode(request.Target),
+                Updates = { request.Updates.Select(Encode) },
+            },
+            Ack ack => EncodeAck(ack, memoryMib),
+            Nack nack => EncodeShared(nack.Self, nack.Updates, nack.Token),
+            Announcement announcement => EncodeShared(announcement.Self, announcement.Updates),
+            _ => throw new WireFormatException($"{message.GetType()} is not part of the wire format"),
+        };
 
     public static MembershipEnvelope DecodeAnnouncement(in FieldIndex fields) =>
         Decode(fields, "an announcement", (in fields, self) => new Announcement(self, UpdatesOf(fields)));
 
     private static MessageKind Kind<T>(string manifest, string name, FieldIndex.Decoder<NodeRecord, T> decode)
-        where T : MembershipMessage => MessageKind.Of<T>(manifest, (in fields) => Decode(fields, name, decode));
+        where T : MembershipMessage => MessageKind.Of<T, MembershipEnvelope>(manifest, (in fields) => Decode(fields, name, decode));
 
     /// <param name="name">What error messages call the message.</param>
     private static MembershipEnvelope Decode(in FieldIndex fields, string name, FieldIndex.Decoder<NodeRecord, MembershipMessage> decode)
@@ -115,6 +73,25 @@ internal static class ProbeCodec
 
     private static ImmutableArray<MemberUpdate> UpdatesOf(in FieldIndex fields) =>
         fields.All(Schema.Ping.UpdatesFieldNumber, WireLimits.UpdatesMax, DecodeUpdate);
+
+    // An ack has all fields of a ping, a nack and an announcement. Unset fields are not written, so it can encode those too.
+    private static Schema.Ack EncodeShared(NodeRecord self, ImmutableArray<MemberUpdate> updates, ulong token = 0, ulong? root = null)
+    {
+        var encoded = new Schema.Ack { Self = MembershipCodec.Encode(self), Token = token };
+        encoded.Updates.AddRange(updates.Select(Encode));
+        if (root is { } hash)
+            encoded.Root = hash;
+        return encoded;
+    }
+
+    private static Schema.Ack EncodeAck(Ack ack, int memoryMib)
+    {
+        var encoded = EncodeShared(ack.Self, ack.Updates, ack.Token, ack.Root);
+        encoded.MemoryMib = (uint)memoryMib;
+        if (!ack.Neighbors.IsDefault)
+            encoded.Neighbors.AddRange(ack.Neighbors);
+        return encoded;
+    }
 
     private static Schema.MemberUpdate Encode(MemberUpdate update) =>
         new()

@@ -15,14 +15,11 @@ internal static class TableCodec
             Kind("ta", (in fields) => new TableMessage.PageAck(fields.Number(Schema.PageAck.NumberFieldNumber))),
         ];
 
-    public static IMessage Encode(TableEnvelope envelope)
-    {
-        var from = NamesCodec.Encode(envelope.From);
-        return envelope.Message switch
+    public static IMessage Encode(TableMessage message) =>
+        message switch
         {
             TableMessage.BanPage(var page) => new Schema.BanPage
             {
-                From = from,
                 To = page.To,
                 Number = page.Number,
                 Rows = { page.Rows.Select(Encode) },
@@ -30,20 +27,18 @@ internal static class TableCodec
             },
             TableMessage.LastSeenPage(var page) => new Schema.LastSeenPage
             {
-                From = from,
                 To = page.To,
                 Number = page.Number,
                 Rows = { page.Rows.Select(Encode) },
                 Last = page.IsLast,
             },
-            TableMessage.PageAck(var number) => new Schema.PageAck { From = from, Number = number },
+            TableMessage.PageAck(var number) => new Schema.PageAck { Number = number },
             var unknown => throw new WireFormatException($"{unknown.GetType()} is not part of the wire format"),
         };
-    }
 
     private static MessageKind Kind<T>(string manifest, FieldIndex.Decoder<T> decode)
         where T : TableMessage =>
-        MessageKind.Of<T>(manifest, (in fields) => new TableEnvelope(NamesCodec.DecodeSender(fields), decode(fields)));
+        MessageKind.Of<T, TableEnvelope>(manifest, (in fields) => new(SenderCodec.Decode(fields), decode(fields)));
 
     // The pages of all tables have the same field numbers.
     private static TablePage<TKey, TValue> DecodePage<TKey, TValue>(

@@ -20,7 +20,7 @@ public sealed class WelcomeSizeTests
         Assert.InRange(welcome.Members.Length, 500, members.Length - 1);
         Assert.Equal(members[0], welcome.Members[0]);
         Assert.InRange(
-            MembershipCodec.Encode(new MembershipEnvelope(CoreDriver.OwnAddress, welcome)).CalculateSize(),
+            MembershipCodec.Encode(new MembershipEnvelope(CoreDriver.OwnAddress, welcome)).Length,
             1,
             WireLimits.MessageBytesMax
         );
