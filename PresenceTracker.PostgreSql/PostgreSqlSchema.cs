@@ -1,5 +1,6 @@
 using System.Text;
 using Npgsql;
+using PresenceTracker.Storage;
 
 namespace PresenceTracker.PostgreSql;
 
@@ -110,8 +111,7 @@ internal static class PostgreSqlSchema
             throw Damaged(error);
         }
 
-        static (long, string) ReadIdentity(NpgsqlDataReader row) =>
-            (row.GetInt64(0), Encoding.UTF8.GetString(row.GetFieldValue<byte[]>(1)));
+        static (long, string) ReadIdentity(NpgsqlDataReader row) => (row.GetInt64(0), row.GetText(1));
 
         InvalidStoreException Damaged(Exception? cause = null) =>
             new(

@@ -1,6 +1,7 @@
 using System.Text;
 using Npgsql;
 using PresenceTracker.PostgreSql;
+using static PresenceTracker.Storage.SqlRows;
 
 namespace PresenceTracker;
 
@@ -175,21 +176,5 @@ public sealed class PostgreSqlTrackerStore : ITrackerStore
         return Task.CompletedTask;
     }
 
-    private static StoredBan ReadBan(NpgsqlDataReader row) =>
-        new(
-            TextOf(row, 0),
-            row.IsDBNull(1) ? null : TextOf(row, 1),
-            row.GetInt64(2),
-            row.GetInt64(3),
-            TextOf(row, 4),
-            row.GetInt64(5),
-            row.GetInt64(6)
-        );
-
-    private static StoredLastSeen ReadLastSeen(NpgsqlDataReader row) =>
-        new(TextOf(row, 0), row.GetInt64(1), row.GetInt64(2), row.GetBoolean(3));
-
     private static byte[] BytesOf(string text) => Encoding.UTF8.GetBytes(text);
-
-    private static string TextOf(NpgsqlDataReader row, int column) => Encoding.UTF8.GetString(row.GetFieldValue<byte[]>(column));
 }

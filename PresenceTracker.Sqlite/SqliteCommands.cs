@@ -28,8 +28,6 @@ internal static class SqliteCommands
         return rows;
     }
 
-    public static string GetText(this SqliteDataReader row, int column) => Encoding.UTF8.GetString(row.GetFieldValue<byte[]>(column));
-
     private static SqliteCommand Create(SqliteConnection connection, string sql, ReadOnlySpan<object> values)
     {
         var command = connection.CreateCommand();

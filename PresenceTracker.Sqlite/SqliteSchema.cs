@@ -1,4 +1,5 @@
 using Microsoft.Data.Sqlite;
+using PresenceTracker.Storage;
 
 namespace PresenceTracker.Sqlite;
 

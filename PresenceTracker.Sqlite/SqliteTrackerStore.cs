@@ -1,6 +1,7 @@
 using System.Text;
 using Microsoft.Data.Sqlite;
 using PresenceTracker.Sqlite;
+using static PresenceTracker.Storage.SqlRows;
 using static SQLitePCL.raw;
 
 namespace PresenceTracker;
@@ -14,7 +15,7 @@ public sealed class SqliteTrackerStore : ITrackerStore
 
     // Times are UTC ticks. `stamp` is when the ban or unban was decided, and `until` is when the ban ends. `keep_until` is the highest
     // `until` that the row ever had, so that it outlives the bans that it replaced. `unstamped_until` identifies a ban from release 0.2.
-    private const string BanColumns = "key, all_topics, topic, stamp, until, reason, keep_until, unstamped_until";
+    private const string BanColumns = "key, iif(all_topics, NULL, topic), stamp, until, reason, keep_until, unstamped_until";
 
     // `at` is the last-seen time, or 0 if it was erased. `rank` is a time that only orders the writes of one key. `node` is 0 if the key is
     // offline. Otherwise the key is online there, and was last seen no earlier than that node's heartbeat.
@@ -116,7 +117,8 @@ public sealed class SqliteTrackerStore : ITrackerStore
     private static StoredBan Merge(SqliteConnection connection, StoredBan ban)
     {
         const string Sql = $"""
-            INSERT INTO presence_bans ({BanColumns}) VALUES ($1, $2, $3, $4, $5, $6, $7, $8)
+            INSERT INTO presence_bans (key, all_topics, topic, stamp, until, reason, keep_until, unstamped_until)
+            VALUES ($1, $2, $3, $4, $5, $6, $7, $8)
             ON CONFLICT DO UPDATE SET stamp = $4, until = $5, reason = $6, unstamped_until = $8
             WHERE ($4, $5, $8, $6) > (stamp, until, unstamped_until, reason);
             UPDATE presence_bans SET keep_until = max(keep_until, $7) WHERE (key, all_topics, topic) = ($1, $2, $3) RETURNING {BanColumns};
@@ -151,20 +153,6 @@ public sealed class SqliteTrackerStore : ITrackerStore
 
         void Check(int result) => SqliteException.ThrowExceptionForRC(result, connection.Handle);
     }
-
-    private static StoredBan ReadBan(SqliteDataReader row) =>
-        new(
-            row.GetText(0),
-            row.GetBoolean(1) ? null : row.GetText(2),
-            row.GetInt64(3),
-            row.GetInt64(4),
-            row.GetText(5),
-            row.GetInt64(6),
-            row.GetInt64(7)
-        );
-
-    private static StoredLastSeen ReadLastSeen(SqliteDataReader row) =>
-        new(row.GetText(0), row.GetInt64(1), row.GetInt64(2), row.GetBoolean(3));
 
     private Task<IReadOnlyList<T>> QueryAsync<T>(
         string sql,
