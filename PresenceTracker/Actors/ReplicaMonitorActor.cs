@@ -31,7 +31,7 @@ internal sealed class ReplicaMonitorActor : PartActor
     private readonly TrackerProbe? _trackerProbe;
     private readonly MonitorPart _part;
     private readonly SeedAliases _seeds;
-    private readonly PeerConnections _connections;
+    private readonly SilentPeers _silentPeers;
     private readonly NodeOptions _options;
     private readonly SeedResolver _seedResolver;
     private Discovered _discovered;
@@ -48,7 +48,7 @@ internal sealed class ReplicaMonitorActor : PartActor
         _part = new MonitorPart(options.Membership, runtime.StartedAs, new Prng(options.Seed));
         _seeds = new SeedAliases(options.Membership.Seeds, self, options.Membership.AddressesMax);
         _seedResolver = new SeedResolver(_seeds, resolve ?? Dns.GetHostAddressesAsync, Log, self, runtime.Ports.Resolver.Family);
-        _connections = new PeerConnections(system, _peers, self, options.Membership.AddressesMax);
+        _silentPeers = new SilentPeers(self, options.Membership.AddressesMax);
         _discovered = new Discovered([], options.Membership.AwaitsMoreSeeds);
     }
 
@@ -98,7 +98,7 @@ internal sealed class ReplicaMonitorActor : PartActor
                 Runtime.Metrics.MembershipReceived(envelope.Message);
                 Runtime.LegacyNodes.OnReceived(envelope);
                 Runtime.Ports.OnReceived(envelope.FromAddress);
-                _connections.OnReceived(envelope.FromAddress, envelope.Message);
+                _silentPeers.OnReceived(envelope.FromAddress, envelope.Message);
                 if (envelope.Message is MembershipMessage.Welcome welcome)
                     Tell(Part.Delivery, new DeliveryCommand.Expect(welcome.Members));
                 Handle(new MembershipInput.MessageReceived(envelope.FromAddress, envelope.Message));
@@ -177,7 +177,8 @@ internal sealed class ReplicaMonitorActor : PartActor
         {
             case MembershipEffect.SendMessage(var address, var message):
                 Runtime.Metrics.MembershipSent(message);
-                _connections.OnSending(address, message);
+                if (_silentPeers.OnSending(address, message, Context.System.Scheduler.MonotonicClock))
+                    _peers.Reconnect(address);
                 if (message is MembershipMessage.PingRequest probe)
                     Tell(Part.Delivery, new DeliveryInput.CheckLink(probe.Target));
                 _peers.Tell(address, EnvelopeFor(address, message));

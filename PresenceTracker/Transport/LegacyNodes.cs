@@ -37,23 +37,19 @@ internal sealed class LegacyPathActor : ReceiveActor
 {
     public const string Name = "former-path";
 
-    public LegacyPathActor() =>
-        Receive<SuppressedDeadLetter>(letter =>
-        {
-            if (
-                // Skip a handshake that was sent to both paths, because its other copy arrives directly.
-                letter.Message
-                    is Wire.Envelope { IsSentTwice: false } envelope
-                && letter.Recipient.Path.Elements is ["user", ActorPaths.RootName, var actor]
-            )
-            {
-                ((IInternalActorRef)Context.Parent)
-                    .GetChild([actor])
-                    .Tell(envelope with { ArrivedAtLegacyPath = true }, ActorRefs.NoSender);
-            }
-        });
+    public LegacyPathActor() => Receive<SuppressedDeadLetter>(Forward);
 
     protected override void PreStart() => Context.System.EventStream.Subscribe(Self, typeof(SuppressedDeadLetter));
 
     protected override void PostStop() => Context.System.EventStream.Unsubscribe(Self);
+
+    private static void Forward(SuppressedDeadLetter letter)
+    {
+        // Skip a handshake that was sent to both paths, because its other copy arrives directly.
+        if (letter.Message is not Wire.Envelope { IsSentTwice: false } envelope)
+            return;
+
+        if (letter.Recipient.Path.Elements is ["user", ActorPaths.RootName, var actor])
+            ((IInternalActorRef)Context.Parent).GetChild([actor]).Tell(envelope with { ArrivedAtLegacyPath = true }, ActorRefs.NoSender);
+    }
 }

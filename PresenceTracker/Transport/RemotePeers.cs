@@ -1,3 +1,5 @@
+using Akka.Remote;
+using PresenceTracker.Configuration;
 using PresenceTracker.Wire;
 
 namespace PresenceTracker.Transport;
@@ -30,6 +32,22 @@ internal sealed class RemotePeers(
         {
             _ = ports.SendAsync(address, () => Send(address, envelope));
         }
+    }
+
+    /// <summary>
+    /// Closes the connection to a peer, so that the next message opens a new one. Akka.Remote can leave a connection permanently dead in
+    /// one direction: if two nodes connect to each other at once and one attempt times out, that node writes to the inbound connection,
+    /// which its peer has already stopped reading.
+    /// </summary>
+    /// <remarks>
+    /// It does nothing in an application's actor system, whose connections carry system messages, such as those of death-watch.
+    /// Disconnecting resets their sequence numbers on one side only, and Akka.Remote then quarantines the other side for good.
+    /// </remarks>
+    public void Reconnect(string address)
+    {
+        // A quarantine without a UID only closes the connection.
+        if (PresenceConfig.RefusesSystemMessages(system.Settings.Config) && system.Provider is IRemoteActorRefProvider remoting)
+            remoting.Quarantine(Find(address).Path.Address, uid: null);
     }
 
     internal IActorRef Find(string address) => Find(address, legacyNodes.Contains(address) ? ActorPaths.LegacyRoot : ActorPaths.Root);

@@ -1,38 +1,6 @@
-using Akka.Remote;
-using PresenceTracker.Configuration;
+using static PresenceTracker.Protocol.Membership.MembershipMessage;
 
 namespace PresenceTracker.Transport;
-
-/// <summary>
-/// Reconnects to a peer when the connection no longer delivers in one direction, and leaves all other connections alone.
-/// It does so only in actor systems that we configure. In other systems, connections carry system messages, such as those of death-watch.
-/// Disconnecting resets their sequence numbers on one side only, and Akka.Remote then quarantines the other side for good.
-/// </summary>
-internal sealed class PeerConnections(ExtendedActorSystem system, RemotePeers peers, string self, int peersMax)
-{
-    private readonly SilentPeers _silent = new(self, peersMax);
-    private readonly bool _canDisconnect = PresenceConfig.RefusesSystemMessages(system.Settings.Config);
-
-    public void OnReceived(string address, MembershipMessage message) => _silent.OnReceived(address, message);
-
-    /// <summary>Call this just before sending the message.</summary>
-    public void OnSending(string address, MembershipMessage message)
-    {
-        if (_canDisconnect && _silent.OnSending(address, message, system.Scheduler.MonotonicClock))
-            Reconnect(address);
-    }
-
-    /// <summary>
-    /// Akka.Remote can leave a connection permanently dead in one direction. This happens when two nodes connect to each other at once
-    /// and one attempt times out: that node then writes to the inbound connection, which its peer has already stopped reading. A
-    /// quarantine without a UID only closes the connection.
-    /// </summary>
-    private void Reconnect(string address)
-    {
-        if (system.Provider is IRemoteActorRefProvider remoting)
-            remoting.Quarantine(peers.Find(address).Path.Address, uid: null);
-    }
-}
 
 /// <summary>
 /// Tracks the nodes that do not answer repeated handshakes or probes, and so may need a new connection. Only an answer proves that a
@@ -56,14 +24,7 @@ internal sealed class SilentPeers(string self, int peersMax)
 
     public void OnReceived(string address, MembershipMessage message)
     {
-        if (
-            message
-            is MembershipMessage.Ack
-                or MembershipMessage.Nack
-                or MembershipMessage.Welcome
-                or MembershipMessage.Refused
-                or MembershipMessage.RemovalNotice
-        )
+        if (message is Ack or Nack or Welcome or Refused or RemovalNotice)
         {
             _silent.Remove(address);
         }
@@ -74,7 +35,7 @@ internal sealed class SilentPeers(string self, int peersMax)
     /// </returns>
     public bool OnSending(string address, MembershipMessage message, TimeSpan now)
     {
-        if (message is not (MembershipMessage.Hello or MembershipMessage.Ping))
+        if (message is not (Hello or Ping))
             return false;
         if (!_silent.TryGetValue(address, out var silence))
         {
