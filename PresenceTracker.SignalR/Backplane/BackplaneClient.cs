@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.AspNetCore.SignalR.Protocol;
+using PresenceTracker.SignalR.Backplane.Schema;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.SignalR.Hubs.Clients;
 
@@ -56,14 +57,13 @@ internal sealed class BackplaneClient : OutboxSource
             Enqueue(message, finished: null);
     }
 
-    /// <inheritdoc cref="SendAsync(SerializedMessage)"/>
+    /// <inheritdoc cref="SendAsync(EncodedMessage)"/>
     public async Task SendAsync(HubMessage message) =>
-        await SendAsync(new SerializedMessage(Connection.Protocol.Name, Connection.Protocol.GetMessageBytes(message)))
-            .ConfigureAwait(false);
+        await SendAsync(HubMessageCodec.Encode(Connection.Protocol, message)).ConfigureAwait(false);
 
     /// <summary>Sends a message to this client only. Like the Redis backplane, it waits, so that the sender gets backpressure.</summary>
     /// <returns>Completes when the message has been written, or the connection has ended.</returns>
-    public Task SendAsync(SerializedMessage encoded)
+    public Task SendAsync(EncodedMessage encoded)
     {
         _budget.FreeMemoryIfFull();
         var message = new OutgoingMessage(encoded, lane: Connection.ConnectionId);

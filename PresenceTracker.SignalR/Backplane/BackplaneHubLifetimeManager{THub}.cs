@@ -154,22 +154,20 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
         CancellationToken cancellationToken
     )
     {
-        var encoded = _codec.Encode(new InvocationMessage(methodName, args));
-        (names, excluded) = (WithoutNull(names), WithoutNull(excluded));
         var delivery = new Delivery
         {
             Audience = audience,
-            Names = { names },
-            ExcludedConnections = { excluded },
+            Encoded = { _codec.Encode(new InvocationMessage(methodName, args)) },
+            Names = { WithoutNull(names) },
+            ExcludedConnections = { WithoutNull(excluded) },
         };
-        HubMessageCodec.Add(delivery.Encoded, encoded);
 
         // Queue it for the other nodes first, so that no client receives a message that is rejected at once.
         var remoteDelivery = _nodes.DeliverAsync(delivery);
         if (remoteDelivery.IsFaulted)
             await remoteDelivery.ConfigureAwait(false);
 
-        var backlogged = DeliverLocally(delivery, encoded, out var recipients);
+        var backlogged = DeliverLocally(delivery, out var recipients);
 
         // The send waits until this node has joined its cluster, and can still be rejected then. A token that is already canceled is
         // ignored, so that it neither skips that wait nor hides the rejection.
@@ -179,16 +177,17 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
     }
 
     /// <returns>The recipients that have a backlog; null if there are none.</returns>
-    private List<BackplaneClient>? DeliverLocally(Delivery delivery, List<SerializedMessage> encoded, out int recipients)
+    private List<BackplaneClient>? DeliverLocally(Delivery delivery, out int recipients)
     {
         _nodes.Budget.FreeMemoryIfFull();
-        var messages = new OutgoingMessage?[encoded.Count];
+        var messages = new OutgoingMessage?[delivery.Encoded.Count];
+        var lane = delivery.Names.Count > 0 ? delivery.Names[0] : "";
         List<BackplaneClient>? backlogged = null;
         recipients = 0;
         foreach (var client in _connections.RecipientsOf(delivery.Audience, delivery.Names, delivery.ExcludedConnections))
         {
-            var index = HubMessageCodec.IndexOf(client.Connection.Protocol, encoded);
-            client.Send(messages[index] ??= new OutgoingMessage(encoded[index], lane: delivery.Names.Count > 0 ? delivery.Names[0] : ""));
+            var index = HubMessageCodec.IndexOf(client.Connection.Protocol, delivery.Encoded);
+            client.Send(messages[index] ??= new OutgoingMessage(delivery.Encoded[index], lane));
             if (client.IsBacklogged)
                 (backlogged ??= []).Add(client);
             recipients++;
@@ -206,7 +205,7 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
         switch (payload.BodyCase)
         {
             case BackplaneMessage.BodyOneofCase.Delivery:
-                DeliverLocally(payload.Delivery, HubMessageCodec.FromWire(payload.Delivery.Encoded), out _);
+                DeliverLocally(payload.Delivery, out _);
                 break;
             case BackplaneMessage.BodyOneofCase.GroupChange:
                 _nodes.GroupChanges.Observe(payload.GroupChange);
@@ -229,6 +228,6 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
             IsHere = changed is not null,
             LaterStamp = laterStamp,
         };
-        _nodes.SendInBackground(new BackplaneMessage { Answer = answer }, from);
+        _nodes.Reply(from, answer);
     }
 }

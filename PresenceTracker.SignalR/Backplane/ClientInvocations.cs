@@ -85,10 +85,10 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
                 nodes.Background.Observe(nameof(ClientInvocations), HandleInvocationAsync(from, payload.Invocation, client));
                 break;
             case BackplaneMessage.BodyOneofCase.Invocation:
-                nodes.SendInBackground(new BackplaneMessage { Answer = new Answer { Question = payload.Invocation.Question } }, from);
+                nodes.Reply(from, new Answer { Question = payload.Invocation.Question });
                 break;
             case BackplaneMessage.BodyOneofCase.Reminder when !_remoteInvocations.ContainsKey(payload.Reminder.InvocationId):
-                nodes.SendInBackground(new BackplaneMessage { Answer = new Answer { Question = payload.Reminder.Question } }, from);
+                nodes.Reply(from, new Answer { Question = payload.Reminder.Question });
                 break;
             case BackplaneMessage.BodyOneofCase.Cancellation:
                 _pending.GetValueOrDefault(payload.Cancellation.InvocationId)?.Result.TrySetResult(null);
@@ -133,7 +133,7 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
     )
     {
         var request = new Invocation { Connection = connectionId, InvocationId = invocation.InvocationId! };
-        HubMessageCodec.Add(request.Encoded, codec.Encode(invocation));
+        request.Encoded.Add(codec.Encode(invocation));
         var answer = await nodes
             .AskAsync(
                 requestId => new() { Invocation = new(request) { Question = requestId } },
@@ -159,8 +159,15 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
         _remoteInvocations[request.InvocationId] = true;
         try
         {
-            var answer = await InvokeLocalClientAsync(request, client).ConfigureAwait(false);
-            nodes.SendInBackground(new BackplaneMessage { Answer = answer }, from);
+            // The result stays raw, because only the calling node knows its type.
+            var protocol = client.Connection.Protocol;
+            var send = () => client.SendAsync(request.Encoded[HubMessageCodec.IndexOf(protocol, request.Encoded)]);
+            var completion = await WaitForResultAsync(request.InvocationId, client, typeof(RawResult), send, CancellationToken.None)
+                .ConfigureAwait(false);
+            var answer = new Answer { Question = request.Question, IsHere = true };
+            if (completion is not null)
+                answer.Completion = EncodeResult(protocol, completion);
+            nodes.Reply(from, answer);
         }
         finally
         {
@@ -168,27 +175,14 @@ internal sealed class ClientInvocations(LocalConnections connections, HubNodes n
         }
     }
 
-    private async Task<Answer> InvokeLocalClientAsync(Invocation request, BackplaneClient client)
+    private static EncodedMessage EncodeResult(IHubProtocol protocol, CompletionMessage completion)
     {
-        // The result stays raw, because only the calling node knows its type.
-        var (protocol, encoded) = (client.Connection.Protocol, HubMessageCodec.FromWire(request.Encoded));
-        var send = () => client.SendAsync(encoded[HubMessageCodec.IndexOf(protocol, encoded)]);
-        var completion = await WaitForResultAsync(request.InvocationId, client, typeof(RawResult), send, CancellationToken.None)
-            .ConfigureAwait(false);
-        var answer = new Answer { Question = request.Question, IsHere = true };
-        if (completion is not null)
-        {
-            var (result, bytesMax) = (protocol.GetMessageBytes(completion), NodeChannel.MessageBytesMax);
-            if (result.Length > bytesMax - AnswerOverheadBytes)
-            {
-                var error = $"The client's result has {result.Length} bytes, which exceeds the backplane's limit of {bytesMax} bytes.";
-                result = protocol.GetMessageBytes(CompletionMessage.WithError(request.InvocationId, error));
-            }
+        var (result, bytesMax) = (HubMessageCodec.Encode(protocol, completion), NodeChannel.MessageBytesMax);
+        if (result.Content.Length <= bytesMax - AnswerOverheadBytes)
+            return result;
 
-            answer.Completion = HubMessageCodec.ToWire(protocol.Name, result);
-        }
-
-        return answer;
+        var error = $"The client's result has {result.Content.Length} bytes, which exceeds the backplane's limit of {bytesMax} bytes.";
+        return HubMessageCodec.Encode(protocol, CompletionMessage.WithError(completion.InvocationId!, error));
     }
 
     private sealed record Pending(string ConnectionId, Type Type, TaskCompletionSource<CompletionMessage?> Result);

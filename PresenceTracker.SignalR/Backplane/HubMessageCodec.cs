@@ -1,6 +1,5 @@
 using System.Buffers;
 using Google.Protobuf;
-using Google.Protobuf.Collections;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.AspNetCore.SignalR.Protocol;
 using PresenceTracker.Messages;
@@ -19,10 +18,10 @@ internal sealed class HubMessageCodec(IHubProtocolResolver resolver, IList<strin
     ];
 
     /// <exception cref="LimitExceededException">The encodings together are too large to be sent to another node.</exception>
-    public List<SerializedMessage> Encode(HubMessage message)
+    public List<EncodedMessage> Encode(HubMessage message)
     {
-        var encoded = _protocols.ConvertAll(protocol => new SerializedMessage(protocol.Name, protocol.GetMessageBytes(message)));
-        var (bytes, max) = (encoded.Sum(one => (long)one.Serialized.Length), NodeChannel.MessageBytesMax);
+        var encoded = _protocols.ConvertAll(protocol => Encode(protocol, message));
+        var (bytes, max) = (encoded.Sum(one => (long)one.Content.Length), NodeChannel.MessageBytesMax);
         if (bytes <= max)
             return encoded;
 
@@ -32,26 +31,20 @@ internal sealed class HubMessageCodec(IHubProtocolResolver resolver, IList<strin
         };
     }
 
+    public static EncodedMessage Encode(IHubProtocol protocol, HubMessage message) =>
+        new() { Protocol = protocol.Name, Content = UnsafeByteOperations.UnsafeWrap(protocol.GetMessageBytes(message)) };
+
     /// <returns>
     /// The index of the protocol's encoding. If the sending node lacks that protocol, returns 0; SignalR then fails to write the message
     /// and closes the connection.
     /// </returns>
-    public static int IndexOf(IHubProtocol protocol, List<SerializedMessage> encoded)
+    public static int IndexOf(IHubProtocol protocol, IList<EncodedMessage> encoded)
     {
         var index = encoded.Count - 1;
-        while (index > 0 && encoded[index].ProtocolName != protocol.Name)
+        while (index > 0 && encoded[index].Protocol != protocol.Name)
             index--;
         return index;
     }
-
-    public static void Add(RepeatedField<EncodedMessage> encoded, List<SerializedMessage> messages) =>
-        encoded.AddRange(messages.Select(message => ToWire(message.ProtocolName, message.Serialized)));
-
-    public static EncodedMessage ToWire(string protocol, ReadOnlyMemory<byte> content) =>
-        new() { Protocol = protocol, Content = UnsafeByteOperations.UnsafeWrap(content) };
-
-    public static List<SerializedMessage> FromWire(IEnumerable<EncodedMessage> encoded) =>
-        [.. encoded.Select(message => new SerializedMessage(message.Protocol, message.Content.Memory))];
 
     /// <summary>Reads the result of a client of another node.</summary>
     /// <returns>Null if this node does not support that protocol.</returns>

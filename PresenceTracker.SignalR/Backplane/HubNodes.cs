@@ -103,18 +103,8 @@ internal sealed partial class HubNodes : IDisposable
             .ConfigureAwait(false);
     }
 
-    /// <summary>Sends to one node without waiting, so that a slow node cannot block the read loop. Failures are logged.</summary>
-    public async void SendInBackground(BackplaneMessage payload, NodeId to)
-    {
-        try
-        {
-            await UnlessStoppedAsync(channel => channel.SendAsync(payload.ToByteArray(), to)).ConfigureAwait(false);
-        }
-        catch (Exception failure)
-        {
-            LogSendFailed(_hub, to, failure);
-        }
-    }
+    /// <summary>Sends an answer without waiting, so that a slow node cannot block the read loop. Failures are logged.</summary>
+    public void Reply(NodeId to, Answer answer) => SendInBackground(new BackplaneMessage { Answer = answer }, to);
 
     /// <summary>Registers one more local member of the group, so that other nodes send the group's messages here.</summary>
     /// <returns>Completes when the other nodes know that this node has members.</returns>
@@ -134,6 +124,18 @@ internal sealed partial class HubNodes : IDisposable
     {
         var name = Encoding.UTF8.GetBytes(hub.ToString());
         return name.Length <= NameBytesMax ? $"hub:{hub}" : $"hub:{Convert.ToHexString(SHA256.HashData(name))}";
+    }
+
+    private async void SendInBackground(BackplaneMessage payload, NodeId to)
+    {
+        try
+        {
+            await UnlessStoppedAsync(channel => channel.SendAsync(payload.ToByteArray(), to)).ConfigureAwait(false);
+        }
+        catch (Exception failure)
+        {
+            LogSendFailed(_hub, to, failure);
+        }
     }
 
     /// <returns>False if the node no longer accepts the call.</returns>
@@ -197,7 +199,11 @@ internal sealed partial class HubNodes : IDisposable
                     GroupChanges.NodeReturned();
                     break;
                 case NodeMessageKind.Content:
-                    Receive(message.From, BackplaneMessage.Parser.ParseFrom(message.Content.Span));
+                    var payload = BackplaneMessage.Parser.ParseFrom(message.Content.Span);
+                    if (payload.Answer is { } answer)
+                        _requests.Value.Replied(message.From, answer.Question, answer.IsHere ? answer : null);
+                    else
+                        _receive(message.From, payload);
                     break;
             }
         }
@@ -205,14 +211,6 @@ internal sealed partial class HubNodes : IDisposable
         {
             NotHandled(_hub, message.From, failure);
         }
-    }
-
-    private void Receive(NodeId from, BackplaneMessage payload)
-    {
-        if (payload.Answer is { } answer)
-            _requests.Value.Replied(from, answer.Question, answer.IsHere ? answer : null);
-        else
-            _receive(from, payload);
     }
 
     [LoggerMessage(1100, LogLevel.Warning, "Failed to deliver a backplane message from node {Node} to local clients of hub {Hub}.")]

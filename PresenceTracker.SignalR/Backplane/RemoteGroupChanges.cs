@@ -36,9 +36,17 @@ internal sealed class RemoteGroupChanges(HubNodes nodes)
         try
         {
             // A call in progress must win over earlier changes despite clock skew, so retry with a higher timestamp if it loses.
-            var conflictingStamp = 0L;
-            do conflictingStamp = await TryChangeAsync(connection, group, isRemoval, conflictingStamp, timeout.Token).ConfigureAwait(false);
-            while (conflictingStamp != 0);
+            StampedGroupChange change;
+            Answer? answer = null;
+            do
+            {
+                lock (_gate)
+                    change = _pending.Stamp(connection, group, isRemoval, nodes.Time.GetUtcNow().UtcTicks, answer?.LaterStamp ?? 0);
+                answer = await SendAsync(change, timeout.Token).ConfigureAwait(false);
+            } while (answer is { LaterStamp: not 0 });
+
+            if (answer is null)
+                KeepForRetry(change);
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
         {
@@ -93,21 +101,9 @@ internal sealed class RemoteGroupChanges(HubNodes nodes)
         }
     }
 
-    /// <returns>The newer timestamp that caused the change to be rejected; 0 if it was not rejected.</returns>
-    private async Task<long> TryChangeAsync(
-        string connection,
-        string group,
-        bool isRemoval,
-        long conflictingStamp,
-        CancellationToken timeout
-    )
+    /// <summary>Keeps a change if an unreachable node may hold its connection, and throws if there is no room for it.</summary>
+    private void KeepForRetry(StampedGroupChange change)
     {
-        StampedGroupChange change;
-        lock (_gate)
-            change = _pending.Stamp(connection, group, isRemoval, nodes.Time.GetUtcNow().UtcTicks, conflictingStamp);
-        if (await SendAsync(change, timeout).ConfigureAwait(false) is { } answer)
-            return answer.LaterStamp;
-
         var isNodeMissing = IsNodeMissing;
         lock (_gate)
         {
@@ -120,7 +116,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes)
             }
 
             if (isAccepted)
-                return 0;
+                return;
         }
 
         nodes.Budget.GroupChangeRejected();
