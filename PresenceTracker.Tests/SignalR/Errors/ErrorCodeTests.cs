@@ -92,7 +92,7 @@ public sealed class ErrorCodeTests
 
         // They drop everything up to this text from the error of a hub call.
         Assert.All(Enum.GetValues<PresenceErrorCode>(), code =>
-            Assert.EndsWith("HubException", CodedHubExceptions.Create(code, "").GetType().Name, StringComparison.Ordinal)
+            Assert.Equal($"{code}HubException", CodedHubExceptions.Create(code, "").GetType().Name)
         );
 
         // They reconnect after a stop or after "it is down after repeated crashes", so an ordinary refusal must contain neither.
