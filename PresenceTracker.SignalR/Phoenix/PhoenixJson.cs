@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text.Json;
+using System.Text.Unicode;
 
 namespace PresenceTracker.SignalR.Phoenix;
 
@@ -182,28 +183,16 @@ internal static class PhoenixJson
     private static void WriteVerbatim(Utf8JsonWriter json, Presence presence, Presence? previous)
     {
         var members = presence.Meta.Utf8.Span[..^1];
-        var text = ArrayPool<byte>.Shared.Rent(
-            members.Length + presence.RefUtf8.Length + (previous?.RefUtf8.Length ?? 0) + RefNamesBytesMax
-        );
-        var length = 0;
-        Append(members);
-        Append(members.Length == 1 ? "\"phx_ref\":\""u8 : ",\"phx_ref\":\""u8);
-        Append(presence.RefUtf8.Span);
-        if (previous is not null)
-        {
-            Append("\",\"phx_ref_prev\":\""u8);
-            Append(previous.RefUtf8.Span);
-        }
-
-        Append("\"}"u8);
+        var comma = members.Length == 1 ? [] : ","u8;
+        var @ref = presence.RefUtf8.Span;
+        var text = ArrayPool<byte>.Shared.Rent(members.Length + @ref.Length + (previous?.RefUtf8.Length ?? 0) + RefNamesBytesMax);
+        int length;
+        if (previous is null)
+            Utf8.TryWrite(text, $"{members}{comma}\"phx_ref\":\"{@ref}\"}}", out length);
+        else
+            Utf8.TryWrite(text, $"{members}{comma}\"phx_ref\":\"{@ref}\",\"phx_ref_prev\":\"{previous.RefUtf8.Span}\"}}", out length);
         json.WriteRawValue(text.AsSpan(0, length), skipInputValidation: true);
         ArrayPool<byte>.Shared.Return(text);
-
-        void Append(ReadOnlySpan<byte> part)
-        {
-            part.CopyTo(text.AsSpan(length));
-            length += part.Length;
-        }
     }
 
     private static bool HasPlainRef(Presence presence) => WriterOptions.Encoder!.FindFirstCharacterToEncodeUtf8(presence.RefUtf8.Span) < 0;

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using static PresenceTracker.SignalR.Socket.SocketFrame;
 
 namespace PresenceTracker.SignalR.Socket;
 
@@ -9,9 +10,12 @@ namespace PresenceTracker.SignalR.Socket;
 /// </summary>
 internal static class FlatBroadcast
 {
-    /// <returns>The whole broadcast if it is flat; otherwise its <c>payload</c>.</returns>
-    public static ReadOnlyMemory<byte> ContentOf(JsonElement broadcast) =>
-        HasInlineFields(broadcast) ? JsonMarshal.GetRawUtf8Value(broadcast).ToArray() : SocketJoin.JsonIn(broadcast, "payload");
+    /// <returns>The whole broadcast if it is flat; otherwise its <c>payload</c>, or <c>{}</c> if it has none.</returns>
+    public static ReadOnlyMemory<byte> ContentOf(JsonElement broadcast)
+    {
+        var content = HasInlineFields(broadcast) ? broadcast : Member(broadcast, "payload");
+        return content is { } json ? JsonMarshal.GetRawUtf8Value(json).ToArray() : "{}"u8.ToArray();
+    }
 
     /// <summary>Whether a message payload, possibly from another node, is a flat broadcast with this event name.</summary>
     public static bool IsFlat(ReadOnlyMemory<byte> utf8, string name)
@@ -28,10 +32,10 @@ internal static class FlatBroadcast
     }
 
     private static bool HasString(JsonElement json, string member, string text) =>
-        json.TryGetProperty(member, out var value) && value.ValueKind == JsonValueKind.String && value.ValueEquals(text);
+        Member(json, member) is { ValueKind: JsonValueKind.String } value && value.ValueEquals(text);
 
     private static bool HasInlineFields(JsonElement json) =>
         json.ValueKind == JsonValueKind.Object
-        && !(json.TryGetProperty("payload", out var payload) && payload.ValueKind != JsonValueKind.Null)
+        && Member(json, "payload") is null or { ValueKind: JsonValueKind.Null }
         && json.EnumerateObject().Any(member => member.Name is not ("type" or "event" or "payload"));
 }

@@ -41,33 +41,31 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
     private readonly ConnectionGate _gate = services.GetRequiredService<ConnectionGate>();
 
     /// <summary>Rejects a connection as Phoenix does, with 403 in the body. The client retries later.</summary>
-    public static Task ForbidAsync(HttpResponse response, Refusal refusal) =>
-        RespondAsync(response, StatusCodes.Status403Forbidden, refusal: refusal);
+    public static Task ForbidAsync(HttpResponse response, Refusal refusal) => Reply.Forbidden(refusal).WriteAsync(response);
 
     /// <summary>Whether the request has the token of an open session. Only a client that was allowed to connect knows one.</summary>
     public bool BelongsToOpenSession(HttpRequest request) => _sockets.ContainsKey(TokenOf(request));
 
-    public Task HandleAsync(HttpContext context)
+    public async Task HandleAsync(HttpContext context)
     {
         var token = TokenOf(context.Request);
         var socket = _sockets.GetValueOrDefault(token);
         if (HttpMethods.IsPost(context.Request.Method))
-            return PostAsync(socket, context);
-        if (socket is not null)
-            return PollAsync(socket, token, context);
-
-        // For an unknown token, Phoenix returns 410 with a new one, but phoenix.js before 1.8 then never rejoins its channels.
-        return token is "" or "null" ? OpenAsync(context) : AskToReconnectAsync(context.Response, NoSession);
-    }
-
-    private static Task AskToReconnectAsync(HttpResponse response, Refusal reason) =>
-        RespondAsync(response, StatusCodes.Status500InternalServerError, refusal: reason);
-
-    private static async Task PostAsync(LongPollSocket? socket, HttpContext context)
-    {
-        var refusal = socket is null ? NoSession : await UploadAsync(socket, context).ConfigureAwait(false);
-        var status = refusal is null ? StatusCodes.Status200OK : StatusCodes.Status410Gone;
-        await RespondAsync(context.Response, status, refusal: refusal).ConfigureAwait(false);
+        {
+            var refusal = socket is null ? NoSession : await UploadAsync(socket, context).ConfigureAwait(false);
+            var reply = new Reply(refusal is null ? StatusCodes.Status200OK : StatusCodes.Status410Gone, refusal);
+            await reply.WriteAsync(context.Response).ConfigureAwait(false);
+        }
+        else if (socket is null)
+        {
+            // For an unknown token, Phoenix returns 410 with a new one, but phoenix.js before 1.8 then never rejoins its channels.
+            var reply = token is "" or "null" ? await OpenAsync(context).ConfigureAwait(false) : Reply.Reconnect(NoSession);
+            await reply.WriteAsync(context.Response).ConfigureAwait(false);
+        }
+        else
+        {
+            await PollAsync(socket, token, context).ConfigureAwait(false);
+        }
     }
 
     private static string TokenOf(HttpRequest request) =>
@@ -76,18 +74,15 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
     private static async Task PollAsync(LongPollSocket socket, string token, HttpContext context)
     {
         var frames = await socket.PollAsync(context.RequestAborted).ConfigureAwait(false);
-        var status = frames switch
-        {
-            null => StatusCodes.Status500InternalServerError,
-            [] => StatusCodes.Status204NoContent,
-            _ => StatusCodes.Status200OK,
-        };
+        var reply = frames is null
+            ? Reply.Reconnect(NoSession, token)
+            : new Reply(frames is [] ? StatusCodes.Status204NoContent : StatusCodes.Status200OK, Token: token, Frames: frames);
         try
         {
             // A response that the client does not read would keep its frames after the session has ended.
             var isLarge = frames?.Sum(frame => frame.Length) > SharedPayload.LargeBytes;
             using var stalled = isLarge ? socket.Abandoned.Register(context.Abort) : default;
-            await RespondAsync(context.Response, status, token, frames ?? [], frames is null ? NoSession : null).ConfigureAwait(false);
+            await reply.WriteAsync(context.Response).ConfigureAwait(false);
         }
         finally
         {
@@ -164,31 +159,21 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
             : null;
     }
 
-    private async Task OpenAsync(HttpContext context)
+    private async Task<Reply> OpenAsync(HttpContext context)
     {
         if (SocketVersions.Of(context.Request.Query["vsn"]) is not { } version)
-        {
-            await ForbidAsync(context.Response, SocketVersions.Unsupported).ConfigureAwait(false);
-            return;
-        }
+            return Reply.Forbidden(SocketVersions.Unsupported);
 
         if (await _gate.AdmitAsync(context.RequestAborted).ConfigureAwait(false) is { } rejected)
-        {
-            await AskToReconnectAsync(context.Response, rejected).ConfigureAwait(false);
-            return;
-        }
+            return Reply.Reconnect(rejected);
 
         if (Credentials.Check(context, out var credentials) is { } unauthenticated)
-        {
-            await ForbidAsync(context.Response, unauthenticated).ConfigureAwait(false);
-            return;
-        }
+            return Reply.Forbidden(unauthenticated);
 
         if (_sockets.Count >= ConnectionsMax)
         {
-            var refusal = new Refusal(PresenceErrorCode.Overloaded, $"Too many long-polling sessions. Allowed: at most {ConnectionsMax}.");
-            await AskToReconnectAsync(context.Response, refusal).ConfigureAwait(false);
-            return;
+            var reason = $"Too many long-polling sessions. Allowed: at most {ConnectionsMax}.";
+            return Reply.Reconnect(new Refusal(PresenceErrorCode.Overloaded, reason));
         }
 
         var sessions = services.GetRequiredService<SessionRegistry>();
@@ -198,7 +183,7 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
         _ = RunAsync(token, socket, version, new SocketUser(context, credentials));
 
         // In Phoenix's protocol, 410 with a token announces a new session.
-        await RespondAsync(context.Response, StatusCodes.Status410Gone, token, []).ConfigureAwait(false);
+        return new Reply(StatusCodes.Status410Gone, Token: token);
     }
 
     private async Task RunAsync(string token, LongPollSocket socket, SocketVersion version, SocketUser user)
@@ -223,50 +208,54 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
         }
     }
 
-    private static async Task RespondAsync(
-        HttpResponse response,
-        int status,
-        string? token = null,
-        IReadOnlyList<PolledFrame>? frames = null,
-        Refusal? refusal = null
-    )
-    {
-        response.ContentType = "application/json; charset=utf-8";
-        response.Headers.CacheControl = "no-store";
-        var json = new Utf8JsonWriter(response.BodyWriter, PhoenixJson.WriterOptions);
-        await using var jsonLifetime = json.ConfigureAwait(false);
-        json.WriteStartObject();
-        json.WriteNumber("status", status);
-        refusal?.WriteTo(json);
-        if (token is not null)
-        {
-            json.WriteString("token", token);
-            json.WriteStartArray("messages");
-            foreach (var frame in frames ?? [])
-            {
-                json.WriteStringValueSegment(frame.Start.Span, isFinalSegment: false);
-                await WriteRestAsync(json, frame.Rest, response).ConfigureAwait(false);
-            }
-
-            json.WriteEndArray();
-        }
-
-        json.WriteEndObject();
-    }
-
-    // In chunks, so that a response never holds a copy of a large frame.
-    private static async Task WriteRestAsync(Utf8JsonWriter json, ReadOnlyMemory<byte> rest, HttpResponse response)
-    {
-        for (; rest.Length > ChunkBytes; rest = rest[ChunkBytes..])
-        {
-            json.WriteStringValueSegment(rest.Span[..ChunkBytes], isFinalSegment: false);
-            json.Flush();
-            await response.BodyWriter.FlushAsync().ConfigureAwait(false);
-        }
-
-        json.WriteStringValueSegment(rest.Span, isFinalSegment: true);
-    }
-
     [LoggerMessage(3203, LogLevel.Error, "A long-polling session failed and was closed")]
     private partial void LogFault(Exception failure);
+
+    /// <summary>The JSON body of a response.</summary>
+    /// <param name="Token">The session's token. If it is null, the body has no list of messages either.</param>
+    private sealed record Reply(int Status, Refusal? Refusal = null, string? Token = null, IReadOnlyList<PolledFrame>? Frames = null)
+    {
+        public static Reply Forbidden(Refusal reason) => new(StatusCodes.Status403Forbidden, reason);
+
+        /// <summary>Makes the client start a new session.</summary>
+        public static Reply Reconnect(Refusal reason, string? token = null) => new(StatusCodes.Status500InternalServerError, reason, token);
+
+        public async Task WriteAsync(HttpResponse response)
+        {
+            response.ContentType = "application/json; charset=utf-8";
+            response.Headers.CacheControl = "no-store";
+            var json = new Utf8JsonWriter(response.BodyWriter, PhoenixJson.WriterOptions);
+            await using var jsonLifetime = json.ConfigureAwait(false);
+            json.WriteStartObject();
+            json.WriteNumber("status", Status);
+            Refusal?.WriteTo(json);
+            if (Token is not null)
+            {
+                json.WriteString("token", Token);
+                json.WriteStartArray("messages");
+                foreach (var frame in Frames ?? [])
+                {
+                    json.WriteStringValueSegment(frame.Start.Span, isFinalSegment: false);
+                    await WriteRestAsync(json, frame.Rest, response).ConfigureAwait(false);
+                }
+
+                json.WriteEndArray();
+            }
+
+            json.WriteEndObject();
+        }
+
+        // In chunks, so that a response never holds a copy of a large frame.
+        private static async Task WriteRestAsync(Utf8JsonWriter json, ReadOnlyMemory<byte> rest, HttpResponse response)
+        {
+            for (; rest.Length > ChunkBytes; rest = rest[ChunkBytes..])
+            {
+                json.WriteStringValueSegment(rest.Span[..ChunkBytes], isFinalSegment: false);
+                json.Flush();
+                await response.BodyWriter.FlushAsync().ConfigureAwait(false);
+            }
+
+            json.WriteStringValueSegment(rest.Span, isFinalSegment: true);
+        }
+    }
 }

@@ -68,12 +68,7 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
     /// message, which is not supported.
     /// </summary>
     public SocketFrame WithErrorIfPersistRequested() =>
-        Event == "broadcast"
-        && Payload.ValueKind == JsonValueKind.Object
-        && Payload.TryGetProperty("payload", out _)
-        && AsksToPersist(Payload)
-            ? AsUnsupported(PersistUnsupported)
-            : this;
+        Event == "broadcast" && Member(Payload, "payload") is not null && AsksToPersist(Payload) ? AsUnsupported(PersistUnsupported) : this;
 
     /// <summary>
     /// Reads the refs, topic and event from the beginning of an oversized frame, for the error reply. A version 1 frame has its ref after
@@ -87,17 +82,11 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
         var json = new Utf8JsonReader(utf8, isFinalBlock: false, state: default);
         try
         {
-            return
-                json.Read()
-                && json.TokenType == JsonTokenType.StartArray
-                && json.Read()
-                && RefOf(json) is var joinRef
-                && json.Read()
-                && RefOf(json) is var @ref
-                && json.Read()
-                && json.GetString() is { } topic
-                && json.Read()
-                && json.GetString() is { } name
+            if (!json.Read() || json.TokenType != JsonTokenType.StartArray)
+                return Unreadable;
+
+            var (joinRef, @ref) = (ReadRef(ref json), ReadRef(ref json));
+            return json.Read() && json.GetString() is { } topic && json.Read() && json.GetString() is { } name
                 ? new SocketFrame(joinRef, @ref, topic, name, Payload: default) { Error = TooLong }
                 : Unreadable;
         }
@@ -144,6 +133,10 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
         }
     }
 
+    /// <returns>Null if the member is missing, or the value is not an object.</returns>
+    public static JsonElement? Member(JsonElement json, string name) =>
+        json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var value) ? value : null;
+
     /// <summary>Converts a binary broadcast to the JSON that older clients send: <c>{"event", "payload"}</c>.</summary>
     /// <param name="rest">The event name, the metadata and the payload.</param>
     /// <exception cref="JsonException">The broadcast is malformed.</exception>
@@ -178,7 +171,7 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
     }
 
     private static bool AsksToPersist(JsonElement json) =>
-        Optional(json, "persist").ValueKind is not (JsonValueKind.False or JsonValueKind.Null or JsonValueKind.Undefined);
+        Member(json, "persist") is { ValueKind: not (JsonValueKind.False or JsonValueKind.Null) };
 
     /// <summary>
     /// Whether the text has an unquoted token that is not valid JSON. The parser detects this too, but copies the remaining text into its
@@ -228,14 +221,8 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
     {
         try
         {
-            if (From(JsonElement.Parse(utf8, AnyDepth), version) is not { IsUnreadable: false } frame)
-                return null;
-
-            return frame with
-            {
-                Payload = default,
-                Error = InvalidPayload,
-            };
+            var envelope = From(JsonElement.Parse(utf8, AnyDepth), version);
+            return envelope is { IsUnreadable: false } frame ? frame with { Payload = default, Error = InvalidPayload } : null;
         }
         catch (JsonException)
         {
@@ -261,14 +248,9 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
         json.ValueKind == JsonValueKind.Array && json.GetArrayLength() >= 5 ? From(json[0], json[1], json[2], json[3], json[4]) : null;
 
     private static SocketFrame? FromObject(JsonElement json) =>
-        json.ValueKind == JsonValueKind.Object
-        && json.TryGetProperty("topic", out var topic)
-        && json.TryGetProperty("event", out var name)
-        && json.TryGetProperty("payload", out var payload)
-            ? From(Optional(json, "join_ref"), Optional(json, "ref"), topic, name, payload)
+        Member(json, "topic") is { } topic && Member(json, "event") is { } name && Member(json, "payload") is { } payload
+            ? From(Member(json, "join_ref") ?? default, Member(json, "ref") ?? default, topic, name, payload)
             : null;
-
-    private static JsonElement Optional(JsonElement json, string name) => json.TryGetProperty(name, out var value) ? value : default;
 
     private static SocketFrame? From(JsonElement joinRef, JsonElement @ref, JsonElement topic, JsonElement name, JsonElement payload) =>
         IsRefOrNull(joinRef) && IsRefOrNull(@ref) && topic.ValueKind == JsonValueKind.String && name.ValueKind == JsonValueKind.String
@@ -281,8 +263,8 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
     private static string? RefOf(JsonElement json) =>
         json.ValueKind is JsonValueKind.String or JsonValueKind.Number ? json.GetRawText() : null;
 
-    private static string? RefOf(in Utf8JsonReader json) =>
-        json.TokenType switch
+    private static string? ReadRef(ref Utf8JsonReader json) =>
+        (json.Read() ? json.TokenType : JsonTokenType.None) switch
         {
             JsonTokenType.String => $"\"{Encoding.UTF8.GetString(json.ValueSpan)}\"",
             JsonTokenType.Number => Encoding.UTF8.GetString(json.ValueSpan),

@@ -20,19 +20,18 @@ internal static class SocketFrames
     /// <summary>Sends the last frame of a join.</summary>
     /// <param name="reason">Why the join ended, if the client did not end it itself.</param>
     public static Task SendCloseAsync(this SocketConnection connection, string? joinRef, string topic, Refusal? reason) =>
-        connection.SendAsync(Encode(connection.Version, joinRef, joinRef, topic, "phx_close", json => reason?.WriteTo(json)));
+        SendFrameAsync(connection, joinRef, joinRef, topic, "phx_close", json => reason?.WriteTo(json));
 
     /// <summary>Ends the join, and makes the client rejoin.</summary>
     public static Task SendChannelErrorAsync(this SocketConnection connection, SocketChannel channel, Refusal reason) =>
-        connection.SendAsync(Encode(connection.Version, channel.JoinRef, channel.JoinRef, channel.Topic, "phx_error", reason.WriteTo));
+        SendFrameAsync(connection, channel.JoinRef, channel.JoinRef, channel.Topic, "phx_error", reason.WriteTo);
 
     public static Task SendUpdateRejectedAsync(this SocketConnection connection, SocketChannel channel, Refusal reason) =>
-        connection.SendAsync(Encode(connection.Version, channel.JoinRef, null, channel.Topic, "presence_update_rejected", reason.WriteTo));
+        SendFrameAsync(connection, channel.JoinRef, null, channel.Topic, "presence_update_rejected", reason.WriteTo);
 
     /// <summary>Sends Supabase's event for an error that is not the reply to a push.</summary>
-    public static Task SendSystemErrorAsync(this SocketConnection connection, SocketChannel channel, Refusal reason)
-    {
-        var frame = Encode(connection.Version, channel.JoinRef, @ref: null, channel.Topic, "system", json =>
+    public static Task SendSystemErrorAsync(this SocketConnection connection, SocketChannel channel, Refusal reason) =>
+        SendFrameAsync(connection, channel.JoinRef, @ref: null, channel.Topic, "system", json =>
         {
             json.WriteString("extension", "system");
             json.WriteString("channel", channel.Topic[SocketJoin.RealtimePrefix.Length..]);
@@ -40,8 +39,6 @@ internal static class SocketFrames
             json.WriteString("message", reason.Message);
             json.WriteString("code", reason.Code.ToString());
         });
-        return connection.SendAsync(frame);
-    }
 
     /// <param name="joinRef">The client's join ref as raw JSON; null if it sent none.</param>
     public static byte[] PushPrefix(SocketVersion version, string? joinRef, string topic)
@@ -62,30 +59,28 @@ internal static class SocketFrames
         return rest;
     }
 
-    private static Task ReplyAsync(SocketConnection connection, SocketFrame request, string status, Action<Utf8JsonWriter>? writeMembers)
-    {
-        var frame = Encode(connection.Version, request.JoinRef, request.Ref, request.Topic, "phx_reply", json =>
+    private static Task ReplyAsync(SocketConnection connection, SocketFrame request, string status, Action<Utf8JsonWriter>? writeMembers) =>
+        SendFrameAsync(connection, request.JoinRef, request.Ref, request.Topic, "phx_reply", json =>
         {
             json.WriteString("status", status);
             json.WriteStartObject("response");
             writeMembers?.Invoke(json);
             json.WriteEndObject();
         });
-        return connection.SendAsync(frame);
-    }
 
-    /// <summary>Encodes a frame whose payload is an object with these members. The refs are raw JSON, or null if there is none.</summary>
-    private static byte[] Encode(
-        SocketVersion version,
+    /// <summary>Sends a frame whose payload is an object with these members. The refs are raw JSON, or null if there is none.</summary>
+    private static Task SendFrameAsync(
+        SocketConnection connection,
         string? joinRef,
         string? @ref,
         string topic,
         string name,
         Action<Utf8JsonWriter> members
-    ) =>
-        JsonText.Of(json =>
+    )
+    {
+        var frame = JsonText.Of(json =>
         {
-            if (version == SocketVersion.V2)
+            if (connection.Version == SocketVersion.V2)
             {
                 json.WriteStartArray();
                 json.WriteRawValue(joinRef ?? "null", skipInputValidation: true);
@@ -110,4 +105,6 @@ internal static class SocketFrames
                 json.WriteEndObject();
             }
         });
+        return connection.SendAsync(frame);
+    }
 }

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using static PresenceTracker.SignalR.Socket.SocketFrame;
 
 namespace PresenceTracker.SignalR.Socket;
 
@@ -56,10 +57,6 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
     /// <returns>Null if the member is missing or is not a string.</returns>
     public static string? TextIn(JsonElement payload, string member) =>
         Member(payload, member) is { ValueKind: JsonValueKind.String } text ? ReadString(text) : null;
-
-    /// <summary>The member of a payload as JSON; <c>{}</c> if there is none.</summary>
-    public static ReadOnlyMemory<byte> JsonIn(JsonElement payload, string member) =>
-        Member(payload, member) is { } value ? JsonMarshal.GetRawUtf8Value(value).ToArray() : "{}"u8.ToArray();
 
     // Supabase's C# client sends these members as null, and other clients send back a meta that they received. The server assigns both.
     private static ReadOnlySpan<byte> WithoutRefs(JsonElement meta)
@@ -151,9 +148,6 @@ internal sealed record SocketJoin(string Room, string? Key, Meta? Meta)
         };
 
     private static PresenceRefusedException Invalid(string reason) => Refusal.Invalid(reason).ToException();
-
-    private static JsonElement? Member(JsonElement json, string name) =>
-        json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var value) ? value : null;
 
     private static string ReadString(JsonElement text)
     {

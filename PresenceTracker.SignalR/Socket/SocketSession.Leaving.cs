@@ -10,10 +10,9 @@ internal sealed partial class SocketSession
         var isKicked = reason.Code == PresenceErrorCode.Disconnected;
         var isReplaced = reason.Code == PresenceErrorCode.Replaced;
 
-        // After a kick, channels are grouped by IsListedIn, and otherwise all are false. Only the false ones are ended with a frame.
         // A client that was removed from all its topics must not come back through a join that is in progress or waiting.
-        var byIsListed = _channels.Values.ToLookup(channel => isKicked ? IsListedIn(channel.Room) : false);
-        _mayRejoin = isKicked ? byIsListed[true].Any() : !isReplaced;
+        var channels = _channels.Values.ToLookup(channel => isKicked ? StatusAfterKick(channel.Room) : ChannelStatus.Ended);
+        _mayRejoin = isKicked ? channels[ChannelStatus.Present].Any() : !isReplaced;
         _closeReason = reason;
 
         // Some clients do not reconnect after a normal closure. The others reconnect without their channels.
@@ -23,7 +22,7 @@ internal sealed partial class SocketSession
         // A kicked client rejoins its other channels on its next connection. A replaced one would replace the newer login in turn.
         async Task ReportAsync()
         {
-            foreach (var channel in byIsListed[false])
+            foreach (var channel in channels[ChannelStatus.Ended])
                 await (isKicked || isReplaced ? SendClosedAsync(channel, reason) : SendFailedAsync(channel, reason)).ConfigureAwait(false);
             await _frames.WhenAll().ConfigureAwait(false);
         }
@@ -58,11 +57,14 @@ internal sealed partial class SocketSession
             var channel => _connection.SendUpdateRejectedAsync(channel, reason),
         };
 
-    /// <returns>True if the client is still present in the topic, false if it was removed or banned, and null if it only watches.</returns>
-    private bool? IsListedIn(string room) =>
-        _presences.GrantOf(room)?.Spec is not { } spec || Session.IsBannedFrom(room, spec.Key) ? false
-        : spec.Key is null ? null
-        : Session.Registry.IsListed(spec);
+    private ChannelStatus StatusAfterKick(string room)
+    {
+        if (_presences.GrantOf(room)?.Spec is not { } spec || Session.IsBannedFrom(room, spec.Key))
+            return ChannelStatus.Ended;
+        if (spec.Key is null)
+            return ChannelStatus.Watching;
+        return Session.Registry.IsListed(spec) ? ChannelStatus.Present : ChannelStatus.Ended;
+    }
 
     private async Task EndAsync(SocketChannel channel)
     {
@@ -100,5 +102,12 @@ internal sealed partial class SocketSession
     {
         await ConfirmJoinAsync(channel).ConfigureAwait(false);
         await _connection.SendChannelErrorAsync(channel, _user.Explain(reason)).ConfigureAwait(false);
+    }
+
+    private enum ChannelStatus
+    {
+        Ended,
+        Watching,
+        Present,
     }
 }

@@ -35,8 +35,10 @@ internal sealed partial class SocketSession : IPresenceClient
     // The most recently joined channel. Most clients have only one, so this saves a dictionary lookup per message.
     private SocketChannel? _latest;
     private readonly Lock _gate = new();
-    private Task _leaving = Task.CompletedTask;
     private Task _closing = Task.CompletedTask;
+
+    // The leaves and untracks in progress. A later frame that hits a limit waits for them, and is retried.
+    private Task _leaving = Task.CompletedTask;
     private readonly TopicQueues _frames = new();
     private int _readAheadBytes;
     private volatile Refusal? _closeReason;
@@ -48,7 +50,6 @@ internal sealed partial class SocketSession : IPresenceClient
     public SocketSession(
         SocketConnection connection,
         SocketUser user,
-        Tracker tracker,
         SessionRegistry sessions,
         TopicFeeds feeds,
         AccessPolicy policy,
@@ -56,7 +57,7 @@ internal sealed partial class SocketSession : IPresenceClient
         CancellationToken aborted
     )
     {
-        (_connection, _user, _metrics, _tracker, _logger, Aborted) = (connection, user, feeds.Metrics, tracker, logger, aborted);
+        (_connection, _user, _metrics, _tracker, _logger, Aborted) = (connection, user, feeds.Metrics, sessions.Tracker, logger, aborted);
         _presences = new ConnectionPresences(sessions, feeds, policy, this);
         connection.Outbox = Session.Outbox;
     }
@@ -142,10 +143,13 @@ internal sealed partial class SocketSession : IPresenceClient
     }
 
     // A Supabase channel that changes between public and private keeps its name, and the feed of its former room ends a little later.
-    private SocketChannel? ChannelOf(string room) =>
-        Volatile.Read(ref _latest) is { } latest && latest.Room == room ? latest
-        : _channels.GetValueOrDefault(SocketJoin.TopicOf(room)) is { } channel && channel.Room == room ? channel
-        : null;
+    private SocketChannel? ChannelOf(string room)
+    {
+        var channel = Volatile.Read(ref _latest);
+        if (channel?.Room != room)
+            channel = _channels.GetValueOrDefault(SocketJoin.TopicOf(room));
+        return channel?.Room == room ? channel : null;
+    }
 
     private void Close(string reason)
     {

@@ -73,10 +73,8 @@ internal sealed partial class SocketUser
             if (_current.Token is null)
                 _rejected = (token, _time.GetTimestamp());
 
-            _tokenRejection =
-                _current.Token is not null ? null
-                : result.Succeeded ? signedOut ?? BearerAuthenticator.Expired
-                : BearerAuthenticator.ReasonOf(result.Failure);
+            var reason = result.Succeeded ? signedOut ?? BearerAuthenticator.Expired : BearerAuthenticator.ReasonOf(result.Failure);
+            _tokenRejection = _current.Token is null ? reason : null;
         }
         catch (Exception failure) when (!aborted.IsCancellationRequested)
         {
