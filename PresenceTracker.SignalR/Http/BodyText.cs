@@ -17,17 +17,6 @@ internal static class BodyText
     // The maximum compression ratio of DEFLATE (RFC 1951).
     private const int CompressionRatioMax = 1032;
 
-    // UTF-32 comes before UTF-16, whose little-endian BOM is a prefix of its own. Without a BOM, the pattern of zero bytes identifies the
-    // encoding, because JSON starts with an ASCII character.
-    private static readonly (byte[] Bom, byte?[] Start, Encoding? Encoding)[] Encodings =
-    [
-        ([0xEF, 0xBB, 0xBF], [], null),
-        ([0xFF, 0xFE, 0, 0], [null, 0, 0, 0], new UTF32Encoding(bigEndian: false, byteOrderMark: false, throwOnInvalidCharacters: true)),
-        ([0, 0, 0xFE, 0xFF], [0, 0, 0, null], new UTF32Encoding(bigEndian: true, byteOrderMark: false, throwOnInvalidCharacters: true)),
-        ([0xFF, 0xFE], [null, 0], new UnicodeEncoding(bigEndian: false, byteOrderMark: false, throwOnInvalidBytes: true)),
-        ([0xFE, 0xFF], [0, null], new UnicodeEncoding(bigEndian: true, byteOrderMark: false, throwOnInvalidBytes: true)),
-    ];
-
     /// <param name="limit">Applies to a compressed body, before and after decompression. Otherwise the caller enforces it.</param>
     /// <exception cref="BadHttpRequestException">The body uses an unsupported compression format.</exception>
     /// <exception cref="LimitExceededException">The body is compressed and exceeds the limit.</exception>
@@ -53,26 +42,17 @@ internal static class BodyText
             );
         }
 
-        foreach (var (bom, zeros, encoding) in Encodings)
+        var encoding = WideEncodingOf(start);
+        var bom = (encoding ?? Encoding.UTF8).GetPreamble();
+        if (start.AsSpan().StartsWith(bom))
         {
-            var hasBom = start.AsSpan().StartsWith(bom);
-            if (!hasBom && !MatchesZeroPattern(start, zeros))
-            {
-                continue;
-            }
-
-            if (hasBom)
-            {
-                var read = await reader.ReadAsync(context.RequestAborted).ConfigureAwait(false);
-                reader.AdvanceTo(read.Buffer.GetPosition(bom.Length));
-            }
-
-            return encoding is null
-                ? reader
-                : ReaderOf(Encoding.CreateTranscodingStream(reader.AsStream(leaveOpen: true), encoding, Encoding.UTF8), context);
+            var read = await reader.ReadAsync(context.RequestAborted).ConfigureAwait(false);
+            reader.AdvanceTo(read.Buffer.GetPosition(bom.Length));
         }
 
-        return reader;
+        return encoding is null
+            ? reader
+            : ReaderOf(Encoding.CreateTranscodingStream(reader.AsStream(leaveOpen: true), encoding, Encoding.UTF8), context);
     }
 
     /// <summary>Why a body could not be decompressed or converted; null for any other exception.</summary>
@@ -124,23 +104,25 @@ internal static class BodyText
     /// <summary>Returns the first bytes without consuming them.</summary>
     private static async Task<byte[]> PeekAsync(PipeReader reader, CancellationToken cancellationToken)
     {
-        while (true)
-        {
-            var read = await reader.ReadAsync(cancellationToken).ConfigureAwait(false);
-            if (read.Buffer.Length >= BomBytesMax || read.IsCompleted)
-            {
-                var start = read.Buffer.Slice(0, Math.Min(BomBytesMax, read.Buffer.Length)).ToArray();
-                reader.AdvanceTo(read.Buffer.Start);
-                return start;
-            }
-
-            reader.AdvanceTo(read.Buffer.Start, read.Buffer.End);
-        }
+        var read = await reader.ReadAtLeastAsync(BomBytesMax, cancellationToken).ConfigureAwait(false);
+        var start = read.Buffer.Slice(0, Math.Min(BomBytesMax, read.Buffer.Length)).ToArray();
+        reader.AdvanceTo(read.Buffer.Start);
+        return start;
     }
 
-    /// <param name="zeros">The expected pattern: 0 for a zero byte, and null for any nonzero byte.</param>
-    private static bool MatchesZeroPattern(byte[] start, byte?[] zeros) =>
-        zeros.Length > 0
-        && start.Length >= zeros.Length
-        && zeros.Zip(start).All(pair => pair.First is null ? pair.Second != 0 : pair.Second == 0);
+    // UTF-32 comes before UTF-16, whose little-endian BOM is a prefix of its own. Without a BOM, the pattern of zero bytes identifies the
+    // encoding, because JSON starts with an ASCII character. Null means UTF-8.
+    private static Encoding? WideEncodingOf(byte[] start) =>
+        start switch
+        {
+            [0xFF, 0xFE, 0, 0] or [> 0, 0, 0, 0] => Utf32(bigEndian: false),
+            [0, 0, 0xFE, 0xFF] or [0, 0, 0, > 0] => Utf32(bigEndian: true),
+            [0xFF, 0xFE, ..] or [> 0, 0, ..] => Utf16(bigEndian: false),
+            [0xFE, 0xFF, ..] or [0, > 0, ..] => Utf16(bigEndian: true),
+            _ => null,
+        };
+
+    private static UTF32Encoding Utf32(bool bigEndian) => new(bigEndian, byteOrderMark: true, throwOnInvalidCharacters: true);
+
+    private static UnicodeEncoding Utf16(bool bigEndian) => new(bigEndian, byteOrderMark: true, throwOnInvalidBytes: true);
 }

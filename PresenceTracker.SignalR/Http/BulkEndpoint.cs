@@ -1,45 +1,29 @@
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http.HttpResults;
-using Microsoft.AspNetCore.Routing;
 
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>Lets a backend track many leased presences with one request.</summary>
 internal static class BulkEndpoint
 {
-    public static void MapBulk(this IEndpointRouteBuilder writes) =>
-        writes
-            .MapPost("presences", TrackAsync)
-            .WithName("TrackPresences")
-            .WithSummary(
-                "Tracks or renews many presences. The body has objects with topic, key and meta, one per line or in an array. "
-                    + "Invalid objects are skipped and reported."
-            )
-            .Accepts<PresenceLine>("application/x-ndjson", RequestBody.AnyContentType)
-            .ProducesProblem(StatusCodes.Status413PayloadTooLarge);
-
-    private static async Task<Results<Ok<BulkOutcome>, ProblemHttpResult>> TrackAsync(
+    public static async Task<Results<Ok<BulkOutcome>, ProblemHttpResult>> TrackAsync(
         string? lease,
         string? owner,
         string? invisible,
-        Tracker tracker,
-        AccessPolicy policy,
-        HttpAccess access,
-        HttpContext context
+        ApiRequest request
     )
     {
-        await access.WaitForBansAsync(context).ConfigureAwait(false);
-        var leaseOwner = LeaseOwner.Parse(lease, owner);
-        var request = new BulkRequest(tracker, policy, context, leaseOwner, QueryParameters.IsSet(invisible, "invisible"));
-        RequestBody.Limit(context, JsonItems.Limit);
-        var outcome = request.Outcome;
+        await request.WaitForBansAsync().ConfigureAwait(false);
+        var leaseOwner = QueryParameters.ParseLease(lease, owner);
+        var bulk = new BulkRequest(request, leaseOwner, QueryParameters.IsSet(invisible, "invisible"));
+        RequestBody.Limit(request.Context, JsonItems.Limit);
+        var outcome = bulk.Outcome;
         try
         {
-            await request.TrackAllAsync().ConfigureAwait(false);
+            await bulk.TrackAllAsync().ConfigureAwait(false);
         }
         catch (Exception failure) when (Problems.IsReportable(failure))
         {
-            var problem = Problems.From(failure, context.Response);
+            var problem = Problems.From(failure, request.Context.Response);
             if (outcome.Accepted == 0)
                 return problem;
 
@@ -52,6 +36,6 @@ internal static class BulkEndpoint
             return TypedResults.Ok(outcome);
 
         var refusal = Refusal.Invalid($"No presence was accepted. Line {first.Line}: {first.Error}");
-        return refusal.ToProblem(context.Response).With("failed", outcome.Failed).With("errors", outcome.Errors);
+        return refusal.ToProblem(request.Context.Response).With("failed", outcome.Failed).With("errors", outcome.Errors);
     }
 }

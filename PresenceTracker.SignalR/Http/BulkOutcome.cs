@@ -25,18 +25,12 @@ internal sealed class BulkOutcome
 
     public void Add(TrackStatus status)
     {
-        switch (status)
-        {
-            case TrackStatus.Tracked:
-                Tracked++;
-                break;
-            case TrackStatus.Updated:
-                Updated++;
-                break;
-            default:
-                Unchanged++;
-                break;
-        }
+        if (status == TrackStatus.Tracked)
+            Tracked++;
+        else if (status == TrackStatus.Updated)
+            Updated++;
+        else
+            Unchanged++;
     }
 
     public void Fail(int line, Refusal error)

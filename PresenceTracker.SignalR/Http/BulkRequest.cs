@@ -3,7 +3,7 @@ using PresenceTracker.Owners;
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>Tracks the presences in a request's body, in batches as its JSON objects arrive. Invalid ones are skipped.</summary>
-internal sealed class BulkRequest(Tracker tracker, AccessPolicy policy, HttpContext context, Owner owner, bool isInvisible)
+internal sealed class BulkRequest(ApiRequest request, Owner owner, bool isInvisible)
 {
     private const int BatchMax = 1_000;
 
@@ -15,16 +15,16 @@ internal sealed class BulkRequest(Tracker tracker, AccessPolicy policy, HttpCont
     {
         try
         {
-            var body = await BodyText.OpenAsync(context, JsonItems.Limit).ConfigureAwait(false);
-            await foreach (var item in JsonItems.ReadAsync(body, context.RequestAborted).ConfigureAwait(false))
+            var body = await BodyText.OpenAsync(request.Context, JsonItems.Limit).ConfigureAwait(false);
+            await foreach (var item in JsonItems.ReadAsync(body, request.Aborted).ConfigureAwait(false))
             {
-                if (PresenceLine.TryParse(item, owner, tracker.Settings, out var request, out var error))
-                    await AddIfAllowedAsync(request, item.Line).ConfigureAwait(false);
+                if (item.Error is null)
+                    await AddIfAllowedAsync(item).ConfigureAwait(false);
                 else
-                    Outcome.Fail(item.Line, error);
+                    Outcome.Fail(item.Line, Refusal.Invalid(item.Error));
 
                 if (_batch.Count == BatchMax)
-                    await TrackBatchAsync(context.RequestAborted).ConfigureAwait(false);
+                    await TrackBatchAsync(request.Aborted).ConfigureAwait(false);
             }
         }
         catch (Exception failure) when (_batch.Count > 0 && JsonItems.IsBodyError(failure))
@@ -34,32 +34,34 @@ internal sealed class BulkRequest(Tracker tracker, AccessPolicy policy, HttpCont
             throw;
         }
 
-        await TrackBatchAsync(context.RequestAborted).ConfigureAwait(false);
+        await TrackBatchAsync(request.Aborted).ConfigureAwait(false);
     }
 
-    private async ValueTask AddIfAllowedAsync(TrackRequest request, int line)
+    private async ValueTask AddIfAllowedAsync(JsonItem item)
     {
-        var (topic, key, aborted) = (request.Topic, request.Key, context.RequestAborted);
+        var (tracker, policy, aborted) = (request.Tracker, request.Policy, request.Aborted);
         try
         {
+            var track = PresenceLine.Parse(item.Utf8, owner, tracker.Settings);
+            var (topic, key) = (track.Topic, track.Key);
             Bans.Check(tracker, topic, key);
-            var caller = HttpAccess.CallerOf(context);
-            var meta = await policy.StampMetaAsync(caller, topic, key, request.Meta, aborted).ConfigureAwait(false);
+            var caller = request.Caller;
+            var meta = await policy.StampMetaAsync(caller, topic, key, track.Meta, aborted).ConfigureAwait(false);
             var isHidden = isInvisible || await policy.IsInvisibleAsync(caller, topic, key, aborted).ConfigureAwait(false);
 
             // Validate here, because one oversized meta would make the tracker reject the whole batch.
             tracker.Settings.CheckMeta(meta);
-            _batch.Add(request with { Meta = meta, IsInvisible = isHidden });
+            _batch.Add(track with { Meta = meta, IsInvisible = isHidden });
         }
         catch (PresenceException refused)
         {
-            Outcome.Fail(line, Refusal.Of(refused));
+            Outcome.Fail(item.Line, Refusal.Of(refused));
         }
     }
 
     private async Task TrackBatchAsync(CancellationToken cancellationToken)
     {
-        foreach (var result in await tracker.TrackOrUpdateManyAsync(_batch, cancellationToken).ConfigureAwait(false))
+        foreach (var result in await request.Tracker.TrackOrUpdateManyAsync(_batch, cancellationToken).ConfigureAwait(false))
             Outcome.Add(result.Status);
         _batch.Clear();
     }

@@ -14,9 +14,7 @@ namespace PresenceTracker.SignalR.Http;
 /// </summary>
 /// <param name="events">Disposed at the end.</param>
 /// <param name="accessCache">Caches which topics the client may list.</param>
-/// <param name="slots">One slot has been acquired, and is released when the stream ends.</param>
-internal sealed class ClusterEventStream(EventSubscription events, StreamClient client, ListAccessCache accessCache, EventStreamSlots slots)
-    : IResult
+internal sealed class ClusterEventStream(EventSubscription events, StreamClient client, ListAccessCache accessCache) : IResult
 {
     private const int ChunkBytes = 16 * 1024;
     private const int BannedTopicsMax = 10_000;
@@ -41,7 +39,7 @@ internal sealed class ClusterEventStream(EventSubscription events, StreamClient 
             },
         };
 
-    public Task ExecuteAsync(HttpContext httpContext) => EventStream.ServeAsync(httpContext, client, slots, async (writer, end) =>
+    public Task ExecuteAsync(HttpContext httpContext) => EventStream.ServeAsync(httpContext, client, async (writer, end) =>
         {
             await using (events.ConfigureAwait(false))
             {

@@ -1,6 +1,4 @@
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http.HttpResults;
-using Microsoft.AspNetCore.Routing;
 using PresenceTracker.SignalR.Sessions.Inspection;
 
 namespace PresenceTracker.SignalR.Http;
@@ -10,15 +8,7 @@ internal static class ConnectionEndpoints
 {
     private const int BansMax = 100;
 
-    /// <param name="namePrefix">A prefix for the endpoint name, which must be unique within an application.</param>
-    public static void MapUserConnections(this IEndpointRouteBuilder api, string namePrefix = "") =>
-        api.MapGet("connections", InspectAsync)
-            .AddEndpointFilter<ReadyFilter>()
-            .WithName(namePrefix + "InspectPresenceUser")
-            .WithMetadata(OverridableRoutes.Metadata)
-            .WithSummary("Lists the connections, bans and last rejections of a user ID or key, from all nodes.");
-
-    private static async Task<Ok<UserReport>> InspectAsync(string? key, Tracker tracker, UserInspector inspector, HttpContext context)
+    public static async Task<Ok<UserReport>> InspectAsync(string? key, Tracker tracker, UserInspector inspector, HttpContext context)
     {
         tracker.Settings.CheckKey(key ?? "");
         var (found, unanswered) = await inspector.InspectAsync(key!, context.RequestAborted).ConfigureAwait(false);

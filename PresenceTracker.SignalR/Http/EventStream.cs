@@ -1,7 +1,5 @@
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
-using Microsoft.Extensions.DependencyInjection;
-using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Phoenix;
 
@@ -13,16 +11,7 @@ namespace PresenceTracker.SignalR.Http;
 /// </summary>
 /// <param name="feed">Null if the node is not ready yet. The stream then sends comments until the state is available.</param>
 /// <param name="withMessages">Whether the topic's messages are also sent, as <c>message</c> events.</param>
-/// <param name="slots">One slot has been acquired, and is released when the stream ends.</param>
-internal sealed class EventStream(
-    TopicFeeds feeds,
-    string topic,
-    TopicFeed? feed,
-    MetaExtras extras,
-    bool withMessages,
-    StreamClient client,
-    EventStreamSlots slots
-) : IResult
+internal sealed class EventStream(string topic, TopicFeed? feed, MetaExtras extras, bool withMessages, StreamClient client) : IResult
 {
     // Some Python clients decode text without a charset as Latin-1.
     public const string ContentType = "text/event-stream; charset=utf-8";
@@ -33,7 +22,7 @@ internal sealed class EventStream(
 
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
 
-    public Task ExecuteAsync(HttpContext httpContext) => ServeAsync(httpContext, client, slots, async (writer, end) =>
+    public Task ExecuteAsync(HttpContext httpContext) => ServeAsync(httpContext, client, async (writer, end) =>
         {
             var session = client.Session;
             var sink = new Sink(writer, session, extras, end.Token);
@@ -61,12 +50,11 @@ internal sealed class EventStream(
             }
         });
 
-    /// <summary>Streams until the client has gone, its session is closed or the node stops. Then releases the slot.</summary>
+    /// <summary>Streams until the client has gone, its session is closed or the node stops. Then releases its stream slot.</summary>
     /// <param name="write">Receives a source that is canceled in each of these cases.</param>
     public static async Task ServeAsync(
         HttpContext context,
         StreamClient client,
-        EventStreamSlots slots,
         Func<EventStreamWriter, CancellationTokenSource, Task> write
     )
     {
@@ -74,7 +62,7 @@ internal sealed class EventStream(
         try
         {
             using var end = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, client.Closed);
-            using var live = context.RequestServices.GetRequiredService<ConnectionGate>().Open(end.Cancel);
+            using var live = client.Request.Gate.Open(end.Cancel);
             Begin(context);
             await write(writer, end).ConfigureAwait(false);
         }
@@ -84,7 +72,7 @@ internal sealed class EventStream(
         }
         finally
         {
-            slots.Release();
+            client.Request.StreamSlots.Release();
         }
 
         if (client.Session.CloseReason is { } reason && !writer.HasFailed)
@@ -109,7 +97,7 @@ internal sealed class EventStream(
     /// <exception cref="TimeoutException">The node does not become ready.</exception>
     private async Task<TopicFeed> AcquireWhenReadyAsync(EventStreamWriter writer, CancellationToken end)
     {
-        var (tracker, time) = (feeds.Tracker, writer.Time);
+        var (tracker, time) = (client.Session.Tracker, writer.Time);
         var began = time.GetTimestamp();
         do
         {
@@ -118,7 +106,7 @@ internal sealed class EventStream(
             await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         } while (!tracker.Ready.IsCompleted && !end.IsCancellationRequested && time.GetElapsedTime(began) < ReadyTimeout);
         await tracker.Ready.WaitAsync(TimeSpan.Zero, time, end).ConfigureAwait(false);
-        return await feeds.AcquireAsync(topic).ConfigureAwait(false);
+        return await client.Request.Feeds.AcquireAsync(topic).ConfigureAwait(false);
     }
 
     private static bool IsEnd(Exception failure) =>

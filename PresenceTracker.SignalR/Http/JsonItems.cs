@@ -106,9 +106,9 @@ internal sealed class JsonItems
         try
         {
             var json = new Utf8JsonReader(start, isFinalBlock && !isLong, InitialState);
-            return json.Read() && json.TrySkip() ? Consume(ref rest, rest.Slice(0, json.BytesConsumed))
-                : isLong ? TooLong(start)
-                : null;
+            if (json.Read() && json.TrySkip())
+                return Consume(ref rest, rest.Slice(0, json.BytesConsumed));
+            return isLong ? TooLong(start) : null;
         }
         catch (JsonException malformed)
         {

@@ -1,26 +1,16 @@
 using System.Globalization;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http.HttpResults;
-using Microsoft.AspNetCore.Routing;
 
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>The cluster as this node sees it.</summary>
 internal static class NodeEndpoints
 {
-    /// <param name="namePrefix">A prefix for the endpoint name, which must be unique within an application.</param>
-    public static void MapNodes(this IEndpointRouteBuilder api, string namePrefix = "") =>
-        api.MapGet("nodes", GetAsync)
-            .WithName(namePrefix + "ListNodes")
-            .WithSummary("Lists the nodes that this node knows, starting with itself.");
-
-    private static async Task<Ok<NodeList>> GetAsync(Tracker tracker, HttpAccess access, HttpContext context)
+    public static async Task<Ok<NodeList>> GetAsync(Tracker tracker, ApiRequest request)
     {
         // The counts exclude users who must appear offline to the caller. Anonymous callers skip that lookup, because monitoring needs this
         // route even while the authorizer's database is down.
-        var hidden = HttpAccess.CallerOf(context).UserId is null
-            ? HiddenKeys.None
-            : await access.HiddenKeysAsync(context).ConfigureAwait(false);
+        var hidden = request.Caller.UserId is null ? HiddenKeys.None : await request.HiddenKeysAsync().ConfigureAwait(false);
         var hiddenByNode = hidden.SelectMany(key => tracker.GetByKey(key)).ToLookup(presence => presence.Node.Address);
         var nodes = tracker
             .Nodes.Select(NodeEntry.From)
@@ -65,12 +55,7 @@ internal sealed record NodeEntry(
             status.Node.Address,
             string.Create(CultureInfo.InvariantCulture, $"{incarnation.Counter}-{incarnation.ProcessId:x16}"),
             status.IsSelf,
-            status.State switch
-            {
-                NodeState.Up => "up",
-                NodeState.Suspect => "suspect",
-                _ => "down",
-            },
+            status.State.ToString().ToLowerInvariant(),
             status.IsLinkBroken,
             status.Contexts,
             status.Lag,

@@ -1,8 +1,6 @@
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http.HttpResults;
-using Microsoft.AspNetCore.Routing;
 
 namespace PresenceTracker.SignalR.Http;
 
@@ -41,73 +39,44 @@ internal static class OperatorEndpoints
 {
     private const int ListedMax = 1_000;
 
-    /// <param name="namePrefix">A prefix for the endpoint names, which must be unique within an application.</param>
-    /// <param name="skipAuthorizer">Whether GET shows every caller everything. DELETE instead checks for the admin page's metadata.</param>
-    public static void MapOperators(this IEndpointRouteBuilder api, string namePrefix = "", bool skipAuthorizer = false)
+    public static async Task<Ok<PresenceRows>> ListAsync(string? topic, string? key, string? owner, string? invisible, ApiRequest request)
     {
-        Delegate list = skipAuthorizer ? List : ListAsync;
-        api.MapGet("presences", list)
-            .AddEndpointFilter<ReadyFilter>()
-            .WithName(namePrefix + "FindPresences")
-            .WithMetadata(OverridableRoutes.Metadata)
-            .WithSummary("Finds presences by any combination of key, owner and topic. Each result includes its owner and node.");
-        api.MapDelete("presences", EndAsync)
-            .AddEndpointFilter<ReadyFilter>()
-            .WithName(namePrefix + "EndPresences")
-            .WithMetadata(OverridableRoutes.Metadata)
-            .WithSummary("Ends the presences of a key or an owner, optionally in one topic, and optionally closes their connections.");
-    }
+        // An operator sees every presence, whatever the authorizer would allow.
+        if (request.IsAdminPage)
+            return Rows(Find(topic, key, owner, request.Tracker, allowTopicOnly: true));
 
-    private static async Task<Ok<PresenceRows>> ListAsync(
-        string? topic,
-        string? key,
-        string? owner,
-        string? invisible,
-        Tracker tracker,
-        HttpAccess access,
-        HttpContext context
-    )
-    {
         var withInvisible = QueryParameters.IsSet(invisible, "invisible");
-        if (withInvisible && !access.HasApiKey(context))
+        if (withInvisible && !request.HasApiKey)
             throw new PresenceRefusedException("Listing invisible presences requires the API key.");
 
-        var found = Find(topic, key, owner, tracker, allowTopicOnly: true);
-        var visible = await access.ReadPresencesAsync(context, topic, found).ConfigureAwait(false);
+        var found = Find(topic, key, owner, request.Tracker, allowTopicOnly: true);
+        var visible = await request.ReadPresencesAsync(topic, found).ConfigureAwait(false);
         return Rows([.. visible.Where(presence => withInvisible || !presence.IsInvisible)]);
     }
 
-    private static Ok<PresenceRows> List(string? topic, string? key, string? owner, Tracker tracker) =>
-        Rows(Find(topic, key, owner, tracker, allowTopicOnly: true));
-
-    private static Ok<PresenceRows> Rows(IReadOnlyCollection<Presence> found) =>
-        TypedResults.Ok(new PresenceRows(found.Count, [.. found.Take(ListedMax).Select(PresenceRow.Of)]));
-
-    private static async Task<Results<Ok<EndedPresences>, ProblemHttpResult>> EndAsync(
+    public static async Task<Results<Ok<EndedPresences>, ProblemHttpResult>> EndAsync(
         string? topic,
         string? key,
         string? owner,
         string? reason,
         string? disconnect,
-        Tracker tracker,
-        HttpAccess access,
-        HttpContext context
+        ApiRequest request
     )
     {
         // Where no API key is configured any user can call this, and must not be able to lift a ban. Bans are stored as presences in a
         // reserved topic, which Bans.Check rejects.
-        var isOperator = HttpAccess.IsAdminPage(context) || access.HasApiKey(context);
-        foreach (var presence in isOperator ? [] : Find(topic, key, owner, tracker, allowTopicOnly: false))
+        var isOperator = request.IsAdminPage || request.HasApiKey;
+        foreach (var presence in isOperator ? [] : Find(topic, key, owner, request.Tracker, allowTopicOnly: false))
         {
-            Bans.Check(tracker, presence.Topic, key: null);
+            Bans.Check(request.Tracker, presence.Topic, key: null);
         }
 
         var closesConnections = QueryParameters.IsSet(disconnect, "disconnect");
-        var found = Find(topic, key, owner, tracker, allowTopicOnly: false);
+        var found = Find(topic, key, owner, request.Tracker, allowTopicOnly: false);
         var result =
             closesConnections && key is not null && topic is null && owner is null
-                ? await tracker.DisconnectAsync(key, reason ?? "", context.RequestAborted).ConfigureAwait(false)
-                : await tracker.RemoveAsync(found, reason ?? "", closesConnections, context.RequestAborted).ConfigureAwait(false);
+                ? await request.Tracker.DisconnectAsync(key, reason ?? "", request.Aborted).ConfigureAwait(false)
+                : await request.Tracker.RemoveAsync(found, reason ?? "", closesConnections, request.Aborted).ConfigureAwait(false);
         if (result.Unanswered.Count == 0)
             return TypedResults.Ok(new EndedPresences(result.Count));
 
@@ -115,10 +84,13 @@ internal static class OperatorEndpoints
         var nodes = string.Join(", ", unanswered);
         var detail = $"{result.Count} ended. These nodes did not answer within 1 s, or run a release that is too old: {nodes}.";
         return new Refusal(PresenceErrorCode.Timeout, detail)
-            .ToProblem(context.Response)
+            .ToProblem(request.Context.Response)
             .With("ended", result.Count)
             .With("unanswered", unanswered);
     }
+
+    private static Ok<PresenceRows> Rows(IReadOnlyCollection<Presence> found) =>
+        TypedResults.Ok(new PresenceRows(found.Count, [.. found.Take(ListedMax).Select(PresenceRow.Of)]));
 
     /// <summary>Finds visible and invisible presences.</summary>
     /// <param name="allowTopicOnly">Whether a topic alone is enough.</param>

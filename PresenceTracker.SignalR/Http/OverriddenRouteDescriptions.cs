@@ -61,13 +61,10 @@ internal sealed class OverriddenRouteDescriptions(IOptions<PresenceApiOptions> o
             var literal = segment.Parts is [RoutePatternLiteralPart text]
                 ? text.Content
                 : theirs.RequiredValues.GetValueOrDefault(parameter?.Name ?? "") as string;
-            var matches =
-                own is null
-                    ? parameter is { IsOptional: true }
-                        || (parameter?.Default is { } value && (literal is null || Same(literal, $"{value}")))
-                : literal is null ? parameter is not null
-                : Same(literal, (own as RoutePatternLiteralPart)?.Content);
-            if (!matches)
+            var mayBeOmitted =
+                parameter is { IsOptional: true } || (parameter?.Default is { } value && (literal is null || Same(literal, $"{value}")));
+            var matchesOwn = literal is null ? parameter is not null : Same(literal, (own as RoutePatternLiteralPart)?.Content);
+            if (own is null ? !mayBeOmitted : !matchesOwn)
                 return false;
         }
 

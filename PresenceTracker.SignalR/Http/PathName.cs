@@ -1,18 +1,14 @@
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>A topic or a key from the path, decoded. <see cref="PathNamesPolicy"/> puts it into the route values percent-encoded.</summary>
-internal readonly record struct PathName(string Value) : IParsable<PathName>
+internal readonly record struct PathName(string Value)
 {
-    public static PathName Parse(string s, IFormatProvider? provider) =>
-        TryParse(s, provider, out var name)
-            ? name
-            : throw new FormatException("The topic or key in the path is not percent-encoded UTF-8.");
-
-    public static bool TryParse(string? s, IFormatProvider? provider, out PathName result)
+    /// <summary>Called by ASP.NET Core for a handler's parameter of this type.</summary>
+    public static bool TryParse(string? encoded, out PathName result)
     {
-        var isDecoded = PercentEncoding.TryDecode(s, out var text);
+        var text = RawPath.Decode(encoded ?? "");
         result = new PathName(text ?? "");
-        return isDecoded;
+        return text is not null;
     }
 
     public override string ToString() => Value;

@@ -45,7 +45,7 @@ internal sealed class PathNamesPolicy : MatcherPolicy, IEndpointSelectorPolicy
         var route = parts[Array.FindLastIndex(parts, part => part is RoutePatternLiteralPart { Content: "api" })..];
         if (route[1] is not RoutePatternLiteralPart { Content: "topics" or "keys" or "presences" })
             return null;
-        if (!PercentEncoding.TryDecode(context.Request.QueryString.Value, out _))
+        if (RawPath.Decode(context.Request.QueryString.Value ?? "") is null)
             return "The query is not percent-encoded UTF-8.";
 
         var segments = RawPath.Split(RawPath.Of(context).TrimEnd('/'));
@@ -59,7 +59,7 @@ internal sealed class PathNamesPolicy : MatcherPolicy, IEndpointSelectorPolicy
             if (segments.ElementAtOrDefault(^(route.Length - index)) is { } segment)
             {
                 var sent = RawPath.NameOf(segment, context.Request, parameter);
-                if (!PercentEncoding.TryDecode(sent, out var decoded))
+                if (RawPath.Decode(sent) is not { } decoded)
                 {
                     return $"The segment \"{Shortened(sent)}\" of the path is not percent-encoded UTF-8.";
                 }

@@ -1,11 +1,12 @@
+using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.Extensions.DependencyInjection;
 using PresenceTracker;
 using PresenceTracker.SignalR.Http;
 
 namespace Microsoft.AspNetCore.Builder;
 
 /// <summary>Maps the presence HTTP API.</summary>
+// The OpenAPI document lists the routes in this order, and tags each with the name of its handler's class.
 public static class PresenceApiEndpoints
 {
     /// <summary>
@@ -17,47 +18,130 @@ public static class PresenceApiEndpoints
     /// <exception cref="InvalidOperationException"><c>AddPresenceApi</c> or <c>AddPresenceTracker</c> has not been called.</exception>
     public static RouteGroupBuilder MapPresenceApi(this IEndpointRouteBuilder endpoints)
     {
-        endpoints.Require<HttpAccess>("AddPresenceApi()");
+        endpoints.Require<EventStreamSlots>("AddPresenceApi()");
         endpoints.Require<Tracker>("AddPresenceTracker()");
         AuthorizerNotice.EndpointMapped(endpoints.ServiceProvider);
         UserIdNotice.EndpointMapped(endpoints.ServiceProvider);
         var group = endpoints
             .MapGroup("/api")
-            .AddEndpointFilter<ProblemsFilter>()
-            .AddEndpointFilter(HttpAccess.RejectExpiredToken)
+            .AddEndpointFilter(ApiFilters.ReportProblemsAsync)
+            .AddEndpointFilter(ApiFilters.RejectExpiredToken)
             .ProducesProblem(StatusCodes.Status400BadRequest)
             .ProducesProblem(StatusCodes.Status403Forbidden)
             .ProducesProblem(StatusCodes.Status503ServiceUnavailable);
 
         // A group of its own, because the application can add routes to the one that is returned.
         var api = group.MapGroup("").WithMetadata(PathNamesPolicy.Metadata);
-        api.MapTopics();
-        api.MapKeys();
-        api.MapEvents();
-        api.MapGroup("").AddEndpointFilter(CheckCallerAsync).MapNodes();
-        api.MapMessages();
-
-        var withKey = api.MapGroup("")
-            .AddEndpointFilter<ApiKeyFilter>()
-            .AddEndpointFilter(CheckCallerAsync)
-            .ProducesProblem(StatusCodes.Status401Unauthorized);
-        withKey.MapTopicList();
-        withKey.MapLeases();
-        withKey.MapBulk();
-        withKey.MapOperators();
-        withKey.MapBans();
-
-        var backendOnly = BackendOnlyRoutes.AddTo(withKey);
-        backendOnly.MapUserConnections();
-        backendOnly.MapForgetLastSeen();
+        MapClientRoutes(api);
+        var withKey = api.MapGroup("").AddEndpointFilter(ApiFilters.RequireApiKey).AddEndpointFilter(ApiFilters.CheckCallerAsync);
+        MapBackendRoutes(withKey.ProducesProblem(StatusCodes.Status401Unauthorized));
         return group;
     }
 
-    // For routes that the authorizer does not decide.
-    private static async ValueTask<object?> CheckCallerAsync(EndpointFilterInvocationContext context, EndpointFilterDelegate next)
+    /// <summary>Maps the routes that find and end presences and that manage bans. The admin page has them too.</summary>
+    /// <param name="namePrefix">A prefix for the endpoint names, which must be unique within an application.</param>
+    internal static RouteGroupBuilder MapOperatorRoutes(RouteGroupBuilder parent, string namePrefix)
     {
-        var http = context.HttpContext;
-        await http.RequestServices.GetRequiredService<HttpAccess>().CheckCallerAsync(http).ConfigureAwait(false);
-        return await next(context).ConfigureAwait(false);
+        var api = parent.MapGroup("").AddEndpointFilter(ApiFilters.RequireReady).WithMetadata(OverridableRoutes.Metadata);
+        api.MapGet("presences", OperatorEndpoints.ListAsync)
+            .WithName(namePrefix + "FindPresences")
+            .WithSummary("Finds presences by any combination of key, owner and topic. Each result includes its owner and node.");
+        api.MapDelete("presences", OperatorEndpoints.EndAsync)
+            .WithName(namePrefix + "EndPresences")
+            .WithSummary("Ends the presences of a key or an owner, optionally in one topic, and optionally closes their connections.");
+        api.MapGet("bans", BanEndpoints.List)
+            .WithName(namePrefix + "ListBans")
+            .WithSummary("Lists up to 1,000 active bans, optionally only those of one key.");
+        api.MapPut("bans", BanEndpoints.BanAsync)
+            .WithName(namePrefix + "Ban")
+            .WithSummary("Bans a key for a number of seconds, from one topic or from all, and disconnects it.");
+        api.MapDelete("bans", BanEndpoints.UnbanAsync)
+            .WithName(namePrefix + "Unban")
+            .WithSummary("Lifts a key's ban from the given topic. If no topic is given, lifts the ban that covers all topics.");
+        return api;
+    }
+
+    /// <summary>Maps the routes that a user can call without the API key, if the access policy allows it.</summary>
+    private static void MapClientRoutes(RouteGroupBuilder api)
+    {
+        api.MapGet("topics/{topic}/presences", TopicEndpoints.ListAsync)
+            .AddEndpointFilter(ApiFilters.RequireReady)
+            .WithName("ListPresences")
+            .WithSummary("Lists the presences of a topic, of some of its keys or of one page, in the format of Phoenix's presence_state.")
+            .Produces<Dictionary<string, PresenceEntry>>();
+        api.MapGet("topics/{topic}/count", TopicEndpoints.CountAsync)
+            .AddEndpointFilter(ApiFilters.RequireReady)
+            .WithName("CountPresences")
+            .WithSummary("Counts the keys and metas of a topic.");
+        api.MapGet("topics/{topic}/events", TopicEndpoints.EventsAsync)
+            .WithName("WatchTopic")
+            .WithSummary(
+                "Streams a topic as server-sent events: 'presence_state' with the presence list, then 'presence_diff' for each change. "
+                    + "With messages=true, the topic's messages are also sent, as 'message' events."
+            )
+            .Produces<string>(StatusCodes.Status200OK, EventStream.ContentType);
+        api.MapGet("keys/{key}", KeyEndpoints.GetAsync)
+            .AddEndpointFilter(ApiFilters.RequireReady)
+            .WithName("FindKey")
+            .WithSummary("Lists the topics in which a key is present, and when it was last seen.")
+            .ProducesProblem(StatusCodes.Status401Unauthorized);
+        api.MapGet("events", EventEndpoint.GetAsync)
+            .WithName("WatchTopics")
+            .WithMetadata(OverridableRoutes.Metadata)
+            .WithSummary(
+                "Streams the presences of all topics that start with 'prefix' as server-sent events. Sends a 'present' event for each "
+                    + "current presence, then one 'synced' event, then 'joined', 'updated' and 'left' events as presences change."
+            )
+            .Produces<string>(StatusCodes.Status200OK, EventStream.ContentType)
+            .ProducesProblem(StatusCodes.Status401Unauthorized);
+        api.MapPost("topics/{topic}/messages", MessageEndpoints.PublishAsync)
+            .WithName("PublishMessage")
+            .WithMetadata(OverridableRoutes.Metadata)
+            .WithSummary("Sends a message to the topic's listeners on every node. The body is any JSON value.")
+            .Accepts<object>("application/json", RequestBody.AnyContentType)
+            .ProducesProblem(StatusCodes.Status413PayloadTooLarge)
+            .ProducesProblem(StatusCodes.Status429TooManyRequests);
+        api.MapGet("nodes", NodeEndpoints.GetAsync)
+            .AddEndpointFilter(ApiFilters.CheckCallerAsync)
+            .WithName("ListNodes")
+            .WithSummary("Lists the nodes that this node knows, starting with itself.");
+    }
+
+    /// <summary>Maps the routes that require the API key, if one is configured.</summary>
+    private static void MapBackendRoutes(RouteGroupBuilder api)
+    {
+        api.MapGet("topics", TopicListEndpoint.GetAsync)
+            .AddEndpointFilter(ApiFilters.RequireReady)
+            .WithName("ListTopics")
+            .WithSummary("Lists the topics that have presences, with their counts, in ordinal order.");
+        api.MapPut("topics/{topic}/presences/{key}", LeaseEndpoints.TrackAsync)
+            .WithName("TrackPresence")
+            .WithSummary("Tracks a key in a topic for the duration of a lease, or renews the lease. The body is the meta, a JSON object.")
+            .Accepts<JsonObject>(isOptional: true, "application/json", RequestBody.AnyContentType)
+            .ProducesProblem(StatusCodes.Status413PayloadTooLarge);
+        api.MapDelete("topics/{topic}/presences/{key}", LeaseEndpoints.UntrackAsync)
+            .WithName("UntrackPresence")
+            .WithSummary("Removes a key's presence from a topic. Only the presence that was tracked with the same 'owner' is removed.")
+            .ProducesProblem(StatusCodes.Status404NotFound)
+            .ProducesProblem(StatusCodes.Status503ServiceUnavailable);
+        api.MapPost("presences", BulkEndpoint.TrackAsync)
+            .WithName("TrackPresences")
+            .WithSummary(
+                "Tracks or renews many presences. The body has objects with topic, key and meta, one per line or in an array. "
+                    + "Invalid objects are skipped and reported."
+            )
+            .Accepts<PresenceLine>("application/x-ndjson", RequestBody.AnyContentType)
+            .ProducesProblem(StatusCodes.Status413PayloadTooLarge);
+        MapOperatorRoutes(api, namePrefix: "");
+
+        var backendOnly = BackendOnlyRoutes.AddTo(api).AddEndpointFilter(ApiFilters.RequireReady).WithMetadata(OverridableRoutes.Metadata);
+        backendOnly
+            .MapGet("connections", ConnectionEndpoints.InspectAsync)
+            .WithName("InspectPresenceUser")
+            .WithSummary("Lists the connections, bans and last rejections of a user ID or key, from all nodes.");
+        backendOnly
+            .MapDelete("last-seen", KeyEndpoints.ForgetAsync)
+            .WithName("ForgetPresenceLastSeen")
+            .WithSummary("Forgets when a key was last seen, on all nodes and in the store.");
     }
 }

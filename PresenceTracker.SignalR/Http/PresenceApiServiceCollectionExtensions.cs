@@ -27,7 +27,6 @@ public static class PresenceApiServiceCollectionExtensions
         SessionRegistry.AddTo(services);
         DrainService.AddTo(services);
         services.TryAddSingleton<AuthorizerNotice>();
-        services.TryAddSingleton<HttpAccess>();
         services.AddHostedService<ApiKeyNotice>();
         services
             .AddOptions<PresenceApiOptions>()

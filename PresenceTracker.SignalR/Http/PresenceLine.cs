@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -7,7 +6,7 @@ using PresenceTracker.Owners;
 
 namespace PresenceTracker.SignalR.Http;
 
-/// <summary>One presence of a bulk request.</summary>
+/// <summary>Parses one presence of a bulk request. The properties only describe its schema for OpenAPI.</summary>
 internal sealed record PresenceLine(string Topic, string Key, JsonObject? Meta)
 {
     private const int NameCharactersMax = 100;
@@ -21,52 +20,30 @@ internal sealed record PresenceLine(string Topic, string Key, JsonObject? Meta)
     };
 
     /// <summary>Converts the item to a request, and validates it against the tracker's limits.</summary>
-    public static bool TryParse(
-        JsonItem item,
-        Owner owner,
-        PresenceSettings settings,
-        [NotNullWhen(true)] out TrackRequest? request,
-        [NotNullWhen(false)] out Refusal? error
-    )
+    /// <exception cref="PresenceException">The item is invalid, or exceeds a limit.</exception>
+    public static TrackRequest Parse(ReadOnlyMemory<byte> item, Owner owner, PresenceSettings settings)
     {
-        request = null;
-        error = item.Error is null ? null : Refusal.Invalid(item.Error);
-        if (error is not null)
-        {
-            return false;
-        }
-
         try
         {
-            using var document = JsonDocument.Parse(item.Utf8, Options);
-            request = From(document.RootElement, owner, settings);
+            using var document = JsonDocument.Parse(item, Options);
+            return From(document.RootElement, owner, settings);
         }
         catch (JsonException malformed)
         {
-            error = Refusal.Invalid(JsonItems.DescribeError(malformed));
-        }
-        catch (FormatException malformed)
-        {
-            error = Refusal.Invalid(malformed.Message);
+            throw Invalid(JsonItems.DescribeError(malformed));
         }
         catch (InvalidOperationException malformed)
         {
             // An unpaired surrogate passes parsing, and only fails when the string is read.
-            error = Refusal.Invalid($"not valid JSON: {malformed.Message}");
+            throw Invalid($"not valid JSON: {malformed.Message}");
         }
-        catch (PresenceException refused)
-        {
-            error = Refusal.Of(refused);
-        }
-
-        return request is not null;
     }
 
     private static TrackRequest From(JsonElement item, Owner owner, PresenceSettings settings)
     {
         if (item.ValueKind != JsonValueKind.Object)
         {
-            throw new FormatException($"A presence must be a JSON object with topic, key and meta, not {item.ValueKind}.");
+            throw Invalid($"A presence must be a JSON object with topic, key and meta, not {item.ValueKind}.");
         }
 
         string? topic = null,
@@ -90,9 +67,9 @@ internal sealed record PresenceLine(string Topic, string Key, JsonObject? Meta)
                             : Metas.Parse(JsonMarshal.GetRawUtf8Value(member.Value));
                     break;
                 case "INVISIBLE":
-                    throw new FormatException("The member invisible is not supported. Use the query parameter invisible=true instead.");
+                    throw Invalid("The member invisible is not supported. Use the query parameter invisible=true instead.");
                 default:
-                    throw new FormatException(
+                    throw Invalid(
                         member.Name.Length <= NameCharactersMax
                             ? $"The member {member.Name} is unknown or duplicated. Expected topic, key and meta. Put other fields in meta."
                             : "Unknown member. Expected topic, key and meta."
@@ -101,8 +78,8 @@ internal sealed record PresenceLine(string Topic, string Key, JsonObject? Meta)
         }
 
         // Validate here, because one invalid item would make the tracker reject the whole batch.
-        settings.CheckTopic(topic ?? throw new FormatException("The member topic is missing."));
-        settings.CheckKey(key ?? throw new FormatException("The member key is missing."));
+        settings.CheckTopic(topic ?? throw Invalid("The member topic is missing."));
+        settings.CheckKey(key ?? throw Invalid("The member key is missing."));
         meta ??= Protocol.Presences.Meta.Empty;
         settings.CheckMeta(meta);
         return new TrackRequest(topic, key, owner, meta);
@@ -111,5 +88,7 @@ internal sealed record PresenceLine(string Topic, string Key, JsonObject? Meta)
     private static string TextOf(JsonProperty member) =>
         member.Value.ValueKind == JsonValueKind.String
             ? member.Value.GetString()!
-            : throw new FormatException($"The member {member.Name} must be a string, not {member.Value.ValueKind}.");
+            : throw Invalid($"The member {member.Name} must be a string, not {member.Value.ValueKind}.");
+
+    private static PresenceRefusedException Invalid(string reason) => Refusal.Invalid(reason).ToException();
 }

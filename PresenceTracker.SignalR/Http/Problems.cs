@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.Http.HttpResults;
-using Microsoft.Extensions.DependencyInjection;
 
 namespace PresenceTracker.SignalR.Http;
 
@@ -44,29 +43,5 @@ internal static class Problems
     {
         problem.ProblemDetails.Extensions[name] = value;
         return problem;
-    }
-}
-
-/// <summary>Converts expected failures to problem details. Any other exception propagates as a server error.</summary>
-internal sealed class ProblemsFilter(IServiceProvider services) : IEndpointFilter
-{
-    public async ValueTask<object?> InvokeAsync(EndpointFilterInvocationContext context, EndpointFilterDelegate next)
-    {
-        try
-        {
-            return await next(context).ConfigureAwait(false);
-        }
-        catch (Exception failure) when (Problems.IsReportable(failure))
-        {
-            var http = context.HttpContext;
-            if (failure is PresenceException known)
-                services.GetRequiredService<SessionRegistry>().Rejections.Refused(http, Refusal.Of(known), Name("topic"), Name("key"));
-            return Problems.From(failure, http.Response);
-        }
-
-        string? Name(string parameter) =>
-            context.HttpContext.Request.RouteValues[parameter] is string value && PathName.TryParse(value, null, out var name)
-                ? name.Value
-                : null;
     }
 }

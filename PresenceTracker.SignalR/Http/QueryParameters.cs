@@ -1,8 +1,13 @@
+using PresenceTracker.Owners;
+
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>Validates query parameters. Endpoints bind them as text, so that an error can name the value and what is allowed.</summary>
 internal static class QueryParameters
 {
+    private const string DefaultLease = "30s";
+    private const string DefaultOwner = "http";
+
     public static bool IsSet(string? value, string name) =>
         value is not null && (bool.TryParse(value, out var isSet) ? isSet : throw Invalid(name, value, "true or false"));
 
@@ -11,6 +16,22 @@ internal static class QueryParameters
     {
         if (value is "")
             throw Invalid(name, "empty", "at least one character, or no parameter");
+    }
+
+    /// <summary>Parses the parameters <c>lease</c> and <c>owner</c>. Durations have the same format as in configuration.</summary>
+    /// <exception cref="LimitExceededException">The duration is malformed or out of range, or the owner's name is empty.</exception>
+    public static Owner ParseLease(string? lease, string? owner)
+    {
+        CheckNotEmpty(owner, "owner");
+
+        try
+        {
+            return Owner.ParseLease(lease ?? DefaultLease, owner ?? DefaultOwner);
+        }
+        catch (LimitExceededException refused)
+        {
+            throw new LimitExceededException(refused.Limit, refused.Value, refused.Allowed, option: "the parameter lease");
+        }
     }
 
     public static LimitExceededException Invalid(string name, string value, string allowed) =>

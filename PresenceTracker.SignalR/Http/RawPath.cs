@@ -34,5 +34,13 @@ internal static class RawPath
     public static string NameOf(string segment, HttpRequest request, string parameter) =>
         segment == Placeholder && (string?)request.Query[parameter] is { } inQuery ? Uri.EscapeDataString(inQuery) : segment;
 
+    /// <returns>Null if the text has a malformed escape, or is not UTF-8.</returns>
+    public static string? Decode(string encoded)
+    {
+        // UnescapeDataString leaves such escapes as they are. So the text is valid if each percent sign that remains comes from a %25.
+        var text = Uri.UnescapeDataString(encoded);
+        return text.AsSpan().Count('%') == encoded.AsSpan().Count("%25") ? text : null;
+    }
+
     public static bool IsDotSegment(string segment) => Uri.UnescapeDataString(segment) is "." or "..";
 }

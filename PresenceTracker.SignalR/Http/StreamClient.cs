@@ -1,19 +1,15 @@
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>The session for an HTTP request's access checks. An event stream cannot drop one topic, so a revocation closes it.</summary>
-internal sealed class StreamClient(
-    SessionRegistry sessions,
-    AccessPolicy policy,
-    PresenceCaller caller,
-    Credentials credentials,
-    CancellationToken aborted
-) : ISessionClient
+internal sealed class StreamClient(ApiRequest request, PresenceCaller caller, Credentials credentials) : ISessionClient
 {
     // Not disposed: it has no timer, and the session may be closed after the request has ended.
     private readonly CancellationTokenSource _closed = new();
 
     // An id of its own, because several streams can share an HTTP/2 connection.
-    public ClientSession Session => field ??= new(sessions, Guid.NewGuid().ToString("N"), this, policy);
+    public ClientSession Session => field ??= new(request.Sessions, Guid.NewGuid().ToString("N"), this, request.Policy);
+
+    public ApiRequest Request => request;
 
     public ClientKind Kind => ClientKind.EventStream;
 
@@ -21,16 +17,16 @@ internal sealed class StreamClient(
 
     public Credentials Credentials => credentials;
 
-    public CancellationToken Aborted => aborted;
+    public CancellationToken Aborted { get; } = request.Aborted;
 
     /// <summary>Canceled when the session is closed.</summary>
     public CancellationToken Closed => _closed.Token;
 
-    /// <summary>Authorizes the stream. Call it before the stream starts. Nothing is checked for a backend, or hidden from it.</summary>
+    /// <summary>Authorizes the stream, and opens it if there is room. Nothing is checked for a backend, or hidden from it.</summary>
     /// <param name="topic">Null for a stream of many topics.</param>
-    /// <returns>Null on success; otherwise a response that makes the client retry.</returns>
+    /// <returns>The stream that <paramref name="begin"/> creates, or a response that makes the client retry.</returns>
     /// <exception cref="PresenceRefusedException">The failure is not temporary.</exception>
-    public async Task<EventStreamRetry?> TrySubscribeAsync(string? topic, FeedSource source)
+    public async Task<IResult> OpenAsync(string? topic, FeedSource source, Func<Task<IResult>> begin)
     {
         var spec = new SubscriptionSpec(topic) { List = source };
         try
@@ -39,13 +35,14 @@ internal sealed class StreamClient(
                 Session.HiddenKeys.Set(HiddenKeys.None);
             else
                 await Session.CallAsync(new(SlotKind.Reader), new SubscribeCall(spec)).ConfigureAwait(false);
-            return null;
         }
         catch (PresenceRefusedException failure) when (failure.Code == PresenceErrorCode.Unavailable)
         {
             Session.OnRefused(Refusal.Of(failure), topic);
             return new EventStreamRetry(Refusal.Of(failure));
         }
+
+        return await request.StreamSlots.OpenAsync(begin).ConfigureAwait(false);
     }
 
     public Task CloseAsync(Refusal reason) => _closed.CancelAsync();

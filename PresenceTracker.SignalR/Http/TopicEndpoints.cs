@@ -1,12 +1,7 @@
 using System.ComponentModel;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http.HttpResults;
-using Microsoft.AspNetCore.Routing;
-using Microsoft.Extensions.Options;
-using PresenceTracker.SignalR.Connections;
-using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Phoenix;
 
 namespace PresenceTracker.SignalR.Http;
@@ -17,29 +12,10 @@ internal static class TopicEndpoints
     // Larger lists are streamed, because a stalled client would keep two copies of a buffered response in memory.
     private const int BufferedListBytesMax = 32 * 1024;
 
-    public static void MapTopics(this IEndpointRouteBuilder api)
-    {
-        var reads = api.MapGroup("").AddEndpointFilter<ReadyFilter>();
-        reads
-            .MapGet("topics/{topic}/presences", ListAsync)
-            .WithName("ListPresences")
-            .WithSummary("Lists the presences of a topic, of some of its keys or of one page, in the format of Phoenix's presence_state.")
-            .Produces<Dictionary<string, PresenceEntry>>();
-        reads.MapGet("topics/{topic}/count", CountAsync).WithName("CountPresences").WithSummary("Counts the keys and metas of a topic.");
-        api.MapGet("topics/{topic}/events", EventsAsync)
-            .WithName("WatchTopic")
-            .WithSummary(
-                "Streams a topic as server-sent events: 'presence_state' with the presence list, then 'presence_diff' for each change. "
-                    + "With messages=true, the topic's messages are also sent, as 'message' events."
-            )
-            .Produces<string>(StatusCodes.Status200OK, EventStream.ContentType);
-    }
-
-    private static async Task<IResult> ListAsync(
+    public static async Task<IResult> ListAsync(
         PathName topic,
         string? nodes,
         string? since,
-        Tracker tracker,
         [Description("Lists only these keys. Repeat the parameter, or separate them with commas.")] string[]? keys,
         [Description("The number of keys to skip. Requires limit. Default: 0.")] string? offset,
         [Description("Lists one page of 1 to 500 keys. The header X-Total-Count has the number of keys that match.")] string? limit,
@@ -50,46 +26,63 @@ internal static class TopicEndpoints
         )]
             string? search,
         [Description("Lists only keys whose group field has this value. Requires limit.")] string? group,
-        TopicFeeds feeds,
-        IOptions<PresenceApiOptions> api,
-        HttpAccess access,
-        HttpContext context
+        ApiRequest request
     )
     {
-        var (name, extras) = (NameOf(topic, tracker), ExtrasOf(nodes, since));
+        var (name, extras) = (NameOf(topic, request.Tracker), ExtrasOf(nodes, since));
         var parameters = new ListParameters(keys, offset, limit, prefix, search, group);
-        var query = parameters.ToQuery(name, feeds.Options, api.Value, tracker.Settings);
-        var hidden = await access.ReadTopicAsync(context, name, query).ConfigureAwait(false);
+        var query = parameters.ToQuery(name, request.Feeds.Options, request.Options, request.Tracker.Settings);
+        var hidden = await request.ReadTopicAsync(name, query).ConfigureAwait(false);
         if (query is not null)
-            return await ListViewAsync(feeds.Resolve(query), hidden, extras, feeds, context).ConfigureAwait(false);
+            return await ListViewAsync(request.Feeds.Resolve(query), hidden, extras, request).ConfigureAwait(false);
 
-        var view = hidden.Filter(tracker.List(name));
-        var format = new ListFormat(await feeds.Enricher.FetchAsync(view.Topic, view.Keys).ConfigureAwait(false), extras);
+        var view = hidden.Filter(request.Tracker.List(name));
+        var format = new ListFormat(await request.Feeds.Enricher.FetchAsync(view.Topic, view.Keys).ConfigureAwait(false), extras);
         return PhoenixJson.EstimateBytes(view) > BufferedListBytesMax
             ? TypedResults.Stream(WriteChunksAsync, "application/json")
             : TypedResults.Bytes(JsonText.Of(json => PhoenixJson.WriteState(json, view, format)), "application/json");
 
         async Task WriteChunksAsync(Stream body)
         {
-            foreach (var chunk in PhoenixJson.StateChunks(view, format).TakeWhile(_ => !context.RequestAborted.IsCancellationRequested))
+            foreach (var chunk in PhoenixJson.StateChunks(view, format).TakeWhile(_ => !request.Aborted.IsCancellationRequested))
                 await body.WriteAsync(chunk).ConfigureAwait(false);
         }
     }
 
-    private static async Task<IResult> ListViewAsync(
-        ViewQuery query,
-        HiddenKeys hidden,
-        MetaExtras extras,
-        TopicFeeds feeds,
-        HttpContext context
-    )
+    public static async Task<Ok<TopicCount>> CountAsync(PathName topic, ApiRequest request)
     {
-        var view = await feeds.Views.ReadAsync(query, hidden, context.RequestAborted).ConfigureAwait(false);
-        var fields = await feeds.Enricher.FetchAsync(query.Topic!, view.Entries.Select(entry => entry.Key)).ConfigureAwait(false);
+        var name = NameOf(topic, request.Tracker);
+        return TypedResults.Ok((await request.ReadTopicAsync(name).ConfigureAwait(false)).CountVisible(request.Tracker.List(name)));
+    }
+
+    public static async Task<IResult> EventsAsync(PathName topic, string? nodes, string? since, string? messages, ApiRequest request)
+    {
+        var (name, extras) = (NameOf(topic, request.Tracker), ExtrasOf(nodes, since));
+        var withMessages = QueryParameters.IsSet(messages, "messages");
+        if (await request.Gate.AdmitAsync(request.Aborted).ConfigureAwait(false) is { } rejected)
+        {
+            return new EventStreamRetry(rejected);
+        }
+
+        var client = request.OpenStream();
+        return await client.OpenAsync(name, new FeedSource(), SubscribeAsync).ConfigureAwait(false);
+
+        // Subscribe before the response starts, so that a failure can be reported. On a node that is not ready, the stream waits.
+        async Task<IResult> SubscribeAsync()
+        {
+            var feed = request.Tracker.Ready.IsCompleted ? await request.Feeds.AcquireAsync(name).ConfigureAwait(false) : null;
+            return new EventStream(name, feed, extras, withMessages, client);
+        }
+    }
+
+    private static async Task<IResult> ListViewAsync(ViewQuery query, HiddenKeys hidden, MetaExtras extras, ApiRequest request)
+    {
+        var view = await request.Feeds.Views.ReadAsync(query, hidden, request.Aborted).ConfigureAwait(false);
+        var fields = await request.Feeds.Enricher.FetchAsync(query.Topic!, view.Entries.Select(entry => entry.Key)).ConfigureAwait(false);
         if (view.Total is { } total)
-            context.Response.Headers["X-Total-Count"] = $"{total}";
+            request.Context.Response.Headers["X-Total-Count"] = $"{total}";
         if (query.Search is not null)
-            context.Response.Headers["X-Has-More"] = view.HasMore ? "true" : "false";
+            request.Context.Response.Headers["X-Has-More"] = view.HasMore ? "true" : "false";
         return TypedResults.Stream(WriteAsync, "application/json");
 
         async Task WriteAsync(Stream body)
@@ -107,43 +100,6 @@ internal static class TopicEndpoints
             }
 
             json.WriteEndObject();
-        }
-    }
-
-    private static async Task<Ok<TopicCount>> CountAsync(PathName topic, Tracker tracker, HttpAccess access, HttpContext context)
-    {
-        var name = NameOf(topic, tracker);
-        return TypedResults.Ok((await access.ReadTopicAsync(context, name).ConfigureAwait(false)).CountVisible(tracker.List(name)));
-    }
-
-    private static async Task<IResult> EventsAsync(
-        PathName topic,
-        string? nodes,
-        string? since,
-        string? messages,
-        Tracker tracker,
-        TopicFeeds feeds,
-        EventStreamSlots slots,
-        HttpAccess access,
-        ConnectionGate gate,
-        HttpContext context
-    )
-    {
-        var (name, extras, withMessages) = (NameOf(topic, tracker), ExtrasOf(nodes, since), QueryParameters.IsSet(messages, "messages"));
-        if (await gate.AdmitAsync(context.RequestAborted).ConfigureAwait(false) is { } rejected)
-        {
-            return new EventStreamRetry(rejected);
-        }
-
-        var client = access.OpenStream(context);
-        return await client.TrySubscribeAsync(name, new FeedSource()).ConfigureAwait(false)
-            ?? await slots.OpenAsync(SubscribeAsync).ConfigureAwait(false);
-
-        // Subscribe before the response starts, so that a failure can be reported. On a node that is not ready, the stream waits.
-        async Task<IResult> SubscribeAsync()
-        {
-            var feed = tracker.Ready.IsCompleted ? await feeds.AcquireAsync(name).ConfigureAwait(false) : null;
-            return new EventStream(feeds, name, feed, extras, withMessages, client, slots);
         }
     }
 

@@ -1,8 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Serialization;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http.HttpResults;
-using Microsoft.AspNetCore.Routing;
 
 namespace PresenceTracker.SignalR.Http;
 
@@ -16,25 +14,12 @@ internal static class TopicListEndpoint
 
     private static readonly string[] ReservedTopics = [Tracker.HandlersTopic, Tracker.BansTopic];
 
-    /// <param name="namePrefix">A prefix for the endpoint name, which must be unique within an application.</param>
-    public static void MapTopicList(this IEndpointRouteBuilder api, string namePrefix = "") =>
-        api.MapGet("topics", GetAsync)
-            .AddEndpointFilter<ReadyFilter>()
-            .WithName(namePrefix + "ListTopics")
-            .WithSummary("Lists the topics that have presences, with their counts, in ordinal order.");
-
     /// <param name="after">The last topic of the previous page.</param>
-    private static async Task<Ok<TopicPage>> GetAsync(
-        string? prefix,
-        string? after,
-        string? limit,
-        Tracker tracker,
-        HttpAccess access,
-        HttpContext context
-    )
+    public static async Task<Ok<TopicPage>> GetAsync(string? prefix, string? after, string? limit, ApiRequest request)
     {
+        var tracker = request.Tracker;
         var topicsMax = limit is null ? TopicsMax : ParseLimit(limit);
-        var hidden = await access.HiddenKeysAsync(context).ConfigureAwait(false);
+        var hidden = await request.HiddenKeysAsync().ConfigureAwait(false);
 
         // Reserved topics and those whose keys must all appear offline to the caller are left out. Fetch extra ones, because a short page
         // would look like the last.
@@ -43,7 +28,7 @@ internal static class TopicListEndpoint
             .Select(hidden.Filter)
             .Where(topic => topic.KeyCount > 0 && !ReservedTopics.Contains(topic.Topic))
             .Select(topic => new TopicEntry(topic.Topic, topic.KeyCount, topic.MetaCount));
-        if (HttpAccess.IsAdminPage(context))
+        if (request.IsAdminPage)
         {
             var invisible = tracker.InvisibleTopics(prefix ?? "", after, topicsMax).Select(topic => new TopicEntry(topic.Topic, 0, 0));
             topics = topics

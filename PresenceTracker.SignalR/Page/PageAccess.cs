@@ -1,6 +1,5 @@
 using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Authorization.Infrastructure;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using PresenceTracker.SignalR.Http;
@@ -28,15 +27,15 @@ internal sealed partial class PageAccess(IOptions<PresenceApiOptions> options, I
         if (ApiKey.IsInHeader(http.Request, options.Value) || RequiresRoleOrPolicy(metadata))
             return await next(context).ConfigureAwait(false);
 
-        var policy = http.RequestServices.GetRequiredService<AccessPolicy>();
-        var caller = new Requester(HttpAccess.CallerOf(http), HasApiKey: false, UserIds: []);
+        var request = new ApiRequest(http);
+        var caller = new Requester(request.Caller, HasApiKey: false, UserIds: []);
         if (caller.IsAnonymous && options.Value.ApiKey is not null)
             return Problems.Unauthorized(http.Response);
 
         // With neither an API key nor authentication, as on a development machine, operators cannot be identified, so the page is open.
-        if (caller.IsAnonymous && !await policy.CanAuthenticateAsync().ConfigureAwait(false))
+        if (caller.IsAnonymous && !await request.Policy.CanAuthenticateAsync().ConfigureAwait(false))
         {
-            policy.CheckRules(caller, topic: null, key: null)?.Throw();
+            request.Policy.CheckRules(caller, topic: null, key: null)?.Throw();
             return await next(context).ConfigureAwait(false);
         }
 

@@ -14,13 +14,6 @@ public static class PresencePageEndpoints
         "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'self'; "
         + "frame-ancestors 'none'";
 
-    private static readonly (string Path, string Resource, string ContentType)[] Files =
-    [
-        ("/", "page.html", "text/html; charset=utf-8"),
-        ("/page.js", "page.js", "text/javascript; charset=utf-8"),
-        ("/page.css", "page.css", "text/css; charset=utf-8"),
-    ];
-
     /// <summary>
     /// Maps the admin page, which shows every topic, user and node, and can end presences. Requires
     /// <see cref="Microsoft.Extensions.DependencyInjection.PresenceApiServiceCollectionExtensions.AddPresenceApi"/>.
@@ -34,25 +27,23 @@ public static class PresencePageEndpoints
     /// <exception cref="InvalidOperationException"><c>AddPresenceApi</c> or <c>AddPresenceTracker</c> has not been called.</exception>
     public static RouteGroupBuilder MapPresencePage(this IEndpointRouteBuilder endpoints, string pattern = "/presence")
     {
-        endpoints.Require<HttpAccess>("AddPresenceApi()");
+        endpoints.Require<EventStreamSlots>("AddPresenceApi()");
         endpoints.Require<Tracker>("AddPresenceTracker()");
         var page = endpoints.MapGroup(pattern).ExcludeFromDescription();
-        foreach (var (path, resource, contentType) in Files)
-        {
-            page.MapGet(path, (HttpContext context) => Send(context, resource, contentType));
-        }
+        page.MapGet("/", (HttpContext context) => Send(context, "page.html", "text/html; charset=utf-8"));
+        page.MapGet("/page.js", (HttpContext context) => Send(context, "page.js", "text/javascript; charset=utf-8"));
+        page.MapGet("/page.css", (HttpContext context) => Send(context, "page.css", "text/css; charset=utf-8"));
 
         var access = ActivatorUtilities.CreateInstance<PageAccess>(endpoints.ServiceProvider);
         var data = page.MapGroup("/data")
-            .WithMetadata(HttpAccess.AdminPageMetadata)
-            .AddEndpointFilter<ProblemsFilter>()
-            .AddEndpointFilter(HttpAccess.RejectExpiredToken)
+            .WithMetadata(ApiRequest.AdminPageMetadata)
+            .AddEndpointFilter(ApiFilters.ReportProblemsAsync)
+            .AddEndpointFilter(ApiFilters.RejectExpiredToken)
             .AddEndpointFilter(access);
-        data.MapTopicList(pattern + " ");
-        data.MapOperators(pattern + " ", skipAuthorizer: true);
-        data.MapBans(pattern + " ");
-        data.MapUserConnections(pattern + " ");
-        data.MapNodes(pattern + " ");
+        data.MapGet("topics", TopicListEndpoint.GetAsync).AddEndpointFilter(ApiFilters.RequireReady).WithName($"{pattern} ListTopics");
+        data.MapGet("nodes", NodeEndpoints.GetAsync).WithName($"{pattern} ListNodes");
+        var operators = PresenceApiEndpoints.MapOperatorRoutes(data, namePrefix: $"{pattern} ");
+        operators.MapGet("connections", ConnectionEndpoints.InspectAsync).WithName($"{pattern} InspectPresenceUser");
         return page;
     }
 

@@ -309,18 +309,15 @@ internal sealed class EdgeTargets
         return lines;
     }
 
-    private static void DecodeLine(byte[] bytes)
-    {
-        var item = new JsonItem(1, bytes, Error: null);
-        Assert.NotEqual(PresenceLine.TryParse(item, LeaseOf30s, Settings, out _, out var error), error is not null);
-    }
+    private static void DecodeLine(byte[] bytes) =>
+        FuzzRun.AcceptOrReject<PresenceException>(() => PresenceLine.Parse(bytes, LeaseOf30s, Settings));
 
-    private static void DecodeName(byte[] bytes) => PathName.TryParse(Encoding.Latin1.GetString(bytes), null, out _);
+    private static void DecodeName(byte[] bytes) => PathName.TryParse(Encoding.Latin1.GetString(bytes), out _);
 
     private static void DecodeLease(byte[] bytes)
     {
         var text = Encoding.Latin1.GetString(bytes);
-        FuzzRun.AcceptOrReject<PresenceException>(() => LeaseOwner.Parse(text, text));
+        FuzzRun.AcceptOrReject<PresenceException>(() => QueryParameters.ParseLease(text, text));
     }
 
     private void DecodePath(byte[] bytes)
@@ -342,7 +339,7 @@ internal sealed class EdgeTargets
             var values = new RouteValueDictionary { ["topic"] = "-", ["key"] = "-" };
             if (PathNamesPolicy.ReadNames(context, RoutePatternFactory.Parse("/api/topics/{topic}/presences/{key}"), values) is null)
             {
-                Assert.All(values.Values, name => Assert.True(PathName.TryParse((string?)name, null, out _)));
+                Assert.All(values.Values, name => Assert.True(PathName.TryParse((string?)name, out _)));
             }
 
             return Task.CompletedTask;

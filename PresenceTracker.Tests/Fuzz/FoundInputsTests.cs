@@ -61,15 +61,7 @@ public sealed class FoundInputsTests
 
     private static string ErrorOf(string line)
     {
-        Assert.False(
-            PresenceLine.TryParse(
-                new JsonItem(1, Encoding.UTF8.GetBytes(line), Error: null),
-                Owner.Lease(TimeSpan.FromSeconds(30)),
-                new PresenceTrackerOptions().Read().Settings,
-                out _,
-                out var error
-            )
-        );
-        return error.Message;
+        var (owner, settings) = (Owner.Lease(TimeSpan.FromSeconds(30)), new PresenceTrackerOptions().Read().Settings);
+        return Assert.ThrowsAny<PresenceException>(() => PresenceLine.Parse(Encoding.UTF8.GetBytes(line), owner, settings)).Message;
     }
 }
