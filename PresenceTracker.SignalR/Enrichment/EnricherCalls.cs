@@ -2,6 +2,7 @@ using System.Collections.Frozen;
 using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using PresenceTracker.Diagnostics;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Enrichment;
@@ -29,8 +30,7 @@ internal sealed partial class EnricherCalls : IDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly EnrichmentCache _cache;
-    private readonly KeyValuePair<string, object?> _node;
-    private readonly Meter _meter;
+    private readonly NodeMeter _meter;
     private readonly Counter<long> _fallbacks;
 
     // Set when waiting for a slot times out. Cleared when a slot is free or a call completes in time.
@@ -54,20 +54,14 @@ internal sealed partial class EnricherCalls : IDisposable
         // Use the tracker's event, because the cache also has topics that no client of this node subscribes to.
         if (enricher is not null)
             tracker.Refreshed += presence => _cache.Invalidate(presence.Topic, presence.Key);
-        _node = new("node", tracker.Self.Address);
-        _meter = new Meter(new MeterOptions("PresenceTracker") { Tags = [_node] });
-        _fallbacks = _meter.CreateCounter<long>(
+        _meter = new NodeMeter(tracker.Self.Address);
+        _fallbacks = _meter.Counter(
             "presence.enricher.fallbacks",
             "{message}",
             "Presence messages for which IPresenceEnricher failed, timed out or was busy. "
                 + "Clients received its cached fields instead, or only the metas."
         );
-        _meter.CreateObservableGauge(
-            "presence.enricher.cached",
-            () => new Measurement<long>(_cache.Bytes, _node),
-            "By",
-            "Memory used by cached IPresenceEnricher results."
-        );
+        _meter.Gauge("presence.enricher.cached", () => _cache.Bytes, "By", "Memory used by cached IPresenceEnricher results.");
     }
 
     /// <summary>Gets the fields of the changed keys. Keys that only leave use the cache, so a mass leave needs no lookup.</summary>
@@ -232,7 +226,7 @@ internal sealed partial class EnricherCalls : IDisposable
 
     private IReadOnlyDictionary<string, Meta>? FallBack(string why)
     {
-        _fallbacks.Add(1, _node, new KeyValuePair<string, object?>("why", why));
+        _fallbacks.Add(1, _meter.Node, new("why", why));
         return null;
     }
 

@@ -1,9 +1,10 @@
 using System.Diagnostics.Metrics;
+using PresenceTracker.Diagnostics;
 
 namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>The metrics of this node's topic feeds. Thread-safe.</summary>
-internal sealed class FeedMetrics : EndpointMetrics
+internal sealed class FeedMetrics : NodeMeter
 {
     private static readonly string[] KindNames = Enum.GetNames<Kind>();
 

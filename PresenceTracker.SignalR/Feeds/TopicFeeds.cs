@@ -101,7 +101,7 @@ internal sealed partial class TopicFeeds : IDisposable
         if (failure is PresenceException)
             return;
 
-        Tracker.Background.CountFailure(nameof(TopicFeed));
+        Tracker.Metrics.BackgroundTaskFailed(nameof(TopicFeed));
         LogFeedFailed(failure, LogText.Escape(feed.Topic));
     }
 

@@ -1,10 +1,10 @@
 using System.Diagnostics.Metrics;
-using PresenceTracker.SignalR.Feeds;
+using PresenceTracker.Diagnostics;
 
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>The metrics of client sessions and their budgets. Thread-safe.</summary>
-internal sealed class SessionMetrics : EndpointMetrics
+internal sealed class SessionMetrics : NodeMeter
 {
     private readonly Counter<long> _refused;
     private readonly Counter<long> _ended;

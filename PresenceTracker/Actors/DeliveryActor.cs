@@ -187,7 +187,7 @@ internal sealed class DeliveryActor(NodeRuntime runtime) : PeerActor(runtime, Pa
                 Runtime.Metrics.MessagesDropped(to, count);
                 break;
             case DeliveryEffect.ReportViolation(var violation, var from):
-                Runtime.Metrics.DeliveryViolated(violation.ToString(), from);
+                Runtime.Metrics.Violated(violation.ToString(), from);
                 break;
             default:
                 base.Execute(effect);
@@ -222,7 +222,7 @@ internal sealed class DeliveryActor(NodeRuntime runtime) : PeerActor(runtime, Pa
         }
         catch (WireFormatException)
         {
-            Runtime.Metrics.DeliveryViolated("MalformedContent", from);
+            Runtime.Metrics.Violated("MalformedContent", from);
         }
 
         _handledBytes += content.Length;

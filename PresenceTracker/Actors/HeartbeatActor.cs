@@ -54,7 +54,7 @@ internal sealed class HeartbeatActor(NodeRuntime runtime, NodeId self, GossipOpt
                 Send(to, new GossipEnvelope(_part.Self, message) { AcceptsBriefEncoding = isBrief });
                 break;
             case GossipEffect.ReportViolation(var violation, var from):
-                Runtime.Metrics.GossipViolated(violation, from);
+                Runtime.Metrics.Violated(violation.ToString(), from);
                 break;
             case GossipEffect.ReportPause(var duration):
                 Log.NodePaused((long)duration.TotalSeconds);

@@ -62,7 +62,7 @@ internal sealed class LeaseActor(NodeRuntime runtime) : PeerActor(runtime, Part.
                 Runtime.Metrics.LeaseEndsForgotten(count);
                 break;
             case LeaseEffect.ReportViolation(var violation, var from):
-                Runtime.Metrics.LeaseViolated(violation, from);
+                Runtime.Metrics.Violated(violation.ToString(), from);
                 break;
             case HolderRequestFailed(var from, var count, var fault):
                 Log.PeerRequestFailed(from, count, fault.ToException()?.Message);

@@ -74,7 +74,7 @@ internal sealed class LoginsActor(NodeRuntime runtime) : PartActor(runtime, Part
             if (LoginCodec.Decode(content.Span) is { } message)
                 self.Tell(new LoginInput.MessageReceived(from, message), ActorRefs.NoSender);
             else
-                Runtime.Metrics.DeliveryViolated("MalformedLogin", from);
+                Runtime.Metrics.Violated("MalformedLogin", from);
         }
     }
 }

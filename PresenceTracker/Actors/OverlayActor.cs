@@ -55,10 +55,10 @@ internal sealed class OverlayActor : PeerActor
                 Runtime.Gauges.NeighborCount = neighbors?.Length ?? 0;
                 break;
             case TopologyEffect.ReportOverlay(var violation, var from):
-                Runtime.Metrics.OverlayViolated(violation.ToString(), from);
+                Runtime.Metrics.Violated(violation.ToString(), from);
                 break;
             case TopologyEffect.ReportBroadcast(var violation, var from):
-                Runtime.Metrics.OverlayViolated(violation.ToString(), from);
+                Runtime.Metrics.Violated(violation.ToString(), from);
                 break;
             default:
                 base.Execute(effect);
@@ -79,7 +79,7 @@ internal sealed class OverlayActor : PeerActor
         }
         catch (WireFormatException)
         {
-            Runtime.Metrics.OverlayViolated("MalformedPayload", deliver.Origin);
+            Runtime.Metrics.Violated("MalformedPayload", deliver.Origin);
             return null;
         }
     }

@@ -21,9 +21,6 @@ internal sealed class BackgroundTasks(PresenceMetrics metrics, Func<ILogger> log
         (logger ?? log()).BackgroundTaskFailed(error, name);
     }
 
-    /// <summary>Counts a failure that the caller logs itself.</summary>
-    public void CountFailure(string name) => metrics.BackgroundTaskFailed(name);
-
     /// <summary>Reports the task's failure, if it fails.</summary>
     public void Observe(string name, Task task) => _ = ObserveAsync(name, task);
 
