@@ -3,14 +3,15 @@ using System.Runtime.InteropServices;
 namespace PresenceTracker.Views;
 
 /// <summary>
-/// Serves the counts views without a preview. One timer reads the size of each watched topic once per interval, so a change costs nothing
-/// here, and a counted topic needs no subscription. Thread-safe.
+/// Serves the views that show the sizes of topics. One timer reads each watched topic once per interval, so a change costs nothing here,
+/// and a counted topic needs no subscription. It also polls the views with a preview, which shows each topic's first keys. Thread-safe.
 /// </summary>
 internal sealed class CountPoller(ViewSource source)
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<string, WatchedTopic> _topics = [];
-    private readonly Dictionary<Viewer, string[]> _topicsOfViewer = [];
+    private readonly HashSet<Viewer> _countViewers = [];
+    private readonly Dictionary<Viewer, PreviewFeed> _previewFeeds = [];
     private ITimer? _timer;
 
     /// <summary>Starts a counts view once the node is ready.</summary>
@@ -31,12 +32,20 @@ internal sealed class CountPoller(ViewSource source)
             if (viewer.IsClosed)
                 return;
 
-            _topicsOfViewer[viewer] = viewer.Query.Topics;
+            _timer ??= SchedulePoll();
+            if (viewer.Query.Preview > 0)
+            {
+                _previewFeeds[viewer] = PreviewFeed.Start(viewer, source);
+                return;
+            }
+
+            _countViewers.Add(viewer);
             List<CountChange> changes = [];
             foreach (var topic in viewer.Query.Topics)
             {
                 var count = viewer.CurrentHiddenKeys.CountVisible(source.List(topic));
-                Watch(topic, viewer, count);
+                var watched = CollectionsMarshal.GetValueRefOrAddDefault(_topics, topic, out _) ??= new WatchedTopic();
+                (watched.Delivered[viewer], watched.HasViewerChanged) = (new(count, PolledWith: null), true);
                 changes.Add(new(topic, Before: null, After: count));
             }
 
@@ -50,48 +59,34 @@ internal sealed class CountPoller(ViewSource source)
     {
         lock (_gate)
         {
-            if (_topicsOfViewer.Remove(viewer, out var topics))
-                Array.ForEach(topics, topic => Unwatch(topic, viewer));
+            if (_previewFeeds.Remove(viewer, out var feed))
+                feed.Stop();
+            else if (_countViewers.Remove(viewer))
+                Array.ForEach(viewer.Query.Topics, topic => Unwatch(topic, viewer));
         }
     }
 
-    /// <summary>Makes the next poll count the viewer's topics again, because the keys that are hidden from it have changed.</summary>
+    /// <summary>Applies a change of the keys that are hidden from the viewer: to previews now, to counts at the next poll.</summary>
     public void Invalidate(Viewer viewer)
     {
         lock (_gate)
         {
-            foreach (var topic in _topicsOfViewer.GetValueOrDefault(viewer, []))
-                _topics[topic].HasViewerChanged = true;
+            if (_previewFeeds.TryGetValue(viewer, out var feed))
+                feed.Poll(new PreviewRound(source));
+            else if (_countViewers.Contains(viewer))
+                Array.ForEach(viewer.Query.Topics, topic => _topics[topic].HasViewerChanged = true);
         }
-    }
-
-    private void Watch(string topic, Viewer viewer, TopicCount delivered)
-    {
-        var watched = CollectionsMarshal.GetValueRefOrAddDefault(_topics, topic, out _) ??= new WatchedTopic();
-        (watched.Delivered[viewer], watched.HasViewerChanged) = (new(delivered, PolledWith: null), true);
-        _timer ??= SchedulePoll();
     }
 
     private void Unwatch(string topic, Viewer viewer)
     {
         var delivered = _topics[topic].Delivered;
-        delivered.Remove(viewer);
-        if (delivered.Count == 0)
+        if (delivered.Remove(viewer) && delivered.Count == 0)
             _topics.Remove(topic);
     }
 
-    private ITimer SchedulePoll()
-    {
-        using (ExecutionContext.SuppressFlow())
-        {
-            return source.Time.CreateTimer(
-                _ => source.Background.Observe(nameof(CountPoller), Task.Run(Poll)),
-                state: null,
-                source.CountInterval,
-                Timeout.InfiniteTimeSpan
-            );
-        }
-    }
+    private ITimer SchedulePoll() =>
+        source.StartCountTimer(() => source.Background.Observe(nameof(CountPoller), Task.Run(Poll)), repeats: false);
 
     private void Poll()
     {
@@ -101,7 +96,11 @@ internal sealed class CountPoller(ViewSource source)
         lock (_gate)
         {
             _timer!.Dispose();
-            _timer = _topics.Count > 0 ? SchedulePoll() : null;
+            _timer = _topics.Count + _previewFeeds.Count > 0 ? SchedulePoll() : null;
+            PreviewRound? round = null;
+            foreach (var feed in _previewFeeds.Values)
+                feed.Poll(round ??= new(source));
+
             foreach (var (topic, watched) in _topics)
             {
                 if (source.FailureOf(topic) is { } failure)

@@ -23,6 +23,7 @@ internal sealed class PreviewFeed(Viewer viewer, ViewSource source)
     public static PreviewFeed Start(Viewer viewer, ViewSource source)
     {
         var feed = new PreviewFeed(viewer, source);
+        feed.Poll(new PreviewRound(source));
         using (ExecutionContext.SuppressFlow())
             source.Background.Observe(nameof(PreviewFeed), Task.Run(feed.RunAsync));
         return feed;
@@ -36,7 +37,6 @@ internal sealed class PreviewFeed(Viewer viewer, ViewSource source)
     {
         try
         {
-            await source.Ready.ConfigureAwait(false);
             await foreach (var round in _rounds.Reader.ReadAllAsync().ConfigureAwait(false))
                 await UpdateAsync(round).ConfigureAwait(false);
         }

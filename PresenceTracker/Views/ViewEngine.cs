@@ -13,8 +13,6 @@ internal sealed class ViewEngine(ViewSource source)
 
     public CountPoller Counts { get; } = new(source);
 
-    public PreviewPoller Previews { get; } = new(source);
-
     /// <summary>Computes a view once.</summary>
     public async Task<ViewSnapshot> ReadAsync(ViewQuery query, HiddenKeys hidden, CancellationToken cancellationToken)
     {

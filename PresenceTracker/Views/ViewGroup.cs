@@ -107,7 +107,7 @@ internal sealed class ViewGroup(ViewGroupKey key, ViewSource source) : ITopicObs
             using var retained = Key.IsSearch
                 ? source.WordIndexes.Retain(Key.Topic, Key.Index)
                 : source.SortIndexes.Retain(Key.Topic, Key.Index);
-            using var countTimer = _index is PageViewerIndex ? source.StartCountTimer(OnCountTimer) : null;
+            using var countTimer = _index is PageViewerIndex ? source.StartCountTimer(OnCountTimer, repeats: true) : null;
             _subscribed.TrySetResult();
             await foreach (var _ in _signals.Reader.ReadAllAsync().ConfigureAwait(false))
                 await StepAsync().ConfigureAwait(false);

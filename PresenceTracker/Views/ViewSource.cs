@@ -36,13 +36,13 @@ internal sealed record ViewSource
     /// <summary>Receives a topic each time that its group counts are cut off at <see cref="PageCounter.GroupsMax"/>.</summary>
     public Action<string>? OnTooManyGroups { get; init; }
 
-    /// <summary>Calls the action once per <see cref="CountInterval"/>, outside the caller's execution context.</summary>
-    public ITimer StartCountTimer(Action tick)
+    /// <summary>Calls the action after <see cref="CountInterval"/>, once or repeatedly, outside the caller's execution context.</summary>
+    public ITimer StartCountTimer(Action tick, bool repeats)
     {
         // A timer truncates its period to milliseconds, and does not repeat if that gives zero.
         var period = TimeSpan.FromMilliseconds(Math.Ceiling(CountInterval.TotalMilliseconds));
         using (ExecutionContext.SuppressFlow())
-            return Time.CreateTimer(_ => tick(), state: null, period, period);
+            return Time.CreateTimer(_ => tick(), state: null, period, repeats ? period : Timeout.InfiniteTimeSpan);
     }
 }
 

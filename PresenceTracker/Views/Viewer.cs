@@ -7,6 +7,8 @@ namespace PresenceTracker.Views;
 internal abstract class Viewer(ViewEngine engine, ViewQuery query, HiddenKeysSource hidden)
 {
     private readonly Lock _gate = new();
+
+    // Null for a view of counts, which the CountPoller serves.
     private ViewGroup? _group;
     private ViewChange? _firstUnread;
 
@@ -49,7 +51,10 @@ internal abstract class Viewer(ViewEngine engine, ViewQuery query, HiddenKeysSou
             hidden.Changed += OnHiddenKeysChanged;
         }
 
-        Refresh();
+        if (_group is null)
+            engine.Source.Background.Observe(nameof(CountPoller), engine.Counts.AddAsync(this));
+        else
+            _group.Refresh(this);
     }
 
     /// <summary>Discards the unread changes and all later ones. Can be called repeatedly.</summary>
@@ -65,7 +70,6 @@ internal abstract class Viewer(ViewEngine engine, ViewQuery query, HiddenKeysSou
 
         hidden.Changed -= OnHiddenKeysChanged;
         engine.Counts.Remove(this);
-        engine.Previews.Remove(this);
         if (_group is not null)
         {
             _group.Refresh(this);
@@ -103,18 +107,8 @@ internal abstract class Viewer(ViewEngine engine, ViewQuery query, HiddenKeysSou
 
     private void OnHiddenKeysChanged()
     {
-        if (query is { Kind: ViewKind.Counts, Preview: 0 })
+        if (_group is null)
             engine.Counts.Invalidate(this);
-        else
-            Refresh();
-    }
-
-    private void Refresh()
-    {
-        if (query.Preview > 0)
-            engine.Previews.Refresh(this);
-        else if (_group is null)
-            engine.Source.Background.Observe(nameof(CountPoller), engine.Counts.AddAsync(this));
         else
             _group.Refresh(this);
     }
