@@ -1,5 +1,6 @@
 using PresenceTracker.Messages;
 using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.SignalR.Feeds;
 
@@ -9,7 +10,7 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget, PresenceH
     // The name that the typing indicator of our clients uses.
     private const string Typing = "typing";
 
-    private readonly Dictionary<string, Feed> _feeds = new(StringComparer.Ordinal);
+    private readonly SharedByKey<string, Feed> _feeds = new();
     private readonly EarlyMessages _early = new();
 
     /// <summary>Whether a message with this name is withheld from clients to whom its sender appears offline.</summary>
@@ -24,41 +25,20 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget, PresenceH
     }
 
     /// <summary>Subscribes the node to the topic. The listener receives nothing until it is started, and must be ended.</summary>
-    public MessageListener Add(string topic, Outbox outbox, HiddenKeysSource hiddenKeys, IMessageSink sink)
-    {
-        lock (_feeds)
-        {
-            if (!_feeds.TryGetValue(topic, out var feed))
-                _feeds[topic] = feed = new Feed(tracker, topic, OnMessage);
-            feed.References++;
-            return new MessageListener(this, feed, outbox, hiddenKeys, sink);
-        }
-    }
+    public MessageListener Add(string topic, Outbox outbox, HiddenKeysSource hiddenKeys, IMessageSink sink) =>
+        new(this, _feeds.Acquire(topic, () => new Feed(tracker, topic, OnMessage)), outbox, hiddenKeys, sink);
 
     public void Release(Feed feed)
     {
-        lock (_feeds)
-        {
-            if (--feed.References > 0)
-                return;
-
-            _feeds.Remove(feed.Topic);
-        }
-
-        tracker.Background.Observe(nameof(MessageFeeds), feed.EndAsync());
+        if (_feeds.Release(feed.Topic, feed))
+            tracker.Background.Observe(nameof(MessageFeeds), feed.EndAsync());
     }
 
     /// <param name="groups">The hashes (<see cref="Feed.Group"/>) of the topics that may have lost messages; null for all topics.</param>
     public void ReportPossibleGap(IReadOnlySet<ulong>? groups)
     {
-        Feed[] feeds;
-        lock (_feeds)
-            feeds = [.. _feeds.Values.Where(feed => groups?.Contains(feed.Group) ?? true)];
-        foreach (var feed in feeds)
-        {
-            foreach (var listener in feed.Listeners.All)
-                listener.ReportPossibleGap();
-        }
+        foreach (var listener in _feeds.All.Where(feed => groups?.Contains(feed.Group) ?? true).SelectMany(feed => feed.Listeners.All))
+            listener.ReportPossibleGap();
     }
 
     private void OnMessage(Feed feed, TopicMessage message, ulong id)
@@ -89,30 +69,25 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget, PresenceH
 
     internal sealed class Feed
     {
-        private readonly Task<IAsyncDisposable> _subscribing;
-
         public Feed(Tracker tracker, string topic, Action<Feed, TopicMessage, ulong> deliver)
         {
             (Topic, Group) = (topic, LocalGroups.HashOf("", topic));
-            _subscribing = tracker.HandlePublicationsAsync(topic, (message, id) => deliver(this, message, id));
+            Subscription = tracker.HandlePublicationsAsync(topic, (message, id) => deliver(this, message, id));
         }
 
         public string Topic { get; }
 
         public ulong Group { get; }
 
-        public Task Ready => _subscribing;
+        public Task<IAsyncDisposable> Subscription { get; }
 
         public MemberSet<MessageListener> Listeners { get; } = new();
 
-        /// <summary>The number of listeners, including those that have not started.</summary>
-        public int References { get; set; }
-
         public async Task EndAsync()
         {
-            await Ready.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (_subscribing.IsCompletedSuccessfully)
-                await _subscribing.Result.DisposeAsync().ConfigureAwait(false);
+            await ((Task)Subscription).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (Subscription.IsCompletedSuccessfully)
+                await Subscription.Result.DisposeAsync().ConfigureAwait(false);
         }
     }
 }

@@ -14,7 +14,7 @@ internal sealed class MessageListener(
     private bool _isReleased;
 
     /// <summary>Completes when every node sends the topic's messages here. Fails if the topic is invalid or the node has stopped.</summary>
-    public Task Ready => feed.Ready;
+    public Task Ready => feed.Subscription;
 
     /// <summary>A message that the client is publishing and does not want back.</summary>
     public TopicMessage? Skipped { get; set; }

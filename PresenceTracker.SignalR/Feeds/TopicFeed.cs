@@ -29,6 +29,7 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
     private WeakReference<FeedMessage>? _largeState;
     private Subscription? _subscription;
     private volatile TopicView? _view;
+    private volatile bool _hasLoopFailed;
     private int _batchedSubscribers;
     private Task _running = Task.CompletedTask;
 
@@ -37,8 +38,9 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
     /// <summary>The topic after the latest batch.</summary>
     public TopicView View => _view!;
 
-    /// <summary>Counted by <see cref="TopicFeeds"/>, under its lock.</summary>
-    public int References { get; set; }
+    public Task Subscribed { get; private set; } = Task.CompletedTask;
+
+    public bool HasFailed => _hasLoopFailed || Subscribed.IsFaulted;
 
     public FeedMetrics Metrics => feeds.Metrics;
 
@@ -47,18 +49,11 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
 
     private TimeProvider Clock => feeds.Tracker.SystemClock;
 
-    /// <exception cref="PresenceException">The topic is invalid, its shard is down, or the node has stopped.</exception>
-    public async Task StartAsync()
+    public static TopicFeed Start(string topic, TopicFeeds feeds)
     {
-        _subscription = await feeds.Tracker.SubscribeAsync(topic).ConfigureAwait(false);
-        _view = _subscription.TakeSnapshot();
-
-        // A join and a leave can cancel out to an empty diff. A subscriber whose snapshot was taken between them still needs the leave.
-        _subscription.IncludesEmptyDiffs = true;
-
-        // Suppress the execution context, so that the enricher does not run as the first subscriber.
-        using (ExecutionContext.SuppressFlow())
-            _running = Task.WhenAll(Task.Run(() => RunAsync(DeliverBatchesAsync)), Task.Run(() => RunAsync(DeliverSnapshotsAsync)));
+        var feed = new TopicFeed(topic, feeds);
+        feed.Subscribed = feed.SubscribeAsync();
+        return feed;
     }
 
     public void Add(FeedSubscriber subscriber)
@@ -98,6 +93,19 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
             Array.ForEach(subscribers, action);
     }
 
+    private async Task SubscribeAsync()
+    {
+        _subscription = await feeds.Tracker.SubscribeAsync(topic).ConfigureAwait(false);
+        _view = _subscription.TakeSnapshot();
+
+        // A join and a leave can cancel out to an empty diff. A subscriber whose snapshot was taken between them still needs the leave.
+        _subscription.IncludesEmptyDiffs = true;
+
+        // Suppress the execution context, so that the enricher does not run as the first subscriber.
+        using (ExecutionContext.SuppressFlow())
+            _running = Task.WhenAll(Task.Run(() => RunAsync(DeliverBatchesAsync)), Task.Run(() => RunAsync(DeliverSnapshotsAsync)));
+    }
+
     private void Remove(FeedSubscriber subscriber)
     {
         if (_subscribers.Remove(subscriber) && subscriber.IsBatched)
@@ -118,7 +126,8 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
         }
         catch (Exception failure)
         {
-            feeds.OnFailed(this, failure);
+            _hasLoopFailed = true;
+            feeds.ReportFailure(topic, failure);
 
             // The other loop may be failing too, or adding a subscriber.
             await _deliveryLock.WaitAsync().ConfigureAwait(false);

@@ -1,7 +1,7 @@
-using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.SignalR.Enrichment;
 using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.Subscriptions;
 using PresenceTracker.Views;
 
 namespace PresenceTracker.SignalR.Feeds;
@@ -13,13 +13,9 @@ namespace PresenceTracker.SignalR.Feeds;
 internal sealed partial class TopicFeeds : IDisposable
 {
     private readonly ILogger _logger;
-    private readonly Lock _gate = new();
+    private readonly SharedByKey<string, TopicFeed> _feeds = new(feed => feed.HasFailed);
     private readonly IndexDefinition _index;
-    private ViewEngine? _views;
     private bool _hasLoggedTooManyGroups;
-
-    // Changed under the lock, and read by a gauge without it.
-    private readonly ConcurrentDictionary<string, (TopicFeed Feed, Task Started)> _entries = new(StringComparer.Ordinal);
 
     public TopicFeeds(Tracker tracker, EnricherCalls enricher, PresenceHubOptions options, BytePool pool, ILogger<TopicFeeds> logger)
     {
@@ -27,8 +23,18 @@ internal sealed partial class TopicFeeds : IDisposable
         _index = new(options.SortBy, options.GroupBy, Collation.Find(options.SortCulture)!.Value);
         Metrics = new FeedMetrics(
             tracker.Self.Address,
-            longestQueue: () => _entries.Select(entry => entry.Value.Feed.LongestQueue).DefaultIfEmpty().Max(),
+            longestQueue: () => _feeds.All.Select(feed => feed.LongestQueue).DefaultIfEmpty().Max(),
             sortedKeys: () => tracker.Views.Source.SortIndexes.KeyCount + tracker.Views.Source.WordIndexes.KeyCount
+        );
+        Views = new ViewEngine(
+            tracker.Views.Source with
+            {
+                FollowAsync = FollowAsync,
+                CountInterval = options.CountInterval,
+                PauseAfter = new BatchWindow(options).ForSize,
+                EnrichAsync = enricher.FetchAsync,
+                OnTooManyGroups = OnTooManyGroups,
+            }
         );
     }
 
@@ -44,80 +50,42 @@ internal sealed partial class TopicFeeds : IDisposable
     public FeedMetrics Metrics { get; }
 
     /// <summary>Computes the views of clients from these feeds. It shares the tracker's sort indexes.</summary>
-    public ViewEngine Views => LazyInitializer.EnsureInitialized(ref _views, CreateViewEngine);
+    public ViewEngine Views { get; }
 
     /// <summary>Applies the server's options to a client's query.</summary>
     /// <exception cref="PresenceException">The options do not allow the query.</exception>
     public ViewQuery Resolve(ViewQuery query) => query.Resolve(_index);
 
     /// <summary>Returns a reference to the topic's feed. Pass it to a <see cref="FeedSubscriber"/>, which releases it.</summary>
-    /// <inheritdoc cref="TopicFeed.StartAsync" path="/exception"/>
+    /// <exception cref="PresenceException">The topic is invalid, its shard is down, or the node has stopped.</exception>
     public async Task<TopicFeed> AcquireAsync(string topic)
     {
-        (TopicFeed Feed, Task Started) entry;
-        lock (_gate)
-        {
-            if (!_entries.TryGetValue(topic, out entry))
-            {
-                var feed = new TopicFeed(topic, this);
-                _entries[topic] = entry = (feed, feed.StartAsync());
-            }
-
-            entry.Feed.References++;
-        }
-
+        var feed = _feeds.Acquire(topic, () => TopicFeed.Start(topic, this));
         try
         {
-            await entry.Started.ConfigureAwait(false);
-            return entry.Feed;
+            await feed.Subscribed.ConfigureAwait(false);
+            return feed;
         }
         catch
         {
-            Forget(entry.Feed);
-            await ReleaseAsync(entry.Feed).ConfigureAwait(false);
+            await ReleaseAsync(feed).ConfigureAwait(false);
             throw;
         }
     }
 
-    public Task ReleaseAsync(TopicFeed feed)
+    public Task ReleaseAsync(TopicFeed feed) => _feeds.Release(feed.Topic, feed) ? feed.StopAsync() : Task.CompletedTask;
+
+    public void ReportFailure(string topic, Exception failure)
     {
-        lock (_gate)
-        {
-            if (--feed.References > 0)
-                return Task.CompletedTask;
-
-            Forget(feed);
-        }
-
-        return feed.StopAsync();
-    }
-
-    /// <summary>Logs the failure, and makes the topic's next subscriber start a new feed.</summary>
-    public void OnFailed(TopicFeed feed, Exception failure)
-    {
-        Forget(feed);
-
         // The tracker logs its own failures.
         if (failure is PresenceException)
             return;
 
         Tracker.Metrics.BackgroundTaskFailed(nameof(TopicFeed));
-        LogFeedFailed(failure, LogText.Escape(feed.Topic));
+        LogFeedFailed(failure, LogText.Escape(topic));
     }
 
     public void Dispose() => Metrics.Dispose();
-
-    private ViewEngine CreateViewEngine() =>
-        new(
-            Tracker.Views.Source with
-            {
-                FollowAsync = FollowAsync,
-                CountInterval = Options.CountInterval,
-                PauseAfter = new BatchWindow(Options).ForSize,
-                EnrichAsync = Enricher.FetchAsync,
-                OnTooManyGroups = OnTooManyGroups,
-            }
-        );
 
     private async Task<IAsyncDisposable> FollowAsync(string topic, ITopicObserver views)
     {
@@ -130,15 +98,6 @@ internal sealed partial class TopicFeeds : IDisposable
     {
         if (!Interlocked.Exchange(ref _hasLoggedTooManyGroups, true))
             LogTooManyGroups(LogText.Escape(topic), PageCounter.GroupsMax);
-    }
-
-    private void Forget(TopicFeed feed)
-    {
-        lock (_gate)
-        {
-            if (_entries.GetValueOrDefault(feed.Topic).Feed == feed)
-                _entries.TryRemove(feed.Topic, out _);
-        }
     }
 
     [LoggerMessage(3041, LogLevel.Error, "Failed to deliver the presence changes of topic '{Topic}'. Its clients were disconnected")]

@@ -1,3 +1,5 @@
+using PresenceTracker.Subscriptions;
+
 namespace PresenceTracker.Views;
 
 /// <summary>
@@ -6,8 +8,7 @@ namespace PresenceTracker.Views;
 /// </summary>
 internal sealed class ViewEngine(ViewSource source)
 {
-    private readonly Lock _gate = new();
-    private readonly Dictionary<ViewGroupKey, ViewGroup> _groups = [];
+    private readonly SharedByKey<ViewGroupKey, ViewGroup> _groups = new(group => group.HasFailed);
 
     public ViewSource Source => source;
 
@@ -41,14 +42,7 @@ internal sealed class ViewEngine(ViewSource source)
     public async Task<ViewGroup> AcquireGroupAsync(ViewQuery query, CancellationToken cancellationToken)
     {
         var key = new ViewGroupKey(query.Topic!, query.Kind, query.Index, IsSearch: query.ToFilter().Search is not null);
-        ViewGroup? group;
-        lock (_gate)
-        {
-            if (!_groups.TryGetValue(key, out group) || group.HasFailed)
-                _groups[key] = group = ViewGroup.Start(key, source);
-            group.References++;
-        }
-
+        var group = _groups.Acquire(key, () => ViewGroup.Start(key, source));
         try
         {
             await group.Subscribed.WaitAsync(cancellationToken).ConfigureAwait(false);
@@ -63,16 +57,8 @@ internal sealed class ViewEngine(ViewSource source)
 
     public void Release(ViewGroup group)
     {
-        lock (_gate)
-        {
-            if (--group.References > 0)
-                return;
-
-            if (_groups.GetValueOrDefault(group.Key) == group)
-                _groups.Remove(group.Key);
-        }
-
-        group.Stop();
+        if (_groups.Release(group.Key, group))
+            group.Stop();
     }
 
     private async Task<(PageContent Page, PageTotals Totals)> ReadPageAsync(TopicView state, ViewQuery query, HiddenKeys hidden)

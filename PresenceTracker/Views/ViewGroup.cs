@@ -40,9 +40,6 @@ internal sealed class ViewGroup(ViewGroupKey key, ViewSource source) : ITopicObs
 
     public ViewGroupKey Key { get; } = key;
 
-    /// <summary>Counted by <see cref="ViewEngine"/>, under its lock.</summary>
-    public int References { get; set; }
-
     /// <summary>Completes when the group has subscribed to its topic.</summary>
     public Task Subscribed => _subscribed.Task;
 
