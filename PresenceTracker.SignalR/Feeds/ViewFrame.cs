@@ -23,8 +23,8 @@ internal sealed class ViewFrame(ViewChange change)
     public long Bytes { get; } =
         change.Rows.Sum(row => BytesOf(row.Key, row.After, row.Fields))
         + change.Counts.Sum(count => count.Topic.Length + ItemOverheadBytes + BytesOf(count.PreviewAfter))
-        + (change.Groups?.Items.Sum(group => group.Name.Length + ItemOverheadBytes) ?? 0)
-        + (change.Order?.Sum(key => key.Length) ?? 0);
+        + (change.Page.Groups?.Items.Sum(group => group.Name.Length + ItemOverheadBytes) ?? 0)
+        + (change.Page.Order?.Sum(key => key.Length) ?? 0);
 
     public bool IsLarge => Bytes > SharedPayload.LargeBytes;
 
@@ -85,15 +85,15 @@ internal sealed class ViewFrame(ViewChange change)
             WriteSet(json, extras);
         if (change.Removed.Any())
             PresencePayload.WriteKeys(json, "remove", change.Removed);
-        if (change.Order is { } order)
+        if (change.Page.Order is { } order)
             PresencePayload.WriteKeys(json, "order", order);
-        if (change.Total is { } total)
+        if (change.Page.Total is { } total)
             json.WriteNumber("total", total);
-        if (change.HasMore is { } hasMore)
+        if (change.Page.HasMore is { } hasMore)
             json.WriteBoolean("hasMore", hasMore);
-        if (change.Offset is { } offset)
+        if (change.Page.Offset is { } offset)
             json.WriteNumber("offset", offset);
-        if (change.Groups is { } groups)
+        if (change.Page.Groups is { } groups)
             WriteGroups(json, groups);
         json.WriteEndObject();
     }

@@ -38,12 +38,7 @@ internal sealed class FilteredPages(PageFilter filter, PageCounter counter)
             foreach (var viewer in viewers.Where(viewer => _shown[viewer].Totals != totals))
             {
                 var (page, shown) = _shown[viewer];
-                var change = new ViewChange
-                {
-                    Total = totals.Total == shown.Total ? null : totals.Total,
-                    Groups = totals.Groups == shown.Groups ? null : totals.Groups,
-                };
-                deliveries.Add(viewer, deliveries.Intern(change));
+                deliveries.Add(viewer, deliveries.Intern(new() { Page = PageChange.OfTotals(shown, totals) }));
                 _shown[viewer] = (page, totals);
             }
         }

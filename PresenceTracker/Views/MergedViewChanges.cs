@@ -9,11 +9,7 @@ internal sealed class MergedViewChanges
     private readonly Dictionary<string, RowChange> _rows = [];
     private readonly Dictionary<string, CountChange> _counts = [];
     private readonly bool _isReset;
-    private string[]? _order;
-    private int? _total;
-    private GroupCounts? _groups;
-    private int? _offset;
-    private bool? _hasMore;
+    private PageChange _page;
 
     public MergedViewChanges(ViewChange first)
     {
@@ -23,8 +19,7 @@ internal sealed class MergedViewChanges
 
     public void Add(ViewChange change)
     {
-        (_order, _total) = (change.Order ?? _order, change.Total ?? _total);
-        (_groups, _offset, _hasMore) = (change.Groups ?? _groups, change.Offset ?? _offset, change.HasMore ?? _hasMore);
+        _page = _page.FollowedBy(change.Page);
         foreach (var row in change.Rows)
         {
             var merged = _rows.Remove(row.Key, out var earlier) ? row with { Before = earlier.Before } : row;
@@ -47,10 +42,6 @@ internal sealed class MergedViewChanges
             IsReset = _isReset,
             Rows = [.. _rows.Values],
             Counts = [.. _counts.Values],
-            Order = _order,
-            Total = _total,
-            Groups = _groups,
-            Offset = _offset,
-            HasMore = _hasMore,
+            Page = _page,
         };
 }

@@ -1,10 +1,14 @@
 namespace PresenceTracker.Views;
 
-/// <summary>Computes the difference between two states of a page.</summary>
-internal static class PageChange
+/// <summary>What has changed about a page of a topic, apart from the presences in its rows. A member is null if it is unchanged.</summary>
+/// <param name="Order">All keys of the page.</param>
+/// <param name="Offset">The position of an anchored page.</param>
+/// <param name="Total">The number of keys that match the page's query.</param>
+/// <param name="HasMore">Whether a search has left out matches.</param>
+internal readonly record struct PageChange(string[]? Order, int? Offset, int? Total, GroupCounts? Groups, bool? HasMore)
 {
+    /// <summary>Computes the whole difference between two states of a page.</summary>
     /// <param name="totalsBefore">Null for a viewer's first change.</param>
-    /// <param name="offset">The position of an anchored page, if it has changed.</param>
     public static ViewChange Between(ViewEntry[] before, ViewEntry[] after, PageTotals? totalsBefore, PageTotals totals, int? offset)
     {
         var remaining = before.ToDictionary(entry => entry.Key, entry => entry.Presences);
@@ -17,15 +21,23 @@ internal static class PageChange
         }
 
         var order = Array.ConvertAll(after, entry => entry.Key);
+        var hasSameOrder = totalsBefore is not null && before.Select(entry => entry.Key).SequenceEqual(order);
         return new ViewChange
         {
             IsReset = totalsBefore is null,
             Rows = [.. rows, .. remaining.Select(entry => new RowChange(entry.Key, entry.Value, After: default))],
-            Order = totalsBefore is not null && before.Select(entry => entry.Key).SequenceEqual(order) ? null : order,
-            Offset = offset,
-            Total = totals.Total == totalsBefore?.Total ? null : totals.Total,
-            Groups = totals.Groups == totalsBefore?.Groups ? null : totals.Groups,
-            HasMore = totals.HasMore == totalsBefore?.HasMore ? null : totals.HasMore,
+            Page = OfTotals(totalsBefore, totals) with { Order = hasSameOrder ? null : order, Offset = offset },
         };
     }
+
+    public static PageChange OfTotals(PageTotals? before, PageTotals after) =>
+        new()
+        {
+            Total = after.Total == before?.Total ? null : after.Total,
+            Groups = after.Groups == before?.Groups ? null : after.Groups,
+            HasMore = after.HasMore == before?.HasMore ? null : after.HasMore,
+        };
+
+    public PageChange FollowedBy(PageChange later) =>
+        new(later.Order ?? Order, later.Offset ?? Offset, later.Total ?? Total, later.Groups ?? Groups, later.HasMore ?? HasMore);
 }

@@ -15,23 +15,9 @@ internal sealed class ViewChange
 
     public CountChange[] Counts { get; init; } = [];
 
-    /// <summary>All keys of a page; null if unchanged.</summary>
-    public string[]? Order { get; init; }
+    public PageChange Page { get; init; }
 
-    /// <summary>The number of keys that match a page's query; null if unchanged.</summary>
-    public int? Total { get; init; }
-
-    /// <summary>All group counts of a page; null if unchanged.</summary>
-    public GroupCounts? Groups { get; init; }
-
-    /// <summary>The position of an anchored page; null if unchanged.</summary>
-    public int? Offset { get; init; }
-
-    /// <summary>Whether a search has left out matches; null if unchanged.</summary>
-    public bool? HasMore { get; init; }
-
-    public bool IsEmpty =>
-        this is { IsReset: false, Rows: [], Counts: [], Order: null, Total: null, Groups: null, Offset: null, HasMore: null };
+    public bool IsEmpty => this is { IsReset: false, Rows: [], Counts: [] } && Page == default;
 
     /// <summary>The rows that were added or replaced.</summary>
     public IEnumerable<RowChange> SetRows => Rows.Where(row => row.After.Count > 0);
@@ -49,16 +35,16 @@ internal sealed class ViewChange
     }
 
     private bool HasSameContent(ViewChange other) =>
-        (IsReset, Total, Groups, Offset, Order is null) == (other.IsReset, other.Total, other.Groups, other.Offset, other.Order is null)
-        && HasMore == other.HasMore
+        (IsReset, Page.Order is null) == (other.IsReset, other.Page.Order is null)
+        && Page with { Order = null } == other.Page with { Order = null }
         && Rows.AsSpan().SequenceEqual(other.Rows)
         && Counts.AsSpan().SequenceEqual(other.Counts)
-        && Order.AsSpan().SequenceEqual(other.Order);
+        && Page.Order.AsSpan().SequenceEqual(other.Page.Order);
 
     private int HashContent()
     {
         var hash = new HashCode();
-        hash.Add((Total, Groups, Offset));
+        hash.Add((Page.Total, Page.Groups, Page.Offset));
         foreach (var row in Rows)
             hash.Add(row.Key);
         foreach (var count in Counts)

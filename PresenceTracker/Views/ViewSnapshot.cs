@@ -49,14 +49,14 @@ public sealed class ViewSnapshot
         }
 
         var isPage = Total is not null;
-        var order = change.Order ?? (isPage ? Entries.Select(entry => entry.Key) : presences.Keys.Order(StringComparer.Ordinal));
+        var order = change.Page.Order ?? (isPage ? Entries.Select(entry => entry.Key) : presences.Keys.Order(StringComparer.Ordinal));
         return new ViewSnapshot
         {
             Entries = [.. order.Select(key => new ViewEntry(key, presences[key])).Where(entry => entry.Presences.Count > 0)],
-            Total = change.Total ?? Total,
-            HasMore = change.HasMore ?? HasMore,
-            Offset = change.Offset ?? Offset,
-            Groups = change.Groups?.ToDictionary() ?? Groups,
+            Total = change.Page.Total ?? Total,
+            HasMore = change.Page.HasMore ?? HasMore,
+            Offset = change.Page.Offset ?? Offset,
+            Groups = change.Page.Groups?.ToDictionary() ?? Groups,
             Counts = counts,
             Previews = previews,
         };
