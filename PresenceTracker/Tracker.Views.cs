@@ -43,7 +43,7 @@ public sealed partial class Tracker
         return subscription;
     }
 
-    private static async Task ForwardStatesAsync(Subscription subscription, ITopicObserver observer)
+    private static async Task ForwardStatesAsync(Subscription subscription, ViewGroup observer)
     {
         try
         {
@@ -73,7 +73,7 @@ public sealed partial class Tracker
             }
         );
 
-    private async Task<IAsyncDisposable> FollowAsync(string topic, ITopicObserver observer)
+    private async Task<IAsyncDisposable> FollowAsync(string topic, ViewGroup observer)
     {
         var subscription = await SubscribeAsync(topic).ConfigureAwait(false);
 

@@ -87,7 +87,7 @@ internal sealed partial class TopicFeeds : IDisposable
 
     public void Dispose() => Metrics.Dispose();
 
-    private async Task<IAsyncDisposable> FollowAsync(string topic, ITopicObserver views)
+    private async Task<IAsyncDisposable> FollowAsync(string topic, ViewGroup views)
     {
         var subscriber = new ViewFeedSubscriber(await AcquireAsync(topic).ConfigureAwait(false), views);
         subscriber.Start();

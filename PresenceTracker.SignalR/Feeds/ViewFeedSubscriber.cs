@@ -6,7 +6,7 @@ namespace PresenceTracker.SignalR.Feeds;
 /// Passes each new state of a topic to its views: the clients' live queries for selected keys, a page or a count. One subscriber serves all
 /// of them.
 /// </summary>
-internal sealed class ViewFeedSubscriber(TopicFeed feed, ITopicObserver views) : FeedSubscriber(feed), IAsyncDisposable
+internal sealed class ViewFeedSubscriber(TopicFeed feed, ViewGroup views) : FeedSubscriber(feed), IAsyncDisposable
 {
     public override void OnSnapshot(FeedSnapshot snapshot) => views.OnState(snapshot.View);
 

@@ -10,7 +10,7 @@ namespace PresenceTracker.Views;
 /// A new or refreshed viewer gets the newest state, which the others may not have received yet. It is then ahead
 /// (<c>Viewer.StateAhead</c>), and gets no changes until the group has reached that state.
 /// </remarks>
-internal sealed class ViewGroup(ViewGroupKey key, ViewSource source) : ITopicObserver
+internal sealed class ViewGroup(ViewGroupKey key, ViewSource source)
 {
     // About the resolution of the system timer.
     private static readonly TimeSpan PauseMin = TimeSpan.FromMilliseconds(2);
@@ -74,6 +74,7 @@ internal sealed class ViewGroup(ViewGroupKey key, ViewSource source) : ITopicObs
         Signal();
     }
 
+    /// <summary>Does not block. States can be skipped, and one that is older than the previous state is ignored.</summary>
     public void OnState(TopicView state)
     {
         lock (_gate)

@@ -8,8 +8,8 @@ internal sealed record ViewSource
     /// <summary>Returns the current state of a topic, which can be ahead of <see cref="FollowAsync"/>.</summary>
     public required Func<string, TopicView> List { get; init; }
 
-    /// <summary>Reports a topic's state and its later states to the observer, until the result is disposed.</summary>
-    public required Func<string, ITopicObserver, Task<IAsyncDisposable>> FollowAsync { get; init; }
+    /// <summary>Reports a topic's state and its later states to the group, until the result is disposed.</summary>
+    public required Func<string, ViewGroup, Task<IAsyncDisposable>> FollowAsync { get; init; }
 
     /// <summary>Returns why a topic can no longer change, or null if it can.</summary>
     public required Func<string, Exception?> FailureOf { get; init; }
@@ -44,13 +44,4 @@ internal sealed record ViewSource
         using (ExecutionContext.SuppressFlow())
             return Time.CreateTimer(_ => tick(), state: null, period, repeats ? period : Timeout.InfiniteTimeSpan);
     }
-}
-
-/// <summary>Receives the states of one topic. Its methods do not block.</summary>
-internal interface ITopicObserver
-{
-    /// <summary>States can be skipped. One that is older than the previous state is ignored.</summary>
-    void OnState(TopicView state);
-
-    void OnFailed(Exception cause);
 }
