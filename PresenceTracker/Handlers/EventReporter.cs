@@ -1,5 +1,7 @@
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Diagnostics;
+using PresenceTracker.Owners;
+using PresenceTracker.Protocol.Reporting;
 
 namespace PresenceTracker.Handlers;
 
@@ -21,7 +23,8 @@ internal sealed class EventReporter : IDisposable
     {
         _tracker = tracker;
         _metrics = new ReporterMetrics(tracker.Self.Address, name, () => _run?.Bytes ?? default);
-        _createRun = restarts => new ReporterRun(tracker, name, receiver, logger, _metrics, restarts);
+        var options = new ReportingOptions(name, Owner.Reporter.Id, tracker.Settings.ShardCount, tracker.Settings.ProtocolPeriod);
+        _createRun = restarts => new ReporterRun(tracker, options with { Restarts = restarts }, receiver, logger, _metrics);
         _run = _createRun(0);
     }
 

@@ -7,18 +7,16 @@ namespace PresenceTracker.Handlers;
 /// This node's presence in <see cref="Tracker.HandlersTopic"/>. It publishes this node's status to the other reporters: the nodes that send
 /// events to the same webhook or handler.
 /// </summary>
-/// <param name="failed">Called with an unexpected exception of a background write. No further status is written.</param>
-internal sealed class ReporterRegistration(Tracker tracker, string name, Action<Exception> failed)
+internal sealed class ReporterRegistration(Tracker tracker, string name)
 {
-    public static readonly Owner Owner = Owner.Reporter;
-
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
     private readonly Channel<Meta> _latest = Channel.CreateBounded<Meta>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest }
     );
 
-    private Task _updating = Task.CompletedTask;
+    /// <summary>The background writes. If they fail with an unexpected exception, no further status is written.</summary>
+    public Task Updating { get; private set; } = Task.CompletedTask;
 
     public void Set(Meta status) => _latest.Writer.TryWrite(status);
 
@@ -27,17 +25,18 @@ internal sealed class ReporterRegistration(Tracker tracker, string name, Action<
     public async Task StartAsync(CancellationToken cancellationToken)
     {
         await WriteAsync(await _latest.Reader.ReadAsync(cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
-        _updating = UpdateAsync(cancellationToken);
+        Updating = UpdateAsync(cancellationToken);
     }
 
     /// <summary>Writes the last status, and then removes the registration so that the other reporters take over.</summary>
     public async Task StopAsync()
     {
         _latest.Writer.TryComplete();
-        await _updating.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Updating.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!tracker.Stopped.IsCompleted)
         {
-            await ((Task)tracker.UntrackAsync(Tracker.HandlersTopic, name, Owner)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            Task removal = tracker.UntrackAsync(Tracker.HandlersTopic, name, Owner.Reporter);
+            await removal.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -53,10 +52,6 @@ internal sealed class ReporterRegistration(Tracker tracker, string name, Action<
         {
             // The reporter or the node has stopped, or the shard stays down. The reader of that shard logs it.
         }
-        catch (Exception error)
-        {
-            failed(error);
-        }
     }
 
     private async Task WriteAsync(Meta status, CancellationToken cancellationToken)
@@ -66,7 +61,7 @@ internal sealed class ReporterRegistration(Tracker tracker, string name, Action<
             try
             {
                 await tracker
-                    .TrackOrUpdateAsync(Tracker.HandlersTopic, name, Owner, status, TimeSpan.Zero, cancellationToken)
+                    .TrackOrUpdateAsync(Tracker.HandlersTopic, name, Owner.Reporter, status, TimeSpan.Zero, cancellationToken)
                     .ConfigureAwait(false);
                 return;
             }

@@ -15,17 +15,17 @@ namespace PresenceTracker.Handlers;
 /// Each node that sends events to the same receiver is a reporter. Reporters find each other through their presences in a reserved topic,
 /// the registry. A run lasts until it is stopped or fails.
 /// </remarks>
-internal sealed class ReporterRun : IDisposable
+internal sealed class ReporterRun(
+    Tracker tracker,
+    ReportingOptions options,
+    IEventReceiver receiver,
+    ILogger logger,
+    ReporterMetrics metrics
+) : IDisposable
 {
-    private readonly Tracker _tracker;
-    private readonly string _name;
-    private readonly IEventReceiver _receiver;
-    private readonly ILogger _logger;
-    private readonly ReportingOptions _options;
-    private readonly ReportingCore _core;
-    private readonly ReporterRegistration _registration;
-    private readonly ReporterMetrics _metrics;
-    private readonly LogThrottle _warnings;
+    private readonly ReportingCore _core = new(options, tracker.Directory);
+    private readonly ReporterRegistration _registration = new(tracker, options.Name);
+    private readonly LogThrottle _warnings = new(tracker.SystemClock);
     private readonly Lock _gate = new();
     private readonly List<ReportingEffect> _effects = [];
     private readonly CancellationTokenSource _reading = new();
@@ -36,26 +36,11 @@ internal sealed class ReporterRun : IDisposable
     private readonly TaskCompletionSource _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     // The delivery in progress for each shard. The last element is for a reset, which tells the receiver to rebuild its state.
-    private readonly Task[] _deliveries;
+    private readonly Task[] _deliveries = [.. Enumerable.Repeat(Task.CompletedTask, options.ShardCount + 1)];
     private Task _started = Task.CompletedTask;
     private Task _read = Task.CompletedTask;
     private Task? _stopAnnounced;
     private Stage _stage;
-
-    /// <param name="name">The same on all nodes that report to the receiver.</param>
-    /// <param name="restarts">How many earlier runs of this reporter have failed.</param>
-    public ReporterRun(Tracker tracker, string name, IEventReceiver receiver, ILogger logger, ReporterMetrics metrics, int restarts)
-    {
-        (_tracker, _name, _receiver, _logger, _metrics) = (tracker, name, receiver, logger, metrics);
-        _options = new ReportingOptions(name, ReporterRegistration.Owner.Id, tracker.Settings.ShardCount, tracker.Settings.ProtocolPeriod)
-        {
-            Restarts = restarts,
-        };
-        _warnings = new LogThrottle(tracker.SystemClock);
-        _core = new ReportingCore(_options, tracker.Directory);
-        _registration = new ReporterRegistration(tracker, name, Fail);
-        _deliveries = [.. Enumerable.Repeat(Task.CompletedTask, _options.ShardCount + 1)];
-    }
 
     private enum Stage
     {
@@ -94,8 +79,8 @@ internal sealed class ReporterRun : IDisposable
                 _stage == Stage.Running
                     ? Task.WhenAny(
                         _stopAcknowledged.Task,
-                        _tracker.Stopped,
-                        Task.Delay(ReportingOptions.StopNoticeTimeout, _tracker.SystemClock)
+                        tracker.Stopped,
+                        Task.Delay(ReportingOptions.StopNoticeTimeout, tracker.SystemClock)
                     )
                     : Task.CompletedTask;
         }
@@ -122,15 +107,15 @@ internal sealed class ReporterRun : IDisposable
         }
 
         await _drained
-            .Task.WaitAsync(ReportingOptions.DrainTime, _tracker.SystemClock, cancellationToken)
+            .Task.WaitAsync(ReportingOptions.DrainTime, tracker.SystemClock, cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         int abandoned;
         lock (_gate)
             (_stage, abandoned) = (Stage.Stopped, Failed.IsCompleted ? 0 : _core.CountUndelivered());
         if (abandoned > 0)
         {
-            _metrics.Abandoned(abandoned);
-            HandlerLog.Abandoned(_logger, abandoned, _name);
+            metrics.Abandoned(abandoned);
+            HandlerLog.Abandoned(logger, abandoned, options.Name);
         }
 
         await _registration.StopAsync().WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -149,7 +134,7 @@ internal sealed class ReporterRun : IDisposable
 
         // The next run should not call the handler while this one still does, but a handler that hangs must not prevent the restart.
         await Task.WhenAll(_deliveries)
-            .WaitAsync(ReportingOptions.DrainTime, _tracker.SystemClock)
+            .WaitAsync(ReportingOptions.DrainTime, tracker.SystemClock)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
@@ -164,18 +149,18 @@ internal sealed class ReporterRun : IDisposable
         IReadOnlyList<ShardSubscription> shards = [];
         try
         {
-            await _tracker.Synced.WaitAsync(_reading.Token).ConfigureAwait(false);
+            await tracker.Synced.WaitAsync(_reading.Token).ConfigureAwait(false);
 
             // Subscribe before waiting for an older node to start reporting. If none does, this node must report the changes of that time.
-            shards = await _tracker.SubscribeShardsAsync(_reading.Token).ConfigureAwait(false);
+            shards = await tracker.SubscribeShardsAsync(_reading.Token).ConfigureAwait(false);
             var started = SnapshotOf(shards);
             if (
-                FirstReporter.IsExpected(_name, started.Registry, _tracker.Directory)
+                FirstReporter.IsExpected(options.Name, started.Registry, tracker.Directory)
                 && await WaitForFirstReporterAsync().ConfigureAwait(false)
             )
             {
                 var outdated = shards;
-                shards = await _tracker.SubscribeShardsAsync(_reading.Token).ConfigureAwait(false);
+                shards = await tracker.SubscribeShardsAsync(_reading.Token).ConfigureAwait(false);
                 started = SnapshotOf(shards);
                 foreach (var shard in outdated)
                     await shard.DisposeAsync().ConfigureAwait(false);
@@ -183,6 +168,7 @@ internal sealed class ReporterRun : IDisposable
 
             Handle(started);
             await _registration.StartAsync(_sending.Token).WaitAsync(_reading.Token).ConfigureAwait(false);
+            _ = GuardAsync(_registration.Updating);
             _registered.SetResult();
             _read = Task.WhenAll(shards.Select(ReadAsync).Append(TickAsync()).Select(GuardAsync));
 
@@ -191,7 +177,7 @@ internal sealed class ReporterRun : IDisposable
         }
         catch (Exception error) when (error is OperationCanceledException or PresenceException)
         {
-            HandlerLog.NotStarted(_logger, _name, error, _tracker);
+            HandlerLog.NotStarted(logger, options.Name, error, tracker);
             lock (_gate)
                 _stage = Stage.Stopped;
             await _sending.CancelAsync().ConfigureAwait(false);
@@ -216,8 +202,8 @@ internal sealed class ReporterRun : IDisposable
     {
         for (var waited = TimeSpan.Zero; waited < FirstReporter.WaitMax; waited += FirstReporter.PollInterval)
         {
-            await Task.Delay(FirstReporter.PollInterval, _tracker.SystemClock, _reading.Token).ConfigureAwait(false);
-            if (_tracker.List(Tracker.HandlersTopic).Contains(_name))
+            await Task.Delay(FirstReporter.PollInterval, tracker.SystemClock, _reading.Token).ConfigureAwait(false);
+            if (tracker.List(Tracker.HandlersTopic).Contains(options.Name))
                 return true;
         }
 
@@ -241,7 +227,7 @@ internal sealed class ReporterRun : IDisposable
         }
         catch (Exception error) when (error is OperationCanceledException or PresenceException)
         {
-            HandlerLog.Ended(_logger, _name, subscription.Shard, error, _tracker);
+            HandlerLog.Ended(logger, options.Name, subscription.Shard, error, tracker);
 
             // This node will never see that shard's changes again, so it unregisters, and the other reporters take over its topics.
             if (error is ShardUnavailableException)
@@ -257,11 +243,11 @@ internal sealed class ReporterRun : IDisposable
 
     private async Task TickAsync()
     {
-        using var timer = new PeriodicTimer(ReportingOptions.TickInterval, _tracker.SystemClock);
+        using var timer = new PeriodicTimer(ReportingOptions.TickInterval, tracker.SystemClock);
         await using var stop = _reading.Token.Register(timer.Dispose).ConfigureAwait(false);
 
         // A node that has left has a frozen view, from which it must not report.
-        while (await timer.WaitForNextTickAsync().ConfigureAwait(false) && !_tracker.Stopped.IsCompleted)
+        while (await timer.WaitForNextTickAsync().ConfigureAwait(false) && !tracker.Stopped.IsCompleted)
             Handle(new ReportingInput.Tick());
     }
 
@@ -277,7 +263,7 @@ internal sealed class ReporterRun : IDisposable
             try
             {
                 // The clock is read under the lock, so that a later report never has an earlier time.
-                var clock = _tracker.Clock;
+                var clock = tracker.Clock;
                 _core.Handle(input, new MonotonicTime(clock.GetElapsedTime(0).Ticks), clock.GetUtcNow().ToUnixTimeMilliseconds(), _effects);
                 _effects.ForEach(Execute);
                 _effects.Clear();
@@ -310,7 +296,7 @@ internal sealed class ReporterRun : IDisposable
         lock (_gate)
             _stage = Stage.Stopped;
         _failed.TrySetResult();
-        _tracker.Background.ReportFailure("event-reporting", error, _logger);
+        tracker.Background.ReportFailure("event-reporting", error, logger);
     }
 
     private void Execute(ReportingEffect effect)
@@ -319,7 +305,7 @@ internal sealed class ReporterRun : IDisposable
         {
             case ReportingEffect.Send(var shard, var events, var isRetry):
                 _deliveries[shard] = DeliverAsync(
-                    () => _receiver.SendAsync([.. events.Select(HandlerEvent.Of)], isRetry, _sending.Token),
+                    () => receiver.SendAsync([.. events.Select(HandlerEvent.Of)], isRetry, _sending.Token),
                     isDelivered => new ReportingInput.BatchCompleted(shard, isDelivered)
                 );
                 break;
@@ -330,16 +316,16 @@ internal sealed class ReporterRun : IDisposable
                 _registration.Set(status);
                 break;
             case ReportingEffect.Probe(var address):
-                _tracker.Background.Observe("reporter-probe", Task.Run(() => ProbeAsync(address)));
+                tracker.Background.Observe("reporter-probe", Task.Run(() => ProbeAsync(address)));
                 break;
             case ReportingEffect.KeyAbandoned(var topic, var key):
-                _metrics.Abandoned(1);
-                HandlerLog.KeyAbandoned(_logger, _name, LogText.Escape(key), LogText.Escape(topic));
+                metrics.Abandoned(1);
+                HandlerLog.KeyAbandoned(logger, options.Name, LogText.Escape(key), LogText.Escape(topic));
                 break;
             case ReportingEffect.Coalesced(var count):
-                _metrics.Coalesced(count);
+                metrics.Coalesced(count);
                 if (_warnings.ShouldLog(nameof(ReportingEffect.Coalesced)))
-                    HandlerLog.BacklogFull(_logger, _name, _options.BytesMax);
+                    HandlerLog.BacklogFull(logger, options.Name, options.BytesMax);
                 break;
         }
     }
@@ -360,7 +346,7 @@ internal sealed class ReporterRun : IDisposable
             catch (Exception error)
             {
                 // The core is intact, and retries the keys of this batch later, as after any failed delivery.
-                _tracker.Background.ReportFailure("event-delivery", error, _logger);
+                tracker.Background.ReportFailure("event-delivery", error, logger);
                 Handle(completed(false));
             }
         });
@@ -369,17 +355,17 @@ internal sealed class ReporterRun : IDisposable
     {
         if (!reset.IsRetry)
         {
-            _metrics.Reset(reset.Cause);
-            HandlerLog.Resetting(_logger, _name, reset.Cause);
+            metrics.Reset(reset.Cause);
+            HandlerLog.Resetting(logger, options.Name, reset.Cause);
         }
 
-        return _receiver.ResetAsync(DateTimeOffset.FromUnixTimeMilliseconds(reset.Before), reset.IsRetry, _sending.Token);
+        return receiver.ResetAsync(DateTimeOffset.FromUnixTimeMilliseconds(reset.Before), reset.IsRetry, _sending.Token);
     }
 
     // A closed port shows that a missing reporter has exited, and is not still sending from the other side of a partition.
     private async Task ProbeAsync(string address)
     {
-        if (await _tracker.Ports.DialAsync(address).ConfigureAwait(false) == SocketError.ConnectionRefused)
+        if (await tracker.Ports.DialAsync(address).ConfigureAwait(false) == SocketError.ConnectionRefused)
             Handle(new ReportingInput.PortClosed(address));
     }
 }
