@@ -27,7 +27,7 @@ internal sealed class ClusterView(ImmutableArray<ShardView> shards)
         var hash = TopicsByKey.HashOf(key);
         foreach (var shard in shards)
         {
-            var shardTopics = shard.TopicsOf(key, hash);
+            var shardTopics = shard.Keys.TopicsOf(key, hash);
             if (topics.Count == 0)
                 topics = shardTopics;
             else if (shardTopics.Count > 0)
@@ -45,7 +45,7 @@ internal sealed class ClusterView(ImmutableArray<ShardView> shards)
         var hash = TopicsByKey.HashOf(key);
         foreach (var shard in shards)
         {
-            if (shard.IsPresent(key, hash))
+            if (shard.Keys.Contains(key, hash))
                 return true;
         }
 

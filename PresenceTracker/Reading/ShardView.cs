@@ -12,7 +12,6 @@ namespace PresenceTracker.Reading;
 internal sealed class ShardView(LastSeenTimes? lastSeen = null)
 {
     private readonly ConcurrentDictionary<string, TopicView> _topics = new(StringComparer.Ordinal);
-    private readonly TopicsByKey _keys = new();
     private readonly ConcurrentDictionary<ReplicaId, ulong> _contexts = new();
     private readonly ConcurrentDictionary<string, int> _presencesOfNode = new(StringComparer.Ordinal);
     private (string? Address, int Change) _pendingCount;
@@ -35,6 +34,8 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
     /// <summary>The numbers of joins, updates and leaves since the node started.</summary>
     public ChangeCounts Changes { get; } = new();
 
+    public TopicsByKey Keys { get; } = new();
+
     /// <summary>For each replica, how many of its operations this view reflects (its causal context).</summary>
     public IReadOnlyDictionary<ReplicaId, ulong> Contexts => _contexts;
 
@@ -46,13 +47,6 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
 
     public TopicView Topic(string topic) => _topics.TryGetValue(topic, out var view) ? view : TopicView.Empty(topic, Version);
 
-    /// <summary>Returns the topics in which the key is present, in ordinal order.</summary>
-    /// <param name="hash">The result of <see cref="TopicsByKey.HashOf"/> for the key.</param>
-    public IReadOnlyList<string> TopicsOf(string key, int hash) => _keys.TopicsOf(key, hash);
-
-    /// <param name="hash">The result of <see cref="TopicsByKey.HashOf"/> for the key.</param>
-    public bool IsPresent(string key, int hash) => _keys.Contains(key, hash);
-
     /// <summary>Returns whether the key is present, with a version. The result reflects all batches up to that version.</summary>
     public (bool IsPresent, ulong Version) PresenceOf(string key)
     {
@@ -62,7 +56,7 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
         while (true)
         {
             var version = Version;
-            var isPresent = IsPresent(key, hash);
+            var isPresent = Keys.Contains(key, hash);
             if (Version == version)
             {
                 return (isPresent, version);
@@ -133,23 +127,23 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
         {
             foreach (var change in diff.Events)
             {
-                if (change.Kind == PresenceEventKind.Left)
+                var isLeave = change.Kind == PresenceEventKind.Left;
+                if (isLeave)
                     (leaves ??= []).Add(change);
-                if (diff.Events.Length == 1 && change.Kind != PresenceEventKind.Left)
-                {
-                    // This is the only event, so the presence is known to be listed without a lookup.
-                    AddToKeyIndex(change.Presence, changed);
-                }
-                else if (!AddToKeyIndex(change.Presence, diff.After, changed) && change.Kind == PresenceEventKind.Left)
-                {
+
+                // After a diff with a single join or update, the presence is known to be listed without a lookup.
+                var listed = diff.Events.Length == 1 && !isLeave ? change.Presence : FirstOf(change.Presence.Key, diff.After);
+                if (listed is null && isLeave)
                     gone.Add(change.Presence);
-                }
+                else if (listed is not null && Keys.Put(listed))
+                    changed.Add((listed.Key, true));
             }
 
             // These replaced equal presences without an event, as after a shard restart.
             foreach (var presence in diff.Exchanged)
             {
-                AddToKeyIndex(presence, diff.After, changed);
+                if (FirstOf(presence.Key, diff.After) is { } listed && Keys.Put(listed))
+                    changed.Add((listed.Key, true));
             }
         }
 
@@ -157,28 +151,14 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
         lastSeen?.Record(batch, leaves);
         foreach (var presence in gone)
         {
-            if (_keys.Remove(presence))
+            if (Keys.Remove(presence))
                 changed.Add((presence.Key, false));
         }
 
         return changed;
     }
 
-    /// <returns>Whether the key is in the topic.</returns>
-    private bool AddToKeyIndex(Presence presence, TopicView topic, List<(string Key, bool IsPresent)> changed)
-    {
-        if (topic.GetByKey(presence.Key) is not { Count: > 0 } listed)
-            return false;
-
-        AddToKeyIndex(listed[0], changed);
-        return true;
-    }
-
-    private void AddToKeyIndex(Presence listed, List<(string Key, bool IsPresent)> changed)
-    {
-        if (_keys.Put(listed))
-            changed.Add((listed.Key, true));
-    }
+    private static Presence? FirstOf(string key, TopicView topic) => topic.GetByKey(key) is [var first, ..] ? first : null;
 
     /// <summary>Adjusts a node's presence count. Consecutive changes for one node, the common case, are combined into one write.</summary>
     private void Count(Presence presence, int change)

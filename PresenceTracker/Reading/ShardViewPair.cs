@@ -53,7 +53,7 @@ internal sealed class ShardViewPair(ShardView visible)
         if (view.TopicCount == 0)
             return;
 
-        foreach (var name in topic is null ? view.TopicsOf(key, TopicsByKey.HashOf(key)) : [topic])
+        foreach (var name in topic is null ? view.Keys.TopicsOf(key, TopicsByKey.HashOf(key)) : [topic])
             found.AddRange(view.Topic(name).GetByKey(key));
     }
 

@@ -14,7 +14,7 @@ public sealed class KeySubscription : Subscription<ImmutableSortedSet<string>, K
     /// <summary>The keys that are watched.</summary>
     public ImmutableSortedSet<string> Keys { get; }
 
-    internal override void Request() => Publisher.Tell(new PublisherMessages.Watch(this), ActorRefs.NoSender);
+    internal override void Request() => Source.Publisher.Tell(new PublisherMessages.Watch(this), ActorRefs.NoSender);
 
     private protected override KeyDiff Between(ImmutableSortedSet<string> before, ImmutableSortedSet<string> after) =>
         new([.. after.Except(before)], [.. before.Except(after)]);

@@ -17,9 +17,7 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
 {
     private readonly Channel<Item> _items;
     private readonly TaskCompletionSource _snapshotReceived = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly int _queueDiffsMax;
     private readonly CancellationTokenRegistration _stopRegistration;
-    private readonly Func<bool> _hasStopped;
     private volatile Func<TDiff, IDisposable[]?>? _reserve;
     private TState? _snapshot;
     private TState? _readerState;
@@ -27,12 +25,10 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
 
     private protected Subscription(SubscriptionSource source)
     {
-        _queueDiffsMax = source.QueueDiffsMax;
-        Publisher = source.Publisher;
+        Source = source;
 
         // The extra slot holds the overflow marker, or the new snapshot that the reader requests after it.
-        _items = Channel.CreateBounded<Item>(new BoundedChannelOptions(_queueDiffsMax + 1) { SingleWriter = true });
-        _hasStopped = source.HasStopped;
+        _items = Channel.CreateBounded<Item>(new BoundedChannelOptions(source.QueueDiffsMax + 1) { SingleWriter = true });
         _stopRegistration = source.WhenStopped(Fail);
     }
 
@@ -42,9 +38,7 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
         _snapshot ?? throw new InvalidOperationException("The snapshot is no longer available, because TakeSnapshot was called.");
 
     // The overflow marker is not counted.
-    int ISubscription.Queued => Math.Min(Queued, _queueDiffsMax);
-
-    internal Task SnapshotReceived => _snapshotReceived.Task;
+    int ISubscription.Queued => Math.Min(Queued, Source.QueueDiffsMax);
 
     /// <summary>The state after the diffs that have been read. Do not use it while waiting for the next diff.</summary>
     internal TState ReaderState => _readerState!;
@@ -57,7 +51,7 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
     /// <summary>Whether the reader gets a diff after an overflow even if the changes that it missed cancel out.</summary>
     internal bool IncludesEmptyDiffs { get; set; }
 
-    private protected IActorRef Publisher { get; }
+    private protected SubscriptionSource Source { get; }
 
     /// <summary>
     /// Returns <see cref="Snapshot"/> and releases the subscription's reference to it, to save memory in a long-lived subscription.
@@ -108,8 +102,8 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
     {
         _isDisposed = true;
         _stopRegistration.Dispose();
-        if (!_hasStopped())
-            Publisher.Tell(new PublisherMessages.Unsubscribe(this), ActorRefs.NoSender);
+        if (!Source.HasStopped())
+            Source.Publisher.Tell(new PublisherMessages.Unsubscribe(this), ActorRefs.NoSender);
         _items.Writer.TryComplete();
         while (_reserve is not null && _items.Reader.TryRead(out var unread))
             unread.Release();
@@ -119,11 +113,11 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
     /// <summary>Requests the snapshot and waits for it. Disposes the subscription if that fails.</summary>
     internal async Task BeginAsync(CancellationToken cancellationToken)
     {
-        if (!_hasStopped())
+        if (!Source.HasStopped())
             Request();
         try
         {
-            await SnapshotReceived.WaitAsync(cancellationToken).ConfigureAwait(false);
+            await _snapshotReceived.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
         }
         catch
         {
@@ -135,7 +129,7 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
     /// <summary>Delivers a requested snapshot. The publisher calls this, and then offers every later diff.</summary>
     internal void Begin(TState state)
     {
-        if (!SnapshotReceived.IsCompletedSuccessfully)
+        if (!_snapshotReceived.Task.IsCompletedSuccessfully)
         {
             _snapshot = _readerState = state;
             _snapshotReceived.TrySetResult();
@@ -153,7 +147,7 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
         // reader sees it right after the last diff that fit.
         var queued = _items.Reader.Count;
         var reservations =
-            queued >= _queueDiffsMax ? null
+            queued >= Source.QueueDiffsMax ? null
             : queued > 0 && _reserve is { } reserve ? reserve(diff)
             : [];
         var item = reservations is null ? default : new Item(diff, null, reservations);
@@ -170,7 +164,7 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
 
     void ISubscription.RequestFailed(Exception cause)
     {
-        if (cause is ShardUnavailableException { IsForGood: false } && SnapshotReceived.IsCompletedSuccessfully)
+        if (cause is ShardUnavailableException { IsForGood: false } && _snapshotReceived.Task.IsCompletedSuccessfully)
         {
             Request();
         }

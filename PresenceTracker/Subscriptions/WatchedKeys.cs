@@ -45,7 +45,7 @@ internal sealed class WatchedKeys(IReadOnlyList<ShardView> views)
         IEnumerable<(string Key, bool IsPresent)> keys
     )
     {
-        var changes = new List<(KeySubscription Subscription, string Key, bool IsOnline)>();
+        Dictionary<KeySubscription, (List<string> Online, List<string> Offline)> changes = [];
         foreach (var (key, isPresent) in keys)
         {
             // Most keys are not watched, so this path must not allocate.
@@ -56,18 +56,13 @@ internal sealed class WatchedKeys(IReadOnlyList<ShardView> views)
 
             foreach (var watcher in watched.Watchers)
             {
-                changes.Add((watcher, key, watched.IsOnline));
+                if (!changes.TryGetValue(watcher, out var change))
+                    changes[watcher] = change = ([], []);
+                (watched.IsOnline ? change.Online : change.Offline).Add(key);
             }
         }
 
-        return changes.GroupBy(
-            change => change.Subscription,
-            (subscription, group) =>
-            {
-                var isOnline = group.ToLookup(change => change.IsOnline, change => change.Key);
-                return (subscription, new KeyDiff([.. isOnline[true]], [.. isOnline[false]]));
-            }
-        );
+        return changes.Select(change => (change.Key, new KeyDiff([.. change.Value.Online], [.. change.Value.Offline])));
     }
 
     private WatchedKey Watch(string key, KeySubscription watcher)

@@ -70,7 +70,7 @@ internal sealed class LawReader(PresenceSet set, Func<ReplicaId, ReplicaHistory>
             var isCorrect = _views
                 .Values.Where(view => view.Contains(key))
                 .Select(view => view.Topic)
-                .SequenceEqual(_published.TopicsOf(key, TopicsByKey.HashOf(key)));
+                .SequenceEqual(_published.Keys.TopicsOf(key, TopicsByKey.HashOf(key)));
             Assert.True(isCorrect, "The index of topics by key differs from the topic views.");
         }
 
@@ -79,7 +79,7 @@ internal sealed class LawReader(PresenceSet set, Func<ReplicaId, ReplicaHistory>
         Assert.Equal(expected.Order(), changed.Order());
     }
 
-    private bool IsPresent(string key) => _published.IsPresent(key, TopicsByKey.HashOf(key));
+    private bool IsPresent(string key) => _published.Keys.Contains(key, TopicsByKey.HashOf(key));
 
     private void Apply(TopicDiff diff)
     {
