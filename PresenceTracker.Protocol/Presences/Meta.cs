@@ -50,14 +50,8 @@ public sealed class Meta
     {
         try
         {
-            error = FindTokenError(utf8, out var hasPlainNames);
-            if (error is not null)
-            {
-                return null;
-            }
-
             var bytes = utf8.ToArray();
-            error = hasPlainNames ? null : FindNameError(bytes);
+            error = FindError(bytes);
             return error is null ? new Meta(bytes) : null;
         }
         catch (JsonException malformed)
@@ -123,10 +117,9 @@ public sealed class Meta
             ? malformed.Message
             : $"at byte {malformed.BytePositionInLine} of line {malformed.LineNumber} (zero-based)";
 
-    // Finds errors that the parser accepts, but that would make every later comparison or read of the value throw.
-    private static string? FindTokenError(ReadOnlySpan<byte> utf8, out bool hasPlainNames)
+    // Also rejects tokens that the parser accepts, but that would make every later comparison or read of the value throw.
+    private static string? FindError(byte[] utf8)
     {
-        hasPlainNames = false;
         if (!System.Text.Unicode.Utf8.IsValid(utf8))
         {
             return "not valid UTF-8";
@@ -152,8 +145,7 @@ public sealed class Meta
             }
         }
 
-        hasPlainNames = names.ArePlain;
-        return null;
+        return names.ArePlain ? null : FindNameError(utf8);
     }
 
     private static string? FindNameError(byte[] json)

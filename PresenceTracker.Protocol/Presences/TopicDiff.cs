@@ -55,11 +55,8 @@ public sealed record TopicDiff(TopicView Before, TopicView After, ImmutableArray
                 if (oldByRef[presence.Ref].Any(presence.LooksSameToReaders))
                 {
                     exchanged.Add(presence);
-                    continue;
                 }
-
-                var previous = gone.Find(o => o.HasSameId(presence));
-                if (previous is not null)
+                else if (gone.Find(o => o.HasSameId(presence)) is { } previous)
                 {
                     gone.Remove(previous);
                     events.Add(PresenceEvent.Updated(previous, presence));
