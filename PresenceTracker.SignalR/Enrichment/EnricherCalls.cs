@@ -94,34 +94,27 @@ internal sealed partial class EnricherCalls : IDisposable
         }
 
         var known = new Dictionary<string, Meta>(StringComparer.Ordinal);
+        var expired = new Dictionary<string, Meta>(StringComparer.Ordinal);
         var unknown = new HashSet<string>(StringComparer.Ordinal);
         foreach (var key in keys)
         {
-            if (!_cache.TryGet(topic, key, out var fields) && needsLookup(key))
+            var isUnknown = !_cache.TryGet(topic, key, out var fields) && needsLookup(key);
+            if (isUnknown)
             {
                 unknown.Add(key);
             }
 
-            // Keep expired fields as a fallback. Clients replace a key's whole entry, so omitted fields would disappear.
             if (fields is not null)
             {
-                known[key] = fields;
+                (isUnknown ? expired : known)[key] = fields;
             }
         }
 
-        if (unknown.Count > 0 && await LookUpAsync(topic, unknown).ConfigureAwait(false) is { } found)
+        // Expired fields are the fallback. Clients replace a key's whole entry, so omitted fields would disappear.
+        var found = unknown.Count > 0 ? await LookUpAsync(topic, unknown).ConfigureAwait(false) : null;
+        foreach (var (key, fields) in found ?? expired)
         {
-            foreach (var key in unknown)
-            {
-                if (found.TryGetValue(key, out var fields))
-                {
-                    known[key] = fields;
-                }
-                else
-                {
-                    known.Remove(key);
-                }
-            }
+            known[key] = fields;
         }
 
         return known;

@@ -29,13 +29,7 @@ internal sealed class PresencePayload
         new(json => PhoenixJson.WriteState(json, view, new(fields, extras)));
 
     /// <summary><c>{"keys": number, "metas": number}</c>.</summary>
-    public static PresencePayload Count(TopicCount count) =>
-        new(json =>
-        {
-            json.WriteStartObject();
-            WriteCount(json, count);
-            json.WriteEndObject();
-        });
+    public static PresencePayload Count(TopicCount count) => ObjectOf(json => WriteCount(json, count));
 
     public static void WriteCount(Utf8JsonWriter json, TopicCount count)
     {
@@ -47,12 +41,10 @@ internal sealed class PresencePayload
 
     /// <summary><c>{"online": keys, "offline": keys}</c>, both always present.</summary>
     public static PresencePayload Keys(KeyDiff diff) =>
-        new(json =>
+        ObjectOf(json =>
         {
-            json.WriteStartObject();
             WriteKeys(json, "online", diff.CameOnline);
             WriteKeys(json, "offline", diff.WentOffline);
-            json.WriteEndObject();
         });
 
     /// <summary><c>{"name": text, "payload": JSON, "sender": text or null}</c>, in one line.</summary>
@@ -76,28 +68,23 @@ internal sealed class PresencePayload
     /// <summary><c>{"subscription": text, "reason": text, "code": text}</c>.</summary>
     /// <param name="subscription">Null to omit the member.</param>
     public static PresencePayload Notice(Refusal reason, string? subscription = null) =>
-        new(json =>
+        ObjectOf(json =>
         {
-            json.WriteStartObject();
             if (subscription is not null)
                 json.WriteString("subscription", subscription);
             reason.WriteTo(json);
-            json.WriteEndObject();
         });
 
     /// <summary><c>{key: {"reason": text, "code": text}}</c>.</summary>
     public static PresencePayload Notices(IReadOnlyDictionary<string, Refusal> reasons) =>
-        new(json =>
+        ObjectOf(json =>
         {
-            json.WriteStartObject();
             foreach (var (key, reason) in reasons)
             {
                 json.WriteStartObject(key);
                 reason.WriteTo(json);
                 json.WriteEndObject();
             }
-
-            json.WriteEndObject();
         });
 
     /// <param name="member">The name of the array; null if it is not a member of an object.</param>
@@ -113,4 +100,12 @@ internal sealed class PresencePayload
 
         json.WriteEndArray();
     }
+
+    private static PresencePayload ObjectOf(Action<Utf8JsonWriter> writeMembers) =>
+        new(json =>
+        {
+            json.WriteStartObject();
+            writeMembers(json);
+            json.WriteEndObject();
+        });
 }
