@@ -6,17 +6,8 @@ namespace PresenceTracker.SignalR.Feeds;
 /// </summary>
 internal sealed class FeedChanges(FeedBatch batch, ulong sinceVersion, List<TopicDiff> diffs)
 {
-    private readonly EncodingCache _forms = new((int)Form.Count, isWeak: false);
-
-    private enum Form
-    {
-        Merged,
-        Separate,
-        Keys,
-
-        /// <summary>The number of forms.</summary>
-        Count,
-    }
+    // Created by LazyInitializer, and held while a form is computed.
+    private object? _gate;
 
     public ulong SinceVersion => sinceVersion;
 
@@ -26,14 +17,14 @@ internal sealed class FeedChanges(FeedBatch batch, ulong sinceVersion, List<Topi
     public IEnumerable<PresenceEvent> Events => diffs.SelectMany(diff => diff.Events);
 
     /// <summary>A single diff, without the changes that cancel out.</summary>
-    public EncodedDiff[] Merged => _forms.GetOrAdd((int)Form.Merged, this, static changes => changes.EncodeMerged());
+    public EncodedDiff[] Merged => field ?? LazyInitializer.EnsureInitialized(ref field, ref _gate, EncodeMerged);
 
     /// <summary>Each of the tracker's diffs as its own message.</summary>
     public EncodedDiff[] Separate =>
-        diffs.Count == 1 ? Merged : _forms.GetOrAdd((int)Form.Separate, this, static changes => changes.EncodeSeparately());
+        diffs.Count == 1 ? Merged : field ?? LazyInitializer.EnsureInitialized(ref field, ref _gate, EncodeSeparately);
 
     /// <summary>The keys that entered or left the topic, in order.</summary>
-    public KeyTransition[] Keys => _forms.GetOrAdd((int)Form.Keys, diffs, static all => all.SelectMany(KeyTransition.AllIn).ToArray());
+    public KeyTransition[] Keys => field ?? LazyInitializer.EnsureInitialized(ref field, ref _gate, FindKeys);
 
     /// <summary>Removes the events of the keys that must appear offline to one subscriber.</summary>
     /// <returns>This object, with its shared encodings, if no hidden key has changed.</returns>
@@ -60,6 +51,8 @@ internal sealed class FeedChanges(FeedBatch batch, ulong sinceVersion, List<Topi
 
         bool IsHidden(PresenceEvent change) => hidden.Contains(change.Presence.Key);
     }
+
+    private KeyTransition[] FindKeys() => [.. diffs.SelectMany(KeyTransition.AllIn)];
 
     private EncodedDiff[] EncodeMerged() => [Encode(batch.After, diffs is [var only] ? only.Events : Events.ToList())];
 

@@ -56,11 +56,16 @@ internal sealed class ViewSender(string? id, ViewQuery query, HiddenKeysSource h
         }
     }
 
-    private Task SendNextAsync() =>
-        _source.Outbox.HasPendingPresence ? SendWhenWritableAsync(frame: null)
-        : TakeFrame() is not { } next ? Task.CompletedTask
-        : next.IsLarge ? SendWhenWritableAsync(next)
-        : _source.SendAsync(Encode(next));
+    private Task SendNextAsync()
+    {
+        // While other payloads wait, the changes stay unread, so that later ones are merged into them.
+        if (_source.Outbox.HasPendingPresence)
+            return SendWhenWritableAsync(frame: null);
+        if (TakeFrame() is not { } next)
+            return Task.CompletedTask;
+
+        return next.IsLarge ? SendWhenWritableAsync(next) : _source.SendAsync(Encode(next));
+    }
 
     /// <param name="frame">Null to send whatever has changed by then.</param>
     private async Task SendWhenWritableAsync(ViewFrame? frame)
