@@ -68,7 +68,7 @@ public abstract class PresenceViewBase<TResult> : ComponentBase, IDisposable
         {
             await _view
                 .WaitUntilActiveAsync()
-                .WaitAsync(TimeSpan.FromSeconds(StaticRenderTimeoutSeconds), _client.Time)
+                .WaitAsync(TimeSpan.FromSeconds(StaticRenderTimeoutSeconds), _client.Reconciler.Loop.Time)
                 .ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
         }
     }

@@ -36,7 +36,7 @@ public static partial class PresenceViewServiceCollectionExtensions
         {
             var url = provider.GetRequiredService<NavigationManager>().ToAbsoluteUri(hubUrl);
             var logger = provider.GetService<ILogger<PresenceHubClient>>();
-            var client = PresenceHubClient.Create(CreateBuilder, provider.GetService<IOptions<PresenceHubClientOptions>>()?.Value, logger);
+            var client = new PresenceHubClient(CreateBuilder, provider.GetService<IOptions<PresenceHubClientOptions>>()?.Value, logger);
             if (logger is not null)
                 client.HandlerFailed += error => LogClientFailed(logger, error);
             return client;

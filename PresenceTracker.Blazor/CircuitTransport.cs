@@ -48,9 +48,6 @@ internal sealed class CircuitTransport(CircuitPresence page, TopicFeeds feeds, I
         return reply;
     }
 
-    // The client only uses this to opt in to events such as presence_closing, which a circuit always sends.
-    public Task SendAsync(string method) => Task.CompletedTask;
-
     public ValueTask DisposeAsync()
     {
         Disconnect();

@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Components.Rendering;
 using PresenceTracker.Blazor.Client;
 using PresenceTracker.Protocol.Presences;
 using PresenceTracker.SignalR.Client;
+using PresenceTracker.SignalR.Client.Subscriptions;
 
 namespace PresenceTracker.Blazor;
 
@@ -68,13 +69,12 @@ internal sealed class CircuitViewSource(CircuitPresence circuit, Tracker tracker
     /// <summary>The key's entry in the format that the hub sends to a browser.</summary>
     private ListedKey Listed(TopicView room, string key)
     {
-        var presences = room.GetByKey(key).OrderBy(presence => presence.Ref, StringComparer.Ordinal).ToList();
         var buffer = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(buffer))
         {
             json.WriteStartObject();
             json.WriteStartArray("metas");
-            foreach (var presence in presences)
+            foreach (var presence in room.GetByKey(key).OrderBy(presence => presence.Ref, StringComparer.Ordinal))
             {
                 json.WriteStartObject();
                 foreach (var field in JsonElement.Parse(presence.Meta.Utf8.Span).EnumerateObject())
@@ -87,10 +87,6 @@ internal sealed class CircuitViewSource(CircuitPresence circuit, Tracker tracker
             json.WriteEndObject();
         }
 
-        var entry = JsonElement.Parse(buffer.WrittenSpan);
-        var metas = presences.Zip(entry.GetProperty("metas").EnumerateArray(), (presence, meta) =>
-            new ListedMeta(presence.Ref, meta) { Options = tracker.JsonSerializerOptions }
-        );
-        return new ListedKey(key, [.. metas], entry);
+        return RoomState.Read(key, JsonElement.Parse(buffer.WrittenSpan), tracker.JsonSerializerOptions);
     }
 }

@@ -92,8 +92,8 @@ public sealed class FriendsList
         {
             var batch = WireValues.KeyBatch(all, offset);
             offset += batch.Length;
-            var reply = await Loop.Run(() => RequestSecondsSinceSeen(batch)).ConfigureAwait(false);
-            var now = Loop.LocalNow;
+            var reply = await Loop.Run(() => _reconciler.RequireSession().InvokeAsync("SecondsSinceSeen", [batch])).ConfigureAwait(false);
+            var now = Loop.Time.GetLocalNow();
             foreach (var seconds in reply.EnumerateObject())
                 lastSeen[seconds.Name] = seconds.Value.ValueKind == JsonValueKind.Null ? null : now.AddSeconds(-seconds.Value.GetInt64());
         }
@@ -122,11 +122,4 @@ public sealed class FriendsList
 
     internal void RaiseRefused(HubException error) =>
         Events.Enqueue(() => Events.Invoke(Refused, handler => handler(error)), mergeKey: this);
-
-    private Task<JsonElement> RequestSecondsSinceSeen(string[] keys)
-    {
-        var result = new TaskCompletionSource<JsonElement>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _reconciler.RequireSession().Invoke("SecondsSinceSeen", [keys], result);
-        return result.Task;
-    }
 }

@@ -76,12 +76,7 @@ public sealed class HubPageView : HubView
 
     private protected override bool ReadData()
     {
-        var data = _subscription?.Data;
-        var latest = new ListedPage(data?.UsersInPageOrder() ?? [], data?.Offset ?? 0, data?.Total ?? 0)
-        {
-            Groups = data?.Groups ?? ListedPage.NoGroups,
-            HasMore = data?.HasMore ?? false,
-        };
+        var latest = _subscription?.Data?.ToPage() ?? new([], Offset: 0, Total: 0);
 
         // Record equality compares an ImmutableArray by reference, so the users are compared separately, item by item.
         if (latest with { Users = _page.Users } == _page && latest.Users.SequenceEqual(_page.Users))

@@ -30,7 +30,7 @@ public sealed class PresenceHubClient : IAsyncDisposable
     /// </param>
     /// <exception cref="ArgumentException"><paramref name="url"/> is not an absolute HTTP or WebSocket URL.</exception>
     public PresenceHubClient(string url, Func<Task<string?>>? accessTokenProvider = null, PresenceHubClientOptions? options = null)
-        : this(new SignalRTransport(() => CreateBuilder(url, accessTokenProvider), SystemClock), options, SystemClock, new Random()) { }
+        : this(() => CreateBuilder(url, accessTokenProvider), options, defaultLogger: null) { }
 
     /// <inheritdoc cref="PresenceHubClient(HubConnection, PresenceHubClientOptions)"/>
     public PresenceHubClient(HubConnection connection)
@@ -44,6 +44,10 @@ public sealed class PresenceHubClient : IAsyncDisposable
     public PresenceHubClient(HubConnection connection, PresenceHubClientOptions? options)
         : this(new SignalRTransport(connection, SystemClock), options, SystemClock, new Random()) { }
 
+    /// <summary>Creates a client that builds its own connections, and so can open a second one when its node stops.</summary>
+    internal PresenceHubClient(Func<IHubConnectionBuilder> createBuilder, PresenceHubClientOptions? options, ILogger? defaultLogger)
+        : this(new SignalRTransport(createBuilder, SystemClock), options, SystemClock, new Random(), defaultLogger) { }
+
     internal PresenceHubClient(
         IHubTransport transport,
         PresenceHubClientOptions? options,
@@ -53,34 +57,24 @@ public sealed class PresenceHubClient : IAsyncDisposable
     )
     {
         var events = new EventQueue(options?.SynchronizationContext, options?.Logger ?? defaultLogger);
-        Time = time;
         _loop = new ClientLoop(time, random, events);
         _status = new(events);
-        Reconciler = new Reconciler(
-            _loop,
-            transport,
-            new ClientJson(options?.JsonSerializerOptions, transport.JsonOptions),
-            new ClientIdentity(options)
-        );
+        var json = new ClientJson(options?.JsonSerializerOptions, transport.JsonOptions);
+        Reconciler = new Reconciler(_loop, transport, json, new ClientIdentity(options));
 
-        var connector = Reconciler.Connector;
+        var (connector, tokens) = (Reconciler.Connector, Reconciler.Tokens);
         _loop.Changed += () => _status.Set(connector.Status, connector.Error);
-        connector.Connected += () => Raise(nameof(Connected), () => events.Invoke(Connected, handler => handler()));
-        connector.Disconnected += error => Raise(nameof(Disconnected), () => events.Invoke(Disconnected, handler => handler(error)));
-        Reconciler.Tokens.Failed += error =>
-            Raise(nameof(TokenRenewalFailed), () => events.Invoke(TokenRenewalFailed, handler => handler(error)));
+        connector.Connected += () => events.Enqueue(() => events.Invoke(Connected, handler => handler()), nameof(Connected));
+        connector.Disconnected += error =>
+            events.Enqueue(() => events.Invoke(Disconnected, handler => handler(error)), nameof(Disconnected));
+        tokens.Failed += error =>
+            events.Enqueue(() => events.Invoke(TokenRenewalFailed, handler => handler(error)), nameof(TokenRenewalFailed));
 
         connector.Connected += () => events.Log(ClientLog.Connected);
-        connector.Disconnected += error =>
-        {
-            var reason = error?.Message ?? "No error was reported.";
-            events.Log(logger => logger.Disconnected(reason));
-        };
-        Reconciler.Tokens.Failed += error => events.Log(logger => logger.RenewalFailed(error));
+        connector.Disconnected += error => events.Log(logger => logger.Disconnected(error?.Message ?? "No error was reported."));
+        tokens.Failed += error => events.Log(logger => logger.RenewalFailed(error));
         if (transport is SignalRTransport { MissingFields: { Count: > 0 } fields })
             events.Log(logger => logger.FieldsMissing(string.Join(", ", fields)));
-
-        void Raise(string name, Action raise) => events.Enqueue(raise, mergeKey: name);
     }
 
     /// <summary>Raised after each connect, except a move off a stopping node. Rooms are still being rejoined at that point.</summary>
@@ -209,15 +203,6 @@ public sealed class PresenceHubClient : IAsyncDisposable
 #pragma warning disable RS0030 // Every clock of a client starts here.
     internal static TimeProvider SystemClock => TimeProvider.System;
 #pragma warning restore RS0030
-
-    internal TimeProvider Time { get; }
-
-    /// <summary>Creates a client that builds its own connections, and so can open a second one when its node stops.</summary>
-    internal static PresenceHubClient Create(
-        Func<IHubConnectionBuilder> createBuilder,
-        PresenceHubClientOptions? options,
-        ILogger? defaultLogger
-    ) => new(new SignalRTransport(createBuilder, SystemClock), options, SystemClock, new Random(), defaultLogger);
 
     /// <summary>Leaves the rooms in one change, so that a presence that they share is not updated between the leaves.</summary>
     internal Task LeaveTogether(PresenceRoom[] rooms) => _loop.Run(() => Task.WhenAll(rooms.Select(room => room.LeaveAsync())));

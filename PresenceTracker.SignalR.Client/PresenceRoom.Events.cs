@@ -96,8 +96,10 @@ public sealed partial class PresenceRoom
         SetStatus(error is null ? PresenceSubscriptionStatus.Ended : PresenceSubscriptionStatus.Failed, error);
     }
 
-    internal void OnRemoved(RoomRequest request, HubException error)
+    /// <summary>Ends the request because an operator has removed its presence.</summary>
+    internal void Evict(RoomRequest request, HubException error)
     {
+        request.End(error);
         _removed = request;
         RaiseRefused(error);
     }

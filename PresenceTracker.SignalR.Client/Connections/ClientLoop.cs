@@ -18,10 +18,10 @@ internal sealed class ClientLoop(TimeProvider time, Random random, EventQueue ev
 
     public EventQueue Events => events;
 
+    public TimeProvider Time => time;
+
     /// <summary>The monotonic time since the client was created.</summary>
     public TimeSpan Now => time.GetElapsedTime(_createdAt);
-
-    public DateTimeOffset LocalNow => time.GetLocalNow();
 
     public TimeSpan Backoff(int failures) => RetryDelay.Of(failures, random.NextDouble());
 

@@ -148,17 +148,10 @@ internal sealed class Connector
     public void ConnectNow()
     {
         _failures = 0;
-        if (Session is not { } session)
-        {
+        if (Session is { } session)
+            HubSession.Check(_loop, Transport, mayBeBusy: Transport.IsShared || !session.IsIdle, session.DropIfFailed);
+        else
             SkipBackoff();
-            return;
-        }
-
-        HubSession.Check(_loop, Transport, mayBeBusy: Transport.IsShared || !session.IsIdle, error =>
-        {
-            if (error is not null && Session == session)
-                Reconnect(error);
-        });
     }
 
     /// <summary>Closes the current connection, if there is one, and opens another.</summary>
@@ -267,14 +260,8 @@ internal sealed class Connector
 
         // Without these calls, the server closes the connection instead of sending a notice, and a slow topic delays the others. Older
         // servers ignore them.
-        _loop.When(
-            Task.WhenAll(Transport.SendAsync("EnablePresenceNotices"), Transport.SendAsync("EnableConcurrentPresenceCalls")),
-            error =>
-            {
-                if (error is not null && Session == session)
-                    Reconnect(error);
-            }
-        );
+        var enabling = Task.WhenAll(Transport.EnableAsync("EnablePresenceNotices"), Transport.EnableAsync("EnableConcurrentPresenceCalls"));
+        _loop.When(enabling, session.DropIfFailed);
         SessionStarted?.Invoke();
     }
 

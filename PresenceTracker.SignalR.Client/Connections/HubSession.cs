@@ -68,16 +68,24 @@ internal sealed class HubSession(ClientLoop loop, IHubTransport transport, Actio
     }
 
     /// <summary>Calls a hub method for a caller that awaits the result. The call fails if the session ends first.</summary>
-    public void Invoke(string method, object?[] arguments, TaskCompletionSource<JsonElement> result)
+    /// <param name="result">Supply it if the caller already awaits its task, because the call was queued.</param>
+    public Task<JsonElement> InvokeAsync(string method, object?[] arguments, TaskCompletionSource<JsonElement>? result = null)
     {
-        _awaitedCalls.Add(result);
+        _awaitedCalls.Add(result ??= new(TaskCreationOptions.RunContinuationsAsynchronously));
         Invoke(method, arguments, reply => Finish().SetResult(reply), error => Finish().SetException(error));
+        return result.Task;
 
         TaskCompletionSource<JsonElement> Finish()
         {
             _awaitedCalls.Remove(result);
             return result;
         }
+    }
+
+    public void DropIfFailed(Exception? error)
+    {
+        if (error is not null && !_hasEnded)
+            drop(error);
     }
 
     public void End(Exception? cause)

@@ -36,6 +36,6 @@ internal interface IHubTransport : IAsyncDisposable
     /// <param name="arguments">Each is null, a string, an array of strings, an integer or a <see cref="JsonElement"/>.</param>
     Task<JsonElement> InvokeAsync(string method, object?[] arguments);
 
-    /// <summary>Calls a method without arguments, and requests no reply.</summary>
-    Task SendAsync(string method);
+    /// <summary>Opts in to a feature of the hub by calling its method, and requests no reply. By default, all features are on.</summary>
+    Task EnableAsync(string method) => Task.CompletedTask;
 }

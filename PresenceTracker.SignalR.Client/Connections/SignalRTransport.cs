@@ -115,7 +115,7 @@ internal sealed class SignalRTransport : IHubTransport
         return WireValues.ToJson(await _connection.InvokeCoreAsync(method, ReceivedType, arguments).ConfigureAwait(false));
     }
 
-    public Task SendAsync(string method) => _connection.SendAsync(method);
+    public Task EnableAsync(string method) => _connection.SendAsync(method);
 
     public ValueTask DisposeAsync() => new(Task.Run(() => _connection.DisposeAsync().AsTask()));
 

@@ -31,23 +31,17 @@ internal sealed class TokenSource(ClientLoop loop, Func<Task<string?>> provider)
         });
         loop.When(call, error =>
         {
-            if (_waiting.Remove(result))
-                Complete(result, call, error);
+            var isAwaited = _waiting.Remove(result);
+            if (isAwaited && error is null)
+            {
+                DiscardLateTokens();
+                result.SetResult(call.Result);
+            }
+            else if (isAwaited)
+                result.SetException(error!);
             else if (error is null && generation == _generation && call.Result is { Length: > 0 } token)
                 UseLate(token);
         });
-    }
-
-    private void Complete(TaskCompletionSource<string?> result, Task<string?> call, Exception? error)
-    {
-        if (error is not null)
-        {
-            result.SetException(error);
-            return;
-        }
-
-        DiscardLateTokens();
-        result.SetResult(call.Result);
     }
 
     private void UseLate(string token)

@@ -18,12 +18,7 @@ internal static class WellFormedText
         RegexOptions.IgnoreCase | RegexOptions.CultureInvariant
     );
 
-    private static readonly JsonConverter[] Converters =
-    [
-        new Converter<JsonElement>((writer, json, _) => Write(writer, json)),
-        new Converter<JsonDocument>((writer, json, _) => Write(writer, json.RootElement)),
-        new Converter<JsonNode>(Write),
-    ];
+    private static readonly JsonConverter[] Converters = [new Repair<JsonElement>(), new Repair<JsonDocument>(), new Repair<JsonNode>()];
 
     public static string Of(string text) => text.Any(char.IsSurrogate) ? Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)) : text;
 
@@ -36,19 +31,20 @@ internal static class WellFormedText
         return copy;
     }
 
-    private static void Write(Utf8JsonWriter writer, JsonElement json)
-    {
-        var replaced = Escape.Replace(json.GetRawText(), escape => escape.Groups["unpaired"].Success ? @"\uFFFD" : escape.Value);
-        JsonElement.Parse(replaced).WriteTo(writer);
-    }
-
     // A JsonObject does not expose its raw text, and cannot be enumerated if the name of a member has an unpaired surrogate.
-    private static void Write(Utf8JsonWriter writer, JsonNode? node, JsonSerializerOptions options)
+    private static void Write(Utf8JsonWriter writer, object? json, JsonSerializerOptions options)
     {
-        switch (node)
+        switch (json)
         {
             case null:
                 writer.WriteNullValue();
+                break;
+            case JsonElement element:
+                var replaced = Escape.Replace(element.GetRawText(), escape => escape.Groups["unpaired"].Success ? @"\uFFFD" : escape.Value);
+                JsonElement.Parse(replaced).WriteTo(writer);
+                break;
+            case JsonDocument document:
+                Write(writer, document.RootElement, options);
                 break;
             case JsonObject members:
                 writer.WriteStartObject();
@@ -67,21 +63,22 @@ internal static class WellFormedText
                 writer.WriteEndArray();
                 break;
             case JsonValue value when value.TryGetValue(out JsonElement parsed):
-                Write(writer, parsed);
+                Write(writer, parsed, options);
                 break;
-            default:
+            case JsonNode node:
                 node.WriteTo(writer, options);
                 break;
         }
     }
 
-    private sealed class Converter<T>(Action<Utf8JsonWriter, T, JsonSerializerOptions> write) : JsonConverter<T>
+    private sealed class Repair<T> : JsonConverter<T>
     {
         public override bool CanConvert(Type typeToConvert) => typeof(T).IsAssignableFrom(typeToConvert);
 
         public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
             throw new NotSupportedException("These options are only for writing.");
 
-        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) => write(writer, value, options);
+        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
+            WellFormedText.Write(writer, value, options);
     }
 }

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Microsoft.AspNetCore.SignalR;
 using PresenceTracker.SignalR.Client.Connections;
 
 namespace PresenceTracker.SignalR.Client.Subscriptions;
@@ -18,23 +17,9 @@ internal sealed class EventRouter(Reconciler reconciler, IHubTransport transport
         On("keys_state", 1, arguments => reconciler.Keys.OnState(arguments[0]));
         On("keys_diff", 1, arguments => reconciler.Keys.OnDiff(arguments[0]));
         On("presence_keys_rejected", 1, arguments => reconciler.Keys.OnKeysRejected(arguments[0]));
-        On("presence_ended", 2, arguments =>
-        {
-            if (arguments[0].ValueKind == JsonValueKind.Null)
-                reconciler.Keys.OnEnded(LogEnded(reconciler.Keys, arguments[1]));
-            else if (Find(arguments[0]) is { } topic)
-                topic.OnEnded(LogEnded(topic, arguments[1]));
-        });
-        On("presence_removed", 2, arguments =>
-        {
-            if (Find(arguments[0]) is { } topic)
-                topic.OnEnded(LogEnded(topic, arguments[1]));
-        });
-        On("presence_view_closed", 2, arguments =>
-        {
-            if (FindView(arguments[0]) is { } view)
-                view.OnClosed(LogEnded(view, arguments[1]));
-        });
+        On("presence_ended", 2, arguments => End(FindTopicOrFriends(arguments[0]), arguments[1]));
+        On("presence_removed", 2, arguments => End(Find(arguments[0]), arguments[1]));
+        On("presence_view_closed", 2, arguments => End(FindView(arguments[0]), arguments[1]));
         On("presence_view", 2, arguments => FindView(arguments[0])?.OnFrame(arguments[1]), arguments => ViewData.IsReset(arguments[1]));
     }
 
@@ -42,12 +27,16 @@ internal sealed class EventRouter(Reconciler reconciler, IHubTransport transport
 
     private TopicSubscription? Find(JsonElement topic) => reconciler.Topics.GetValueOrDefault(topic.GetString()!);
 
-    private HubException LogEnded(Subscription subscription, JsonElement notice)
+    private Subscription? FindTopicOrFriends(JsonElement topic) => topic.ValueKind == JsonValueKind.Null ? reconciler.Keys : Find(topic);
+
+    private void End(Subscription? subscription, JsonElement notice)
     {
+        if (subscription?.Subject is not { } subject)
+            return;
+
         var error = HubExceptionExtensions.FromNotice(notice);
-        var (subject, code) = (subscription.Subject, error.GetErrorCode());
-        reconciler.Loop.Events.Log(logger => logger.Ended(subject, code, error.Message));
-        return error;
+        reconciler.Loop.Events.Log(logger => logger.Ended(subject, error.GetErrorCode(), error.Message));
+        subscription.OnEnded(error);
     }
 
     private void OnMembers(string name, Action<TopicMembers, JsonElement> apply)

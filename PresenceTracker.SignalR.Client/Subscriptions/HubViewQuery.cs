@@ -11,25 +11,20 @@ internal sealed record HubViewQuery(string? Topic, ImmutableSortedSet<string>? N
 {
     public JsonElement ToJson()
     {
-        var members = new Dictionary<string, object>();
-        if (Topic is not null)
-            members["topic"] = Topic;
-        if (Names is not null)
-            members[Topic is null ? "topics" : "keys"] = Names;
-        if (Page is not null)
-            (members["offset"], members["limit"]) = (Page.Offset, Page.Limit);
+        var members = new Dictionary<string, object?>
+        {
+            ["topic"] = Topic,
+            [Topic is null ? "topics" : "keys"] = Names,
+            ["offset"] = Page?.Offset,
+            ["limit"] = Page?.Limit,
+            ["prefix"] = Page?.Prefix,
+            ["search"] = Page?.Search,
+            ["group"] = Page?.Group,
+            ["anchorRow"] = Page is { KeepPlace: true, Offset: > 0 } ? 0 : null,
+            ["preview"] = Preview > 0 ? Preview : null,
+        };
 
         // Unused members are omitted, because older servers reject them.
-        if (Page?.Prefix is { Length: > 0 } prefix)
-            members["prefix"] = prefix;
-        if (Page?.Search is { Length: > 0 } search)
-            members["search"] = search;
-        if (Page?.Group is { Length: > 0 } group)
-            members["group"] = group;
-        if (Page is { KeepPlace: true, Offset: > 0 })
-            members["anchorRow"] = 0;
-        if (Preview > 0)
-            members["preview"] = Preview;
-        return WireValues.ToJson(members);
+        return WireValues.ToJson(members.Where(member => member.Value is not (null or "")).ToDictionary());
     }
 }

@@ -113,8 +113,7 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
         Publish(InFlight);
     }
 
-    /// <summary>The server has closed the view, for example because the user has lost access.</summary>
-    public void OnClosed(HubException error)
+    public override void OnEnded(HubException error)
     {
         (Data, _isLive, _mustResend, _wasClosedDuringCall) = (null, false, true, true);
         StopWaitingForFirstFrame();

@@ -10,12 +10,11 @@ namespace PresenceTracker.SignalR.Client.Subscriptions;
 /// The keys that the <see cref="FriendsList"/> watches. Any change resends the whole list: in batches with <c>WatchPresenceKeys</c>, or
 /// with the older <c>SubscribeKeys</c>. The server answers with a state (the keys that are online), and then sends diffs.
 /// </summary>
-internal sealed class KeysSubscription : Subscription
+internal sealed class KeysSubscription(Reconciler reconciler) : Subscription
 {
     public static readonly ImmutableSortedSet<string> NoKeys = ImmutableSortedSet.Create<string>(StringComparer.Ordinal);
 
-    private readonly Reconciler _reconciler;
-    private readonly Retry _retry;
+    private readonly Retry _retry = new(reconciler);
 
     // With SubscribeKeys, the rejected keys that are left out of the list, least recently tried first.
     private readonly List<string> _omitted = [];
@@ -36,15 +35,9 @@ internal sealed class KeysSubscription : Subscription
     private bool _hasAccessToAnyKey;
     private bool _hadAccessOnEarlierConnection;
 
-    public KeysSubscription(Reconciler reconciler)
-    {
-        (_reconciler, _retry) = (reconciler, new Retry(reconciler));
-        Friends = new FriendsList(reconciler);
-    }
-
     public override string Subject => "the friends list";
 
-    public FriendsList Friends { get; }
+    public FriendsList Friends { get; } = new(reconciler);
 
     public ImmutableSortedSet<string> Rejected { get; private set; } = NoKeys;
 
@@ -63,7 +56,7 @@ internal sealed class KeysSubscription : Subscription
             return;
 
         (_desired, Rejected, Reported) = (keys, Rejected.Intersect(keys), Reported.Intersect(keys));
-        _mustSend = !keys.IsEmpty || _reconciler.Connector.Session is not null;
+        _mustSend = !keys.IsEmpty || reconciler.Connector.Session is not null;
         _omitted.RemoveAll(key => !keys.Contains(key));
         Friends.KeepOnly(keys);
         _retry.Unblock();
@@ -84,10 +77,10 @@ internal sealed class KeysSubscription : Subscription
             Rejected = NoKeys;
         }
 
-        var isActive = isConfirmed || (_shownAsActive == _desired && _retry.Error is null && _reconciler.KeepActive());
+        var isActive = isConfirmed || (_shownAsActive == _desired && _retry.Error is null && reconciler.KeepActive());
         _shownAsActive = isActive ? _desired : null;
         var withoutError = isActive ? PresenceSubscriptionStatus.Active : PresenceSubscriptionStatus.Pending;
-        if (_reconciler.Connector.IsDisposed)
+        if (reconciler.Connector.IsDisposed)
             Friends.SetStatus(PresenceSubscriptionStatus.Ended, error: null);
         else if (_desired.IsEmpty)
             Friends.SetStatus(PresenceSubscriptionStatus.Idle, error: null);
@@ -133,12 +126,12 @@ internal sealed class KeysSubscription : Subscription
 
         var errors = Rejected.Select(key => HubExceptionExtensions.FromNotice(notices.GetProperty(key)));
         var error = errors.FirstOrDefault(error => ErrorPolicy.RecoveryFrom(error) != Recovery.None) ?? errors.First();
-        _reconciler.LogRejection("WatchPresenceKeys", Subject, error);
+        reconciler.LogRejection("WatchPresenceKeys", Subject, error);
         Fail(error, affectsAllKeys: Rejected.Count == _desired.Count);
     }
 
     // No key goes offline yet: the reply to the resent list shows which keys are affected.
-    public void OnEnded(HubException error)
+    public override void OnEnded(HubException error)
     {
         _isSubscribed = _hasAccessToAnyKey = _hadAccessOnEarlierConnection = false;
         (Reported, ListFailure) = (NoKeys, _retry);

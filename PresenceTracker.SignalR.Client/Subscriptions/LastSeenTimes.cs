@@ -49,7 +49,7 @@ internal sealed class LastSeenTimes(Reconciler reconciler) : Subscription
 
         void OnReplied(JsonElement reply)
         {
-            var now = reconciler.Loop.LocalNow;
+            var now = reconciler.Loop.Time.GetLocalNow();
             foreach (var (entry, version) in lookups)
             {
                 var isKnown = reply.TryGetProperty(entry.Key, out var seconds) && seconds.ValueKind == JsonValueKind.Number;
@@ -74,12 +74,9 @@ internal sealed class LastSeenTimes(Reconciler reconciler) : Subscription
             reconciler.Loop.Post(static () => { });
     }
 
-    // The friends list receives a new state on the next connection, which outdates every lookup.
-    public override void Reset() { }
-
     public override void RetryNow() => _retry.Restart();
 
-    // A lookup is valid until this sum changes. States count, because the server sends one when it hides or reveals an offline key.
+    // A lookup is valid until this sum changes. States count: the server sends one after a reconnect, and when it hides or reveals a key.
     private long VersionOf(Entry entry) => entry.TimesOnline + Keys.StateCount;
 
     // One key that the client may not watch would fail the whole lookup.

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using PresenceTracker.SignalR.Client.Connections;
 
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
@@ -7,7 +8,7 @@ namespace PresenceTracker.SignalR.Client.Subscriptions;
 /// overlap, the new one's messages are held until the previous one has delivered all that came before them.
 /// </summary>
 /// <param name="missed">Reports a gap in a topic or, with null, in all topics.</param>
-internal sealed class MessageInbox(Func<TimeSpan> now, Action<string, JsonElement> deliver, Action<string?> missed)
+internal sealed class MessageInbox(ClientLoop loop, Action<string, JsonElement> deliver, Action<string?> missed)
 {
     private const int HeldMax = 2_000;
 
@@ -22,10 +23,10 @@ internal sealed class MessageInbox(Func<TimeSpan> now, Action<string, JsonElemen
     public void BeginConnection()
     {
         if (_overlap is null)
-            _contents.ExpectRepeats(since: now(), now());
+            _contents.ExpectRepeats(since: loop.Now, loop.Now);
     }
 
-    public void BeginOverlap() => _overlap = ([], [], now());
+    public void BeginOverlap() => _overlap = ([], [], loop.Now);
 
     public void Receive(string topic, JsonElement message)
     {
@@ -55,7 +56,7 @@ internal sealed class MessageInbox(Func<TimeSpan> now, Action<string, JsonElemen
             return;
 
         _overlap = null;
-        _contents.ExpectRepeats(overlap.Since, now());
+        _contents.ExpectRepeats(overlap.Since, loop.Now);
         foreach (var (topic, message) in overlap.Held)
             DeliverOnce(topic, message, overlap.Gaps);
         foreach (var topic in overlap.Gaps)
@@ -76,7 +77,7 @@ internal sealed class MessageInbox(Func<TimeSpan> now, Action<string, JsonElemen
             (_olderIds, _recentIds) = (_recentIds, []);
 
         // A message that is skipped for its content may have been a new one.
-        if (_contents.TryAdd(topic, message, hasId: id is not null, now()))
+        if (_contents.TryAdd(topic, message, hasId: id is not null, loop.Now))
             deliver(topic, message);
         else if (gaps is not null)
             gaps.Add(topic);

@@ -19,11 +19,7 @@ internal sealed class Reconciler
     {
         (Loop, Json) = (loop, json);
         Connector = new Connector(loop, transport, identity);
-        Inbox = new MessageInbox(
-            () => loop.Now,
-            (topic, message) => _topics.GetValueOrDefault(topic)?.OnMessage(message),
-            OnMessagesMissed
-        );
+        Inbox = new MessageInbox(loop, (topic, message) => _topics.GetValueOrDefault(topic)?.OnMessage(message), OnMessagesMissed);
         Mover = new Mover(this);
         Tokens = new TokenRenewal(loop, Connector);
         Keys = new KeysSubscription(this);
@@ -63,11 +59,8 @@ internal sealed class Reconciler
     /// <summary>True while resubscribing on another node. The caller then stays active, and this call delays the end of the move.</summary>
     public bool KeepActive() => _isAnyKeptActive = Mover.Stage == MoveStage.Restoring;
 
-    public void LogRejection(string method, string subject, HubException error)
-    {
-        var code = error.GetErrorCode();
-        Loop.Events.Log(logger => logger.Rejected(method, subject, code, error.Message));
-    }
+    public void LogRejection(string method, string subject, HubException error) =>
+        Loop.Events.Log(logger => logger.Rejected(method, subject, error.GetErrorCode(), error.Message));
 
     /// <summary>Returns the topic's subscription, which all rooms share. It is discarded when nothing uses it any more.</summary>
     public TopicSubscription GetOrAddTopic(string topic)
@@ -81,17 +74,16 @@ internal sealed class Reconciler
 
     public Task Stop()
     {
-        foreach (var topic in _topics.Values)
-            topic.RemoveAll();
+        EndRooms(error: null);
         foreach (var view in Views.OpenViews.ToList())
             view.Dispose();
         return Connector.Stop();
     }
 
-    private void EndRooms(HubException error)
+    private void EndRooms(HubException? error)
     {
         foreach (var topic in _topics.Values)
-            topic.EndNonComponentRequests(error);
+            topic.OnClientStopped(error);
     }
 
     private Step? NextStepOf(Subscription subscription) => Connector.Session is null ? null : subscription.InFlight ?? subscription.Plan();

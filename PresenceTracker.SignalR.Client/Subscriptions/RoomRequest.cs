@@ -116,13 +116,6 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room, Feed
         void Complete(TaskCompletionSource call) => _ = error is null ? call.TrySetCanceled() : call.TrySetException(error);
     }
 
-    /// <summary>Ends the request because an operator has removed its presence.</summary>
-    public void EndByRemoval(HubException error)
-    {
-        End(error);
-        room.OnRemoved(this, error);
-    }
-
     private void CompleteJoinOrWatch()
     {
         _firstSnapshotTimer?.Dispose();

@@ -50,10 +50,18 @@ internal sealed record RoomState(ImmutableSortedDictionary<string, ListedKey> Ke
         return changes.DrainToImmutable();
     }
 
+    /// <summary>Reads a key's entry, <c>{"metas": [...]}</c>, and keeps the order of its metas.</summary>
+    public static ListedKey Read(string key, JsonElement entry, JsonSerializerOptions options)
+    {
+        return new ListedKey(key, [.. entry.GetProperty("metas").EnumerateArray().Select(ReadMeta)], entry);
+
+        ListedMeta ReadMeta(JsonElement meta) => new(meta.GetProperty("phx_ref").GetString()!, meta) { Options = options };
+    }
+
     /// <summary>Reads a key's complete entry, with its metas in the order that every viewer uses.</summary>
     public static ListedKey ReadSorted(JsonProperty entry, JsonSerializerOptions options)
     {
-        var user = Read(entry, options);
+        var user = Read(entry.Name, entry.Value, options);
         return user with { Metas = Sorted(user.Metas) };
     }
 
@@ -121,10 +129,8 @@ internal sealed record RoomState(ImmutableSortedDictionary<string, ListedKey> Ke
             before = [.. known.Values.SelectMany(left => left)];
         }
 
-        return user with
-        {
-            Metas = Sorted([.. metas]),
-        };
+        var sorted = Sorted([.. metas]);
+        return user with { Metas = sorted };
     }
 
     // The order of arrival differs between viewers, but the order of refs does not.
@@ -143,16 +149,7 @@ internal sealed record RoomState(ImmutableSortedDictionary<string, ListedKey> Ke
         string.Join(',', json.EnumerateObject().Where(member => includesMember(member.Name)));
 
     private static IEnumerable<ListedKey> Read(JsonElement keys, JsonSerializerOptions options) =>
-        keys.EnumerateObject().Select(entry => Read(entry, options));
-
-    private static ListedKey Read(JsonProperty entry, JsonSerializerOptions options)
-    {
-        var metas = entry
-            .Value.GetProperty("metas")
-            .EnumerateArray()
-            .Select(meta => new ListedMeta(meta.GetProperty("phx_ref").GetString()!, meta) { Options = options });
-        return new ListedKey(entry.Name, [.. metas], entry.Value);
-    }
+        keys.EnumerateObject().Select(entry => Read(entry.Name, entry.Value, options));
 
     private static ListedMeta? FindConnection(ListedKey? user, ListedMeta meta) =>
         user?.Metas.FirstOrDefault(other => other.FirstRef == meta.FirstRef);

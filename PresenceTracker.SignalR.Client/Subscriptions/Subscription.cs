@@ -25,7 +25,10 @@ internal abstract class Subscription
     public abstract void Publish(Step? next);
 
     /// <summary>Clears the confirmed state, because the connection has ended.</summary>
-    public abstract void Reset();
+    public virtual void Reset() { }
+
+    /// <summary>The server has ended the subscription, for example because the user has lost access.</summary>
+    public virtual void OnEnded(HubException error) { }
 
     /// <summary>Ends every backoff, because the token or the connection has changed.</summary>
     public abstract void RetryNow();

@@ -60,11 +60,9 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
         return (_left ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
     }
 
-    public void RemoveAll() => EndRequests(_ => true, request => request.End(error: null));
-
-    /// <summary>Ends all requests except those of UI components, which resume when the client is started again.</summary>
-    public void EndNonComponentRequests(HubException error) =>
-        EndRequests(request => !request.IsFromComponent, request => request.End(error));
+    /// <param name="error">Null if the client was disposed. Otherwise UI components stay, and resume when it is started again.</param>
+    public void OnClientStopped(HubException? error) =>
+        EndRequests(request => error is null || !request.IsFromComponent, request => request.End(error));
 
     /// <summary>The desired key or meta has changed, so a request that had failed permanently may now succeed.</summary>
     public void OnPresenceChanged()
@@ -120,7 +118,7 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
         while (isSettled && !reconciler.Mover.HoldsSends && !IsOpeningFirstConnection && _waitingSends.TryDequeue(out var send))
         {
             if (reconciler.Connector.Session is { } session)
-                session.Invoke("SendToTopic", send.Arguments, send.Result);
+                session.InvokeAsync("SendToTopic", send.Arguments, send.Result);
             else
                 send.Result.SetException(HubSession.NotConnected());
         }
@@ -189,8 +187,7 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
     /// <summary>The server has rejected an update after its reply. The meta is sent again, and that call gets the verdict.</summary>
     public void OnUpdateRejected() => DesiredPresence()?.Owner.Meta?.Resend();
 
-    /// <summary>The server has ended the presence, the watch or the messages of this topic.</summary>
-    public void OnEnded(HubException error)
+    public override void OnEnded(HubException error)
     {
         _isServerStateUnknown = reconciler.Connector.Session is not null;
         if (error.GetErrorCode() == PresenceErrorCodes.Disconnected)
@@ -208,7 +205,8 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
     }
 
     // An operator has removed the presence, and a rejoin would undo that.
-    private void EndByRemoval(HubException error) => EndRequests(request => request.WantsPresence, request => request.EndByRemoval(error));
+    private void EndByRemoval(HubException error) =>
+        EndRequests(request => request.WantsPresence, request => request.Room.Evict(request, error));
 
     private void EndRequests(Predicate<RoomRequest> matches, Action<RoomRequest> end)
     {
@@ -230,7 +228,7 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
 
         (_previousPresence, _isLeavingPrevious) = (null, true);
         while (_waitingSends.TryDequeue(out var send))
-            previous.Invoke("SendToTopic", send.Arguments, send.Result);
+            previous.InvokeAsync("SendToTopic", send.Arguments, send.Result);
         previous.Invoke("Leave", [topic], _ => _isLeavingPrevious = false, _ => _isLeavingPrevious = false);
         OnMessagesMissed();
     }

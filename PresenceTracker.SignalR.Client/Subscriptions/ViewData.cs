@@ -8,6 +8,9 @@ internal sealed class ViewData(HubViewQuery query)
 {
     private string[] _order = [];
     private int? _offset;
+    private int _total;
+    private bool _hasMore;
+    private ImmutableSortedDictionary<string, int> _groups = ListedPage.NoGroups;
 
     public HubViewQuery Query { get; set; } = query;
 
@@ -15,18 +18,15 @@ internal sealed class ViewData(HubViewQuery query)
 
     public Dictionary<string, RoomCount> Counts { get; } = new(StringComparer.Ordinal);
 
-    /// <summary>The number of keys that match a page's query.</summary>
-    public int Total { get; private set; }
-
-    public bool HasMore { get; private set; }
-
-    public int Offset => _offset ?? Query.Page!.Offset;
-
-    public ImmutableSortedDictionary<string, int> Groups { get; private set; } = ListedPage.NoGroups;
-
     public static bool IsReset(JsonElement frame) => Member(frame, "reset") is { ValueKind: JsonValueKind.True };
 
-    public ImmutableArray<ListedKey> UsersInPageOrder() => [.. _order.Where(Users.ContainsKey).Select(key => Users[key])];
+    /// <summary>The result of a query for a page.</summary>
+    public ListedPage ToPage() =>
+        new([.. _order.Where(Users.ContainsKey).Select(key => Users[key])], _offset ?? Query.Page!.Offset, _total)
+        {
+            Groups = _groups,
+            HasMore = _hasMore,
+        };
 
     public void Apply(JsonElement frame, JsonSerializerOptions options)
     {
@@ -48,11 +48,11 @@ internal sealed class ViewData(HubViewQuery query)
         }
 
         _order = Strings(frame, "order") ?? _order;
-        Total = Member(frame, "total")?.GetInt32() ?? Total;
-        HasMore = Member(frame, "hasMore")?.GetBoolean() ?? HasMore;
+        _total = Member(frame, "total")?.GetInt32() ?? _total;
+        _hasMore = Member(frame, "hasMore")?.GetBoolean() ?? _hasMore;
         _offset = Member(frame, "offset")?.GetInt32() ?? _offset;
         if (Member(frame, "groups")?.EnumerateObject() is { } groups)
-            Groups = groups.ToImmutableSortedDictionary(group => group.Name, group => group.Value.GetInt32(), StringComparer.Ordinal);
+            _groups = groups.ToImmutableSortedDictionary(group => group.Name, group => group.Value.GetInt32(), StringComparer.Ordinal);
     }
 
     private static RoomCount ReadCount(JsonElement json, JsonSerializerOptions options)

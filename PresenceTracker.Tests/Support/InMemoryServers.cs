@@ -50,7 +50,7 @@ internal static class InMemoryServers
 
     /// <summary>Creates a client that builds its own connections, like one that is given a URL.</summary>
     public static PresenceHubClient NewClient(string url) =>
-        PresenceHubClient.Create(
+        new PresenceHubClient(
             () => ConnectionBuilder().WithUrl(url, HttpTransportType.WebSockets, http => http.SkipNegotiation = true),
             options: null,
             defaultLogger: null

@@ -77,7 +77,7 @@ public sealed class SignalRContractTests : IAsyncLifetime
             fieldsAsBuilt = ValuesOfFields(connection);
             return connection;
         });
-        await using var client = PresenceHubClient.Create(() => builder, options: null, defaultLogger: null);
+        await using var client = new PresenceHubClient(() => builder, options: null, defaultLogger: null);
 
         client.Start();
         await new PresenceRoom(client, "lobby").JoinAsync("ann").InTime();

@@ -47,8 +47,6 @@ internal sealed class SimulatedTransport(SimulatedServer server) : IHubTransport
 
     public Task<JsonElement> InvokeAsync(string method, object?[] arguments) => _connection!.InvokeAsync(method, arguments);
 
-    public Task SendAsync(string method) => Task.CompletedTask;
-
     public ValueTask DisposeAsync()
     {
         Disconnect();
