@@ -19,7 +19,7 @@ public sealed class FriendsList
     internal FriendsList(Reconciler reconciler)
     {
         _reconciler = reconciler;
-        _status = new(Events);
+        _status = new(Events, () => StatusChanged);
     }
 
     /// <summary>Raised when a key comes online (true) or goes offline (false). <see cref="Online"/> is already up to date.</summary>
@@ -32,11 +32,7 @@ public sealed class FriendsList
     public event Action<HubException>? Refused;
 
     /// <summary>Raised when <see cref="Status"/> or <see cref="Error"/> changes.</summary>
-    public event Action<PresenceSubscriptionStatus>? StatusChanged
-    {
-        add => _status.Changed += value;
-        remove => _status.Changed -= value;
-    }
+    public event Action<PresenceSubscriptionStatus>? StatusChanged;
 
     /// <summary>An immutable snapshot of the keys that are online. It keeps its last value while the client is disconnected.</summary>
     public ImmutableSortedSet<string> Online => _online;

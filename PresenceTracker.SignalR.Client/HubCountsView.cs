@@ -17,7 +17,7 @@ public sealed class HubCountsView : HubView
             throw new ArgumentOutOfRangeException(nameof(preview), $"Invalid preview {preview}. Expected 0 to {PreviewMax}.");
 
         Preview = preview;
-        _selection = new(reconciler.Views, topic: null, data => data.Counts, preview);
+        _selection = new(reconciler.Views, topic: null, preview, (data, topic) => data.Counts.GetValueOrDefault(topic));
         SetTopics(topics);
     }
 
@@ -30,18 +30,15 @@ public sealed class HubCountsView : HubView
     /// <summary>The maximum number of <see cref="RoomCount.Users"/> of each topic.</summary>
     public int Preview { get; }
 
-    private protected override IEnumerable<(IViewSource Subscription, bool HasResult)> Sources => _selection.Sources;
+    private protected override IEnumerable<ViewPart> Parts => _selection.Parts;
 
     /// <summary>Replaces the topics, without waiting for the server.</summary>
     /// <exception cref="ArgumentException">
     /// A topic is null, empty, longer than 512 bytes or not valid Unicode. The view is unchanged.
     /// </exception>
     /// <exception cref="ObjectDisposedException">The view or the client has been disposed.</exception>
-    public void SetTopics(IEnumerable<string> topics)
-    {
-        var names = NameLimits.CheckTopics(topics);
-        ChangeQuery(() => _selection.SetNames(this, names));
-    }
+    public void SetTopics(IEnumerable<string> topics) =>
+        ChangeQuery(NameLimits.CheckTopics(topics), names => _selection.SetNames(this, names));
 
     private protected override bool ReadData() => _selection.ReadValues();
 

@@ -12,7 +12,7 @@ public sealed class HubKeysView : HubView
         : base(reconciler)
     {
         Topic = NameLimits.CheckTopic(topic);
-        _selection = new(reconciler.Views, topic, data => data.Users);
+        _selection = new(reconciler.Views, topic, preview: 0, (data, key) => data.Users.GetValueOrDefault(key));
         SetKeys(keys);
     }
 
@@ -22,18 +22,14 @@ public sealed class HubKeysView : HubView
     /// <summary>An immutable snapshot of the selected users who are in the topic, by key. Offline users are absent.</summary>
     public ImmutableSortedDictionary<string, ListedKey> Users => Loop.Read(() => _selection.Values);
 
-    private protected override IEnumerable<(IViewSource Subscription, bool HasResult)> Sources => _selection.Sources;
+    private protected override IEnumerable<ViewPart> Parts => _selection.Parts;
 
     /// <summary>Replaces the keys, without waiting for the server. Users who remain selected stay listed throughout.</summary>
     /// <exception cref="ArgumentException">
     /// A key is null, empty, longer than 256 bytes, not valid Unicode, or <c>__proto__</c>. The view is unchanged.
     /// </exception>
     /// <exception cref="ObjectDisposedException">The view or the client has been disposed.</exception>
-    public void SetKeys(IEnumerable<string> keys)
-    {
-        var names = NameLimits.CheckKeys(keys);
-        ChangeQuery(() => _selection.SetNames(this, names));
-    }
+    public void SetKeys(IEnumerable<string> keys) => ChangeQuery(NameLimits.CheckKeys(keys), names => _selection.SetNames(this, names));
 
     private protected override bool ReadData() => _selection.ReadValues();
 

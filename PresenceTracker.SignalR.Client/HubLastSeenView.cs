@@ -15,22 +15,17 @@ internal sealed class HubLastSeenView : HubView
     /// <summary>A key is absent until its status has arrived, and while the user may not watch it.</summary>
     public IReadOnlyDictionary<string, SeenStatus> Statuses => Loop.Read(() => _statuses);
 
-    private protected override IEnumerable<(IViewSource Subscription, bool HasResult)> Sources =>
-        _keys.Select(Reconciler.LastSeen.EntryOf).Select(entry => ((IViewSource)entry, entry.HasData || entry.IsActive));
+    private protected override IEnumerable<ViewPart> Parts => _keys.Select(key => Reconciler.LastSeen.StateOf(key).AsPart());
 
     /// <inheritdoc cref="HubKeysView.SetKeys"/>
-    public void SetKeys(IEnumerable<string> keys)
-    {
-        var names = NameLimits.CheckKeys(keys);
-        ChangeQuery(() => Watch(names));
-    }
+    public void SetKeys(IEnumerable<string> keys) => ChangeQuery(NameLimits.CheckKeys(keys), Watch);
 
     private protected override bool ReadData()
     {
         var before = _statuses;
         _statuses = _statuses.RemoveRange(_statuses.Keys.Where(key => !_keys.Contains(key)));
         foreach (var key in _keys)
-            _statuses = Reconciler.LastSeen.EntryOf(key).Status is { } status ? _statuses.SetItem(key, status) : _statuses.Remove(key);
+            _statuses = Reconciler.LastSeen.StateOf(key).Status is { } status ? _statuses.SetItem(key, status) : _statuses.Remove(key);
         return _statuses != before;
     }
 

@@ -42,8 +42,8 @@ public sealed class HubPageView : HubView
     /// <inheritdoc cref="ListedPage.Groups"/>
     public ImmutableSortedDictionary<string, int> Groups => Snapshot.Groups;
 
-    private protected override IEnumerable<(IViewSource Subscription, bool HasResult)> Sources =>
-        _subscription is null ? [] : [(_subscription, _subscription.Data?.Query == _subscription.Desired)];
+    private protected override IEnumerable<ViewPart> Parts =>
+        _subscription is null ? [] : [_subscription.AsPart(hasResult: _subscription.Data?.Query == _subscription.Desired)];
 
     /// <summary>
     /// Selects another range, without waiting for the server. The previous users stay until the new ones arrive. You can call it for every
@@ -56,7 +56,7 @@ public sealed class HubPageView : HubView
     public void SetRange(int offset, int limit)
     {
         CheckRange(offset, limit);
-        ChangeQuery(() => Request(_subscription!.Desired!.Page! with { Offset = offset, Limit = limit }));
+        ChangeQuery((offset, limit), range => Request(_subscription!.Desired!.Page! with { Offset = range.offset, Limit = range.limit }));
     }
 
     /// <summary>Replaces the whole query, in the same way as <see cref="SetRange"/>. You can call it for every keystroke.</summary>
@@ -71,7 +71,7 @@ public sealed class HubPageView : HubView
         CheckLength("prefix", query.Prefix, TextLengthMax);
         CheckLength("search", query.Search, TextLengthMax);
         CheckLength("group", query.Group, GroupLengthMax);
-        ChangeQuery(() => Request(query));
+        ChangeQuery(query, Request);
     }
 
     private protected override bool ReadData()

@@ -23,7 +23,7 @@ public abstract class HubView : IDisposable
     private protected HubView(Reconciler reconciler)
     {
         Reconciler = reconciler;
-        _status = new(Loop.Events);
+        _status = new(Loop.Events, () => StatusChanged);
     }
 
     /// <summary>
@@ -43,11 +43,7 @@ public abstract class HubView : IDisposable
     }
 
     /// <summary>Raised when <see cref="Status"/> or <see cref="Error"/> changes.</summary>
-    public event Action<PresenceSubscriptionStatus>? StatusChanged
-    {
-        add => _status.Changed += value;
-        remove => _status.Changed -= value;
-    }
+    public event Action<PresenceSubscriptionStatus>? StatusChanged;
 
     /// <summary>Whether the result of the latest query is up to date, awaited or rejected.</summary>
     public PresenceSubscriptionStatus Status => Loop.Read(() => _status.Status);
@@ -65,8 +61,7 @@ public abstract class HubView : IDisposable
 
     private protected ClientLoop Loop => Reconciler.Loop;
 
-    /// <summary>For each key, topic or page of the query: its subscription, and whether that has received a result for it.</summary>
-    private protected abstract IEnumerable<(IViewSource Subscription, bool HasResult)> Sources { get; }
+    private protected abstract IEnumerable<ViewPart> Parts { get; }
 
     /// <summary>
     /// Waits until the view has the result of its latest query. Waits for a connection if there is none. A view without keys or topics
@@ -106,19 +101,19 @@ public abstract class HubView : IDisposable
     {
         var (isEmpty, isActive, hasAnyData, hasAnyResult) = (true, true, false, false);
         Retry? failure = null;
-        foreach (var (subscription, hasResult) in Sources)
+        foreach (var part in Parts)
         {
             isEmpty = false;
-            hasAnyData |= subscription.HasData;
-            hasAnyResult |= hasResult;
+            hasAnyData |= part.HasData;
+            hasAnyResult |= part.HasResult;
 
             // Subscriptions are shared, so an error concerns this view only if its own result is missing.
-            if (hasResult && subscription.IsActive)
+            if (part.HasResult && part.IsActive)
                 continue;
 
             isActive = false;
-            if (subscription.Retry.ReportedError is not null)
-                failure ??= subscription.Retry;
+            if (part.Retry.ReportedError is not null)
+                failure ??= part.Retry;
         }
 
         var hadLoaded = _hasLoaded;
@@ -141,14 +136,15 @@ public abstract class HubView : IDisposable
 
     private protected abstract void Unsubscribe();
 
-    private protected void ChangeQuery(Action change) =>
+    /// <param name="query">Already validated, so that the application's collections are not enumerated under the lock.</param>
+    private protected void ChangeQuery<TQuery>(TQuery query, Action<TQuery> apply) =>
         Loop.Run(() =>
         {
             if (_isDisposed || Reconciler.Connector.IsDisposed)
                 throw new ObjectDisposedException(Reconciler.Connector.IsDisposed ? nameof(PresenceHubClient) : GetType().Name);
 
             Reconciler.Views.OpenViews.Add(this);
-            change();
+            apply(query);
             Refresh();
             return true;
         });

@@ -56,25 +56,25 @@ public sealed class PresenceHubClient : IAsyncDisposable
         ILogger? defaultLogger = null
     )
     {
-        var events = new EventQueue(options?.SynchronizationContext, options?.Logger ?? defaultLogger);
+        var events = new EventQueue(options?.SynchronizationContext, options?.Logger ?? defaultLogger, () => HandlerFailed);
         _loop = new ClientLoop(time, random, events);
-        _status = new(events);
+        _status = new(events, () => StatusChanged);
         var json = new ClientJson(options?.JsonSerializerOptions, transport.JsonOptions);
         Reconciler = new Reconciler(_loop, transport, json, new ClientIdentity(options));
 
         var (connector, tokens) = (Reconciler.Connector, Reconciler.Tokens);
         _loop.Changed += () => _status.Set(connector.Status, connector.Error);
-        connector.Connected += () => events.Enqueue(() => events.Invoke(Connected, handler => handler()), nameof(Connected));
-        connector.Disconnected += error =>
-            events.Enqueue(() => events.Invoke(Disconnected, handler => handler(error)), nameof(Disconnected));
-        tokens.Failed += error =>
-            events.Enqueue(() => events.Invoke(TokenRenewalFailed, handler => handler(error)), nameof(TokenRenewalFailed));
+        connector.Connected += () => Raise(nameof(Connected), () => events.Invoke(Connected, handler => handler()));
+        connector.Disconnected += error => Raise(nameof(Disconnected), () => events.Invoke(Disconnected, handler => handler(error)));
+        tokens.Failed += error => Raise(nameof(TokenRenewalFailed), () => events.Invoke(TokenRenewalFailed, handler => handler(error)));
 
         connector.Connected += () => events.Log(ClientLog.Connected);
         connector.Disconnected += error => events.Log(logger => logger.Disconnected(error?.Message ?? "No error was reported."));
         tokens.Failed += error => events.Log(logger => logger.RenewalFailed(error));
         if (transport is SignalRTransport { MissingFields: { Count: > 0 } fields })
             events.Log(logger => logger.FieldsMissing(string.Join(", ", fields)));
+
+        void Raise(string name, Action raise) => events.Enqueue(raise, mergeKey: name);
     }
 
     /// <summary>Raised after each connect, except a move off a stopping node. Rooms are still being rejoined at that point.</summary>
@@ -94,21 +94,13 @@ public sealed class PresenceHubClient : IAsyncDisposable
     public event Action<Exception>? TokenRenewalFailed;
 
     /// <summary>Raised when <see cref="Status"/> or <see cref="Error"/> changes.</summary>
-    public event Action<PresenceConnectionStatus>? StatusChanged
-    {
-        add => _status.Changed += value;
-        remove => _status.Changed -= value;
-    }
+    public event Action<PresenceConnectionStatus>? StatusChanged;
 
     /// <summary>
     /// Raised when one of your event handlers throws, for example in <see cref="RoomMessage.As"/> for a malformed message. The client keeps
     /// running. Without a handler here, the exception goes to <see cref="TaskScheduler.UnobservedTaskException"/>.
     /// </summary>
-    public event Action<Exception>? HandlerFailed
-    {
-        add => _loop.Events.HandlerFailed += value;
-        remove => _loop.Events.HandlerFailed -= value;
-    }
+    public event Action<Exception>? HandlerFailed;
 
     /// <summary>The state of the connection.</summary>
     public PresenceConnectionStatus Status => _loop.Read(() => _status.Status);

@@ -26,7 +26,7 @@ internal sealed class ClientIdentity
 
     public void BeginLogin() => (_id, _place) = (_chosenId ?? $"{Guid.NewGuid():N}", null);
 
-    /// <param name="place">From <c>presence_login</c>. It keeps a reconnect from counting as a newer login. Null forgets it.</param>
+    /// <param name="place">This login's rank among the user's logins, so that a reconnect is not a newer one. Null forgets it.</param>
     public void SetPlace(string? place) => _place = place;
 
     public string NextAttempt() => $"{_id}.{Interlocked.Increment(ref _lastAttempt)}{(_place is { } place ? $".{place}" : "")}";

@@ -4,7 +4,8 @@ namespace PresenceTracker.SignalR.Client.Connections;
 
 /// <summary>Calls the application's event handlers one at a time and in order, outside the client's lock. Thread-safe.</summary>
 /// <param name="context">Where handlers run; null for the thread pool.</param>
-internal sealed class EventQueue(SynchronizationContext? context, ILogger? logger = null)
+/// <param name="handlerFailed">Returns the current handlers of the event that reports the exceptions of other handlers.</param>
+internal sealed class EventQueue(SynchronizationContext? context, ILogger? logger, Func<Action<Exception>?> handlerFailed)
 {
     /// <summary>From this many waiting events on, messages are dropped, and other events are merged.</summary>
     public const int BacklogMax = 10_000;
@@ -14,8 +15,6 @@ internal sealed class EventQueue(SynchronizationContext? context, ILogger? logge
     private List<(Action Raise, object? MergeKey)> _waiting = [];
     private int _backlog;
     private bool _isScheduled;
-
-    public event Action<Exception>? HandlerFailed;
 
     public bool IsFull => Volatile.Read(ref _backlog) >= BacklogMax;
 
@@ -71,9 +70,9 @@ internal sealed class EventQueue(SynchronizationContext? context, ILogger? logge
     {
         try
         {
-            if (HandlerFailed is null)
+            if (handlerFailed() is null)
                 logger?.HandlerFailed(error);
-            (HandlerFailed ?? ReportAsUnobserved)(error);
+            (handlerFailed() ?? ReportAsUnobserved)(error);
         }
         catch (Exception secondError)
         {

@@ -1,12 +1,11 @@
 namespace PresenceTracker.SignalR.Client.Connections;
 
-/// <summary>A status and its error, with a change event. Read and set under the client's lock.</summary>
-internal sealed class ObservableStatus<TStatus, TError>(EventQueue events)
+/// <summary>A status and its error. Read and set under the client's lock.</summary>
+/// <param name="changed">Returns the current handlers of the event that reports a change of either.</param>
+internal sealed class ObservableStatus<TStatus, TError>(EventQueue events, Func<Action<TStatus>?> changed)
     where TStatus : struct, Enum
     where TError : Exception
 {
-    public event Action<TStatus>? Changed;
-
     public TStatus Status { get; private set; }
 
     public TError? Error { get; private set; }
@@ -17,7 +16,7 @@ internal sealed class ObservableStatus<TStatus, TError>(EventQueue events)
             return;
 
         (Status, Error) = (status, error);
-        if (Changed is not null)
-            events.Enqueue(() => events.Invoke(Changed, handler => handler(status)), mergeKey: this);
+        if (changed() is not null)
+            events.Enqueue(() => events.Invoke(changed(), handler => handler(status)), mergeKey: this);
     }
 }

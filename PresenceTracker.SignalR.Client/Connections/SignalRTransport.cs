@@ -43,10 +43,8 @@ internal sealed class SignalRTransport : IHubTransport
 
         // The application's source-generated context does not know the types that this client sends and receives.
         JsonOptions = services?.GetService<IOptions<JsonHubProtocolOptions>>()?.Value.PayloadSerializerOptions;
-        if (
-            JsonOptions is { IsReadOnly: false }
-            && (JsonOptions.TypeInfoResolver is not null || !JsonSerializer.IsReflectionEnabledByDefault)
-        )
+        var mayUseContext = JsonOptions?.TypeInfoResolver is not null || !JsonSerializer.IsReflectionEnabledByDefault;
+        if (mayUseContext && JsonOptions is { IsReadOnly: false })
             JsonOptions.TypeInfoResolverChain.Add(WireJsonContext.Default);
 
         _connection.Closed += OnClosed;

@@ -27,7 +27,7 @@ internal sealed class TokenRenewal
     private readonly ClientLoop _loop;
     private readonly Connector _connector;
     private readonly TokenSource? _source;
-    private string? _current;
+    private string? _currentToken;
 
     // The token of the latest connection attempt.
     private string? _attempted;
@@ -35,7 +35,7 @@ internal sealed class TokenRenewal
 
     // A new token that could not be used on the open connection. It saves the next connection attempt a call of the callback.
     private string? _prefetched;
-    private bool _isSupported;
+    private bool _canRenewInPlace;
     private TimeSpan? _expiresAt;
     private IDisposable? _timer;
     private int _failures;
@@ -46,8 +46,8 @@ internal sealed class TokenRenewal
 
     // A required renewal sends the token even if it has not changed, and reconnects if the connection cannot renew it.
     private bool _isRequired;
-    private TaskCompletionSource? _result;
-    private IDisposable? _resultDeadline;
+    private TaskCompletionSource? _renewNowResult;
+    private IDisposable? _renewNowDeadline;
     private int _disconnectsSinceRequest;
     private (TimeSpan At, int PauseIndex)? _lastRecovery;
 
@@ -97,7 +97,7 @@ internal sealed class TokenRenewal
         (_isRequired, _prefetched, _disconnectsSinceRequest) = (true, null, 0);
         IsAttemptOutdated = _source is not null;
         _source?.DiscardLateTokens();
-        var result = _result ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var result = _renewNowResult ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         if (_connector.Session is null)
         {
             LimitWaitForConnection();
@@ -122,7 +122,7 @@ internal sealed class TokenRenewal
     /// <returns>False if no token can be sent, or one was requested recently.</returns>
     public bool TryRecover(bool mayReconnect)
     {
-        if (_isRenewing || !(_isSupported || mayReconnect))
+        if (_isRenewing || !(_canRenewInPlace || mayReconnect))
             return false;
 
         var pauseIndex = 0;
@@ -158,11 +158,11 @@ internal sealed class TokenRenewal
 
     private void OnConnected()
     {
-        (_current, _attempts) = (_attempted, 0);
-        (_isSupported, _prefetched, _expiresAt, _failures) = (_source is not null, null, null, 0);
+        (_currentToken, _attempts) = (_attempted, 0);
+        (_canRenewInPlace, _prefetched, _expiresAt, _failures) = (_source is not null, null, null, 0);
         if (_isRequired)
             _loop.Post(Renew);
-        else if (_isSupported)
+        else if (_canRenewInPlace)
             Send(token: null);
     }
 
@@ -172,7 +172,7 @@ internal sealed class TokenRenewal
             return;
 
         CancelRenewal();
-        if (!_isSupported)
+        if (!_canRenewInPlace)
         {
             ReconnectIfRequired();
             return;
@@ -184,7 +184,7 @@ internal sealed class TokenRenewal
 
     private void OnFetched(string? token)
     {
-        if (!string.IsNullOrEmpty(token) && (token != _current || _isRequired))
+        if (!string.IsNullOrEmpty(token) && (token != _currentToken || _isRequired))
             Send(token);
         else if (_isRequired)
             _connector.Reconnect(cause: null);
@@ -213,7 +213,7 @@ internal sealed class TokenRenewal
         if (token is null)
             return;
 
-        (_current, _isRequired, _failures, IsAttemptOutdated) = (token, false, 0, true);
+        (_currentToken, _isRequired, _failures, IsAttemptOutdated) = (token, false, 0, true);
         Complete();
         Renewed?.Invoke();
     }
@@ -223,7 +223,7 @@ internal sealed class TokenRenewal
         switch (ErrorPolicy.RecoveryFrom(error))
         {
             case Recovery.None:
-                (_isRenewing, _isSupported, _prefetched) = (false, false, token);
+                (_isRenewing, _canRenewInPlace, _prefetched) = (false, false, token);
                 ReconnectIfRequired();
                 break;
             case Recovery.NewCredentials when token is not null && _expiresAt is null:
@@ -269,15 +269,15 @@ internal sealed class TokenRenewal
 
     private void LimitWaitForConnection()
     {
-        if (_result is not null)
-            _resultDeadline ??= _loop.After(ReconnectWaitMax, () => Complete());
+        if (_renewNowResult is not null)
+            _renewNowDeadline ??= _loop.After(ReconnectWaitMax, () => Complete());
     }
 
     private void Complete(Exception? error = null)
     {
-        _ = error is null ? _result?.TrySetResult() : _result?.TrySetException(error);
-        _resultDeadline?.Dispose();
-        (_result, _resultDeadline) = (null, null);
+        _ = error is null ? _renewNowResult?.TrySetResult() : _renewNowResult?.TrySetException(error);
+        _renewNowDeadline?.Dispose();
+        (_renewNowResult, _renewNowDeadline) = (null, null);
     }
 
     private void CancelRenewal()

@@ -10,12 +10,15 @@ namespace PresenceTracker.SignalR.Client.Subscriptions;
 /// meantime are merged.
 /// </summary>
 /// <param name="changed">Called when the data or the error has changed.</param>
-internal sealed class HubViewSubscription(Reconciler reconciler, string id, Action changed) : Subscription, IViewSource
+internal sealed class HubViewSubscription(Reconciler reconciler, string id, Action changed) : Subscription
 {
+    private const string ViewsUnsupported = "The hub does not support views. It needs the methods of PresenceHub 0.4 or later.";
+
     // Half of the server's default call rate, so that scrolling leaves room for other calls.
     private static readonly TimeSpan QueryInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan FirstFrameTimeout = TimeSpan.FromSeconds(5);
 
+    private readonly Retry _retry = new(reconciler);
     private HubViewQuery? _sent;
     private HubViewQuery? _confirmed;
 
@@ -28,7 +31,10 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
     private bool _hasFirstFrame;
     private IDisposable? _firstFrameTimer;
     private IDisposable? _intervalTimer;
-    private bool _isLive;
+    private bool _receivesFrames;
+
+    // Whether the server keeps the data up to date. Unlike _receivesFrames, it stays true while the client resubscribes on another node.
+    private bool _isActive;
     private bool _hasNewData;
     private (bool IsActive, HubException? Error, PresenceSubscriptionStatus? Status) _published;
 
@@ -42,14 +48,9 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
     /// <summary>The latest result, which can belong to an earlier query or connection.</summary>
     public ViewData? Data { get; private set; }
 
-    public bool HasData => Data is not null;
-
-    /// <summary>Whether the server keeps <see cref="Data"/> up to date. Stays true while the client resubscribes on another node.</summary>
-    public bool IsActive { get; private set; }
-
-    public Retry Retry { get; } = new(reconciler);
-
     public bool IsUnused => Desired is null && _confirmed is null;
+
+    public ViewPart AsPart(bool hasResult) => new(HasData: Data is not null, hasResult, _isActive, _retry);
 
     /// <param name="query">Null to close the view permanently.</param>
     public void SetQuery(HubViewQuery? query)
@@ -59,13 +60,13 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
 
         // The error of another query says nothing about this one, unless the server is overloaded or unavailable.
         Desired = query;
-        if (Retry.Error is { } error && (query is null || !ErrorPolicy.IsTransient(error)))
-            Retry.Clear();
+        if (_retry.Error is { } error && (query is null || !ErrorPolicy.IsTransient(error)))
+            _retry.Clear();
     }
 
     public override Step? Plan()
     {
-        if (Retry.IsBlocked)
+        if (_retry.IsBlocked)
             return null;
         if (Desired is null)
             return _confirmed is null ? null : Unwatch();
@@ -75,12 +76,12 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
     public override void Publish(Step? next)
     {
         if (Desired == _confirmed && !_mustResend && InFlight is null)
-            Retry.Clear();
+            _retry.Clear();
         if (reconciler.Connector.StoppedBy is not null)
             Data = null;
 
-        IsActive = _isLive || (IsActive && Data is not null && Desired is not null && reconciler.KeepActive());
-        var current = (IsActive, Retry.ReportedError, Retry.Status);
+        _isActive = _receivesFrames || (_isActive && Data is not null && Desired is not null && reconciler.KeepActive());
+        var current = (_isActive, _retry.ReportedError, _retry.Status);
         if (!_hasNewData && current == _published)
             return;
 
@@ -90,22 +91,22 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
 
     public override void Reset()
     {
-        (_confirmed, _mustResend, _isLive) = (null, false, false);
+        (_confirmed, _mustResend, _receivesFrames) = (null, false, false);
         StopWaitingForFirstFrame();
     }
 
-    public override void RetryNow() => Retry.Restart();
+    public override void RetryNow() => _retry.Restart();
 
     public void OnFrame(JsonElement frame)
     {
         // The first frame can arrive before or after the reply. Without a query, the frame is from an earlier connection.
         if (ViewData.IsReset(frame) && (InFlight is null ? _confirmed : _sent) is { } query)
         {
-            (Data, _isLive, _hasFirstFrame) = (new ViewData(query), true, true);
+            (Data, _receivesFrames, _hasFirstFrame) = (new ViewData(query), true, true);
             StopWaitingForFirstFrame();
         }
 
-        if (!_isLive)
+        if (!_receivesFrames)
             return;
 
         Data!.Apply(frame, reconciler.Json.Options);
@@ -115,18 +116,14 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
 
     public override void OnEnded(HubException error)
     {
-        (Data, _isLive, _mustResend, _wasClosedDuringCall) = (null, false, true, true);
+        (Data, _receivesFrames, _mustResend, _wasClosedDuringCall) = (null, false, true, true);
         StopWaitingForFirstFrame();
         if (Desired is not null)
-            Retry.Fail(error, mayReconnect: ErrorPolicy.NeedsToken(error.GetErrorCode()));
+            _retry.Fail(error, mayReconnect: ErrorPolicy.NeedsToken(error.GetErrorCode()));
     }
 
     private static HubException ExplainMissingMethod(HubException error) =>
-        error.IsMissingMethod()
-            ? new HubException("The hub does not support views. It needs the methods of PresenceHub 0.4 or later.", error).WithCode(
-                PresenceErrorCodes.InvalidRequest
-            )
-            : error;
+        error.IsMissingMethod() ? new HubException(ViewsUnsupported, error).WithCode(PresenceErrorCodes.InvalidRequest) : error;
 
     private Step Watch(HubViewQuery query)
     {
@@ -153,14 +150,14 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
         void OnRejected(HubException error)
         {
             // The server keeps the previous query, so a reset that arrived during this call belongs to that one.
-            if (_isLive && _confirmed is not null)
+            if (_receivesFrames && _confirmed is not null)
                 Data!.Query = _confirmed;
             else
-                (Data, _isLive) = (null, false);
+                (Data, _receivesFrames) = (null, false);
             _hasNewData = true;
 
             if (query == Desired || ErrorPolicy.IsTransient(error))
-                Retry.Fail(ExplainMissingMethod(error));
+                _retry.Fail(ExplainMissingMethod(error));
         }
     }
 
@@ -171,7 +168,7 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
         void OnRejected(HubException error)
         {
             if (ErrorPolicy.IsTransient(error))
-                Retry.Fail(error);
+                _retry.Fail(error);
             else
                 Reset();
         }

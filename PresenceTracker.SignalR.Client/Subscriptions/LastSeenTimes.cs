@@ -17,18 +17,18 @@ internal sealed class LastSeenTimes(Reconciler reconciler) : Subscription
 
     private KeysSubscription Keys => reconciler.Keys;
 
-    public Entry EntryOf(string key) => _entries[key];
+    public SeenState StateOf(string key) => _entries[key].State;
 
     public void Change(HubView view, IEnumerable<string> added, IEnumerable<string> removed)
     {
         foreach (var key in added)
         {
             if (!_entries.TryGetValue(key, out var entry))
-                _entries[key] = entry = new Entry(key, _retry);
+                _entries[key] = entry = new Entry(key) { State = new(Status: null, IsActive: false, _retry) };
             entry.Views.Add(view);
         }
 
-        foreach (var entry in removed.Select(EntryOf))
+        foreach (var entry in removed.Select(key => _entries[key]))
         {
             entry.Views.Remove(view);
             if (entry.Views.Count == 0)
@@ -44,7 +44,7 @@ internal sealed class LastSeenTimes(Reconciler reconciler) : Subscription
             return null;
 
         var keys = WireValues.KeyBatch([.. _entries.Values.Where(NeedsLookup).Select(entry => entry.Key)], offset: 0);
-        var lookups = keys.Select(EntryOf).Select(entry => (Entry: entry, Version: VersionOf(entry))).ToList();
+        var lookups = keys.Select(key => _entries[key]).ToDictionary(entry => entry, VersionOf);
         return new Step(StepKind.Update, "SecondsSinceSeen", [keys], _retry.Clear, error => _retry.Fail(error)) { Replied = OnReplied };
 
         void OnReplied(JsonElement reply)
@@ -89,40 +89,35 @@ internal sealed class LastSeenTimes(Reconciler reconciler) : Subscription
     /// <returns>Whether the entry has changed.</returns>
     private bool Update(Entry entry)
     {
-        var before = (entry.Status, entry.IsActive, entry.Error);
-        (entry.IsActive, entry.Retry) = (true, _retry);
-        if (Keys.Rejected.Contains(entry.Key))
-        {
-            entry.Status = null;
-        }
-        else if (!Keys.Reported.Contains(entry.Key))
-        {
-            (entry.IsActive, entry.Retry) = (false, Keys.ListFailure ?? _retry);
-            if (entry.Retry.ReportedError is not null)
-                entry.Status = null;
-        }
-        else if (Keys.Friends.Online.Contains(entry.Key))
-        {
-            entry.TimesOnline++;
-            entry.Status = new(IsOnline: true, Time: null);
-        }
-        else if (entry.Lookup is { } lookup && lookup.Version == VersionOf(entry))
-        {
-            entry.Status = new(IsOnline: false, lookup.Time);
-        }
-        else
-        {
-            // The previous status stays during the lookup, so that a user who leaves is not shown as never seen in between.
-            entry.IsActive = false;
-            if (_retry.Error is not null)
-                entry.Status = new(IsOnline: false, Time: null);
-        }
-
-        entry.Error = entry.Retry.ReportedError;
-        return before != (entry.Status, entry.IsActive, entry.Error);
+        (var before, entry.State) = (entry.State, NextStateOf(entry));
+        return entry.State != before;
     }
 
-    internal sealed class Entry(string key, Retry retry) : IViewSource
+    private SeenState NextStateOf(Entry entry)
+    {
+        if (Keys.Rejected.Contains(entry.Key))
+            return new(Status: null, IsActive: true, _retry);
+
+        if (!Keys.Reported.Contains(entry.Key))
+        {
+            var retry = Keys.ListFailure ?? _retry;
+            return new(retry.ReportedError is null ? entry.State.Status : null, IsActive: false, retry);
+        }
+
+        if (Keys.Friends.Online.Contains(entry.Key))
+        {
+            entry.TimesOnline++;
+            return new(new SeenStatus(IsOnline: true, Time: null), IsActive: true, _retry);
+        }
+
+        if (entry.Lookup is { } lookup && lookup.Version == VersionOf(entry))
+            return new(new SeenStatus(IsOnline: false, lookup.Time), IsActive: true, _retry);
+
+        // The previous status stays during the lookup, so that a user who leaves is not shown as never seen in between.
+        return new(_retry.Error is null ? entry.State.Status : new SeenStatus(IsOnline: false, Time: null), IsActive: false, _retry);
+    }
+
+    private sealed class Entry(string key)
     {
         public string Key => key;
 
@@ -133,17 +128,18 @@ internal sealed class LastSeenTimes(Reconciler reconciler) : Subscription
 
         public (long Version, DateTimeOffset? Time)? Lookup { get; set; }
 
-        public SeenStatus? Status { get; set; }
-
-        public bool HasData => Status is not null;
-
-        public bool IsActive { get; set; }
-
-        public Retry Retry { get; set; } = retry;
-
-        /// <summary>The error that the views have last been refreshed with.</summary>
-        public HubException? Error { get; set; }
+        public SeenState State { get; set; }
     }
+}
+
+/// <param name="Status">Null until it has arrived, and while the user may not watch the key.</param>
+/// <param name="IsActive">Whether the status is up to date.</param>
+internal readonly record struct SeenState(SeenStatus? Status, bool IsActive, Retry Retry)
+{
+    /// <summary>The error at the time of this state, so that another error makes two states differ.</summary>
+    public HubException? Error { get; } = Retry.ReportedError;
+
+    public ViewPart AsPart() => new(HasData: Status is not null, HasResult: Status is not null || IsActive, IsActive, Retry);
 }
 
 /// <param name="Time">Null while the key is online, and if the time is unknown.</param>

@@ -36,7 +36,7 @@ internal sealed class Mover
     private static readonly TimeSpan FlushTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Reconciler _reconciler;
-    private readonly HashSet<IHubTransport> _asked = [];
+    private readonly HashSet<IHubTransport> _askedToMove = [];
 
     // The second connection: first the next one, and then the previous one.
     private IHubTransport? _other;
@@ -50,7 +50,7 @@ internal sealed class Mover
     {
         _reconciler = reconciler;
         Connector.ForEachTransport(HandleEventsOf);
-        Connector.AttemptStarting += _asked.Clear;
+        Connector.AttemptStarting += _askedToMove.Clear;
         Connector.SessionEnded += () =>
         {
             if (!_isSwitching)
@@ -76,7 +76,7 @@ internal sealed class Mover
     {
         Action? step = Stage switch
         {
-            MoveStage.None when Connector.Session is not null && _asked.Contains(Connector.Transport) => Connect,
+            MoveStage.None when Connector.Session is not null && _askedToMove.Contains(Connector.Transport) => Connect,
             MoveStage.Pausing when _reconciler.Tokens.IsAttemptOutdated => AttemptAgain,
             MoveStage.Pausing when Connector.Session!.IsIdle => Switch,
             MoveStage.Restoring when isRestored => Flush,
@@ -191,12 +191,12 @@ internal sealed class Mover
         if (_other is { } other)
         {
             (_other, Connector.HasSuccessor) = (null, false);
-            _asked.Remove(other);
+            _askedToMove.Remove(other);
             Loop.When(other.DisposeAsync().AsTask(), _ => { });
         }
 
         Enter(MoveStage.None);
-        if (Connector.Session is not null && _asked.Contains(Connector.Transport))
+        if (Connector.Session is not null && _askedToMove.Contains(Connector.Transport))
         {
             var delay = Loop.Backoff(Math.Min(_failures++, RetryDelay.QuickAttemptMax));
             Enter(MoveStage.BackingOff, Loop.After(delay, () => Enter(MoveStage.None)));
@@ -216,7 +216,7 @@ internal sealed class Mover
         if (transport.CreateNext is null)
             return;
 
-        transport.On("presence_move", 0, _ => Loop.Post(() => _asked.Add(transport)));
+        transport.On("presence_move", 0, _ => Loop.Post(() => _askedToMove.Add(transport)));
         transport.On("presence_flushed", 0, _ => Loop.Post(() => _isFlushed |= transport == _other));
     }
 }

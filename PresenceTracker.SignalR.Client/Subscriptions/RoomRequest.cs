@@ -85,10 +85,8 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room, Feed
         }
 
         _isActive = IsUpToDate || (_isActive && failure.Status is null && reconciler.KeepActive());
-        room.SetStatus(
-            failure.Status ?? (_isActive ? PresenceSubscriptionStatus.Active : PresenceSubscriptionStatus.Pending),
-            failure.ReportedError
-        );
+        var withoutError = _isActive ? PresenceSubscriptionStatus.Active : PresenceSubscriptionStatus.Pending;
+        room.SetStatus(failure.Status ?? withoutError, failure.ReportedError);
         if (IsUpToDate)
             CompleteJoinOrWatch();
     }
@@ -119,7 +117,6 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room, Feed
     private void CompleteJoinOrWatch()
     {
         _firstSnapshotTimer?.Dispose();
-        _firstSnapshotTimer = null;
         _entered.TrySetResult();
     }
 }

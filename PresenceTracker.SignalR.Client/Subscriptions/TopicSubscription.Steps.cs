@@ -17,7 +17,7 @@ internal sealed partial class TopicSubscription
     private readonly Retry _removalRetry = new(reconciler);
 
     private Feed _feed;
-    private (string? Key, MetaVersion Meta)? _presence;
+    private OwnPresence? _presence;
 
     // False if the hub does not support TrackPresence: it is older than 0.4, or a custom hub. Join is then used, and its list ignored.
     private bool _canTrack = true;
@@ -104,13 +104,7 @@ internal sealed partial class TopicSubscription
     }
 
     /// <summary>Calls Join or, without a feed, TrackPresence, and records the outcome in the confirmed state.</summary>
-    private Step SetPresence(
-        StepKind kind,
-        (string? Key, MetaVersion Meta) presence,
-        bool hasFeed,
-        Action accepted,
-        Action<HubException> rejected
-    )
+    private Step SetPresence(StepKind kind, OwnPresence presence, bool hasFeed, Action accepted, Action<HubException> rejected)
     {
         var snapshotCount = Members.SnapshotCount;
         return new Step(kind, hasFeed ? "Join" : "TrackPresence", [topic, presence.Key, presence.Meta.Json], OnAccepted, OnRejected);
@@ -141,7 +135,7 @@ internal sealed partial class TopicSubscription
     {
         var (meta, version) = (owner.Meta!, owner.Meta!.Latest);
         var requests = _requests.FindAll(request => request.WantsPresence);
-        return SetPresence(StepKind.Addition, (key, version), hasFeed, OnAccepted, OnRejected) with { Sending = meta.OnSending };
+        return SetPresence(StepKind.Addition, new(key, version), hasFeed, OnAccepted, OnRejected) with { Sending = meta.OnSending };
 
         void OnAccepted()
         {
@@ -179,7 +173,7 @@ internal sealed partial class TopicSubscription
 
         void OnAccepted()
         {
-            _presence = (_presence?.Key, version);
+            _presence = new(_presence?.Key, version);
             _updateRetry.Clear();
             meta.Accept(version);
         }
@@ -237,8 +231,8 @@ internal sealed partial class TopicSubscription
             var isAlreadyRemoved = error.GetErrorCode() == PresenceErrorCodes.NotJoined;
             if (!isAlreadyRemoved)
             {
-                _left?.SetException(error);
-                _left = null;
+                _leaveResult?.SetException(error);
+                _leaveResult = null;
             }
 
             if (!isAlreadyRemoved && ErrorPolicy.IsTransient(error))
@@ -272,4 +266,7 @@ internal sealed partial class TopicSubscription
             }
         }
     }
+
+    /// <param name="Key">Null for the id of the authenticated user.</param>
+    private readonly record struct OwnPresence(string? Key, MetaVersion Meta);
 }

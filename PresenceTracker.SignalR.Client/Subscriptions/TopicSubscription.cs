@@ -13,10 +13,10 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
     private readonly List<RoomRequest> _requests = [];
 
     private readonly Queue<(object?[] Arguments, TaskCompletionSource<JsonElement> Result)> _waitingSends = [];
-    private TaskCompletionSource? _left;
+    private TaskCompletionSource? _leaveResult;
 
     // The presence on the old connection, during a move: the client has switched to another node, but both connections are open.
-    private (string? Key, MetaVersion Meta)? _previousPresence;
+    private OwnPresence? _previousPresence;
     private bool _isLeavingPrevious;
 
     public string Topic => topic;
@@ -57,7 +57,7 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
         request.End(error: null);
         if (request.Meta is not null)
             OnPresenceChanged();
-        return (_left ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+        return (_leaveResult ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
     }
 
     /// <param name="error">Null if the client was disposed. Otherwise UI components stay, and resume when it is started again.</param>
@@ -125,8 +125,8 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
 
         if (InFlight is null && !_isLeavingPrevious && next?.Kind != StepKind.Removal && !_removalRetry.IsBlocked)
         {
-            _left?.SetResult();
-            _left = null;
+            _leaveResult?.SetResult();
+            _leaveResult = null;
         }
     }
 

@@ -4,49 +4,33 @@ namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>The names (keys or topics) that one view selects from a <see cref="SharedView"/>, and their current values.</summary>
 /// <param name="topic">Null for counts.</param>
-internal sealed class ViewSelection<TValue>(
-    ViewRegistry registry,
-    string? topic,
-    Func<ViewData, Dictionary<string, TValue>> valuesOf,
-    int preview = 0
-)
+internal sealed class ViewSelection<TValue>(ViewRegistry registry, string? topic, int preview, Func<ViewData, string, TValue?> find)
     where TValue : class
 {
-    private (string Name, HubViewSubscription Subscription)[] _sources = [];
-    private bool _hasRemovedValues;
+    private (string Name, HubViewSubscription Source)[] _selected = [];
+    private string[] _deselected = [];
 
     public ImmutableSortedDictionary<string, TValue> Values { get; private set; } =
         ImmutableSortedDictionary.Create<string, TValue>(StringComparer.Ordinal);
 
-    /// <inheritdoc cref="HubView.Sources"/>
-    public IEnumerable<(IViewSource Subscription, bool HasResult)> Sources =>
-        _sources.Select(source => ((IViewSource)source.Subscription, source.Subscription.Data?.Query.Names!.Contains(source.Name) == true));
+    public IEnumerable<ViewPart> Parts =>
+        _selected.Select(item => item.Source.AsPart(hasResult: item.Source.Data?.Query.Names!.Contains(item.Name) == true));
 
     public void SetNames(HubView view, ImmutableSortedSet<string> names)
     {
         var shared = registry.GetOrAddShared(topic, preview);
         shared.SetNames(view, names);
-        _sources = [.. names.Select(name => (name, shared.SubscriptionOf(name)))];
-        var kept = Values.RemoveRange(Values.Keys.Where(name => !names.Contains(name)));
-        _hasRemovedValues |= kept.Count < Values.Count;
-        Values = kept;
+        _selected = [.. names.Select(name => (name, shared.SubscriptionOf(name)))];
+        _deselected = [.. Values.Keys.Where(name => !names.Contains(name))];
     }
 
-    /// <returns>Whether <see cref="Values"/> has changed since the last call.</returns>
+    /// <returns>Whether <see cref="Values"/> has changed.</returns>
     public bool ReadValues()
     {
-        var hasChanged = _hasRemovedValues;
-        _hasRemovedValues = false;
-        foreach (var (name, subscription) in _sources)
-        {
-            var latest = subscription.Data is { } data ? valuesOf(data).GetValueOrDefault(name) : null;
-            if (Equals(latest, Values.GetValueOrDefault(name)))
-                continue;
-
-            Values = latest is null ? Values.Remove(name) : Values.SetItem(name, latest);
-            hasChanged = true;
-        }
-
-        return hasChanged;
+        var before = Values;
+        (Values, _deselected) = (Values.RemoveRange(_deselected), []);
+        foreach (var (name, source) in _selected)
+            Values = source.Data is { } data && find(data, name) is { } value ? Values.SetItem(name, value) : Values.Remove(name);
+        return Values != before;
     }
 }
