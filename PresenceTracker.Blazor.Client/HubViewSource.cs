@@ -23,36 +23,25 @@ internal sealed class HubViewSource(PageConnection connection) : PresenceViewSou
         {
             CloseRoom();
             _room = connection.OpenRoom(View.Topic);
-            _room.Changed += _ => Refresh();
-            _room.StatusChanged += _ => Refresh();
+            _room.Changed += _ => InvokeAsync(StateHasChanged);
+            _room.StatusChanged += _ => InvokeAsync(StateHasChanged);
         }
 
         var key = string.IsNullOrEmpty(View.Key) ? null : View.Key;
         _room.SetDesiredState(key, View.Meta, View.WatchOnly, View.Render is null ? Feed.None : Feed.List);
-        ReadUsers();
     }
 
     protected override void BuildRenderTree(RenderTreeBuilder builder)
     {
-        builder.AddContent(0, ComponentErrors.Alert(_room?.Error?.Message));
-        if (_users is not null)
-            builder.AddContent(1, View.Render, _users);
-    }
-
-    private void Refresh() =>
-        _ = InvokeAsync(() =>
-        {
-            ReadUsers();
-            StateHasChanged();
-        });
-
-    // During a reconnect or a change of the key, the previous list stays on the screen.
-    private void ReadUsers()
-    {
+        // During a reconnect or a change of the key, the previous list stays on the screen.
         if (_room?.CurrentKeys is { } keys)
             _users = new ListedKeys(keys.Count, keys.Values);
         else if (_room?.Error is not null)
             _users = null;
+
+        builder.AddContent(0, ComponentErrors.Alert(_room?.Error?.Message));
+        if (_users is not null)
+            builder.AddContent(1, View.Render, _users);
     }
 
     private void CloseRoom()

@@ -8,13 +8,9 @@ namespace PresenceTracker.Blazor.Client;
 /// Passes messages and gaps to a component's callbacks, one at a time and in order. Each component has its own queue, so a slow callback
 /// delays no other. Thread-safe.
 /// </summary>
+/// <param name="callback">Receives null for a gap: messages were missed at this point in the order.</param>
 /// <param name="dispatch">Runs work on the renderer's dispatcher.</param>
-internal sealed partial class MessageCallbacks(
-    Func<RoomMessage, Task> onMessage,
-    Func<Task> onMissed,
-    Func<Func<Task>, Task> dispatch,
-    ILogger logger
-) : IDisposable
+internal sealed partial class MessageCallbacks(Func<RoomMessage?, Task> callback, Func<Action, Task> dispatch, ILogger logger) : IDisposable
 {
     private const int BytesMax = 1024 * 1024;
 
@@ -38,7 +34,6 @@ internal sealed partial class MessageCallbacks(
         }
     }
 
-    /// <param name="message">Null for a gap: messages were missed, so <c>onMissed</c> is called at this point in the order.</param>
     public void Enqueue(RoomMessage? message)
     {
         bool wasRunning;
@@ -64,7 +59,7 @@ internal sealed partial class MessageCallbacks(
         if (isFirstOverflow)
             LogOverflow(BytesMax);
         if (!wasRunning)
-            _ = dispatch(RunAsync);
+            dispatch(() => _ = RunAsync());
     }
 
     private static int BytesOf(RoomMessage? message) =>
@@ -87,7 +82,7 @@ internal sealed partial class MessageCallbacks(
         {
             try
             {
-                await (message is null ? onMissed() : onMessage(message));
+                await callback(message);
             }
             catch (Exception error)
             {

@@ -12,17 +12,16 @@ internal sealed class MessageChannel : IDisposable
 {
     private readonly PageConnection _connection;
     private readonly PresenceRoom _room;
-    private readonly Func<Func<Task>, Task> _dispatch;
+    private readonly Func<Action, Task> _dispatch;
     private readonly Action _errorChanged;
     private readonly ILogger _logger;
     private MessageCallbacks? _callbacks;
     private HubException? _sendError;
-    private HubException? _listenError;
     private bool _isDisposed;
 
     /// <param name="dispatch">Runs work on the renderer's dispatcher.</param>
     /// <param name="errorChanged">Called on the dispatcher.</param>
-    public MessageChannel(IComponent owner, IServiceProvider services, string topic, Func<Func<Task>, Task> dispatch, Action errorChanged)
+    public MessageChannel(IComponent owner, IServiceProvider services, string topic, Func<Action, Task> dispatch, Action errorChanged)
     {
         _connection = services.GetService<PageConnection>() ?? throw ComponentErrors.NotSetUp(owner);
         _logger = services.GetService<ILogger<PresenceMessages>>() ?? NullLogger<PresenceMessages>.Instance;
@@ -32,26 +31,27 @@ internal sealed class MessageChannel : IDisposable
     public string Topic => _room.Topic;
 
     /// <inheritdoc cref="PresenceMessages.Error"/>
-    public HubException? Error => _sendError ?? _listenError;
+    public HubException? Error { get; private set; }
 
-    /// <summary>Call it once. A null name selects all messages. A gap is queued as a null message, and calls <c>onMissed</c>.</summary>
-    public void Listen(string? name, Func<RoomMessage, Task> onMessage, Func<Task> onMissed)
+    /// <summary>Call it once. A null name selects all messages. For a gap, the callback receives null.</summary>
+    public void Listen(string? name, Func<RoomMessage?, Task> callback)
     {
-        var callbacks = _callbacks = new MessageCallbacks(onMessage, onMissed, _dispatch, _logger);
+        var callbacks = _callbacks = new MessageCallbacks(callback, _dispatch, _logger);
         _room.Said += message =>
         {
             if (name is null || message.Name == name)
                 callbacks.Enqueue(message);
         };
         _room.MessagesMissed += _ => callbacks.Enqueue(message: null);
-        _room.StatusChanged += _ => _dispatch(ReadListenError);
+        _room.StatusChanged += _ => _dispatch(UpdateError);
         _room.ListenWithoutJoining();
     }
 
     public async Task<bool> TrySendAsync(string name, object? payload)
     {
         var error = _isDisposed ? Unavailable("The component has been removed from the page.") : await SendAsync(name, payload);
-        SetError(ref _sendError, error);
+        _sendError = error;
+        UpdateError();
         return error is null;
     }
 
@@ -94,16 +94,9 @@ internal sealed class MessageChannel : IDisposable
         }
     }
 
-    private Task ReadListenError()
+    private void UpdateError()
     {
-        SetError(ref _listenError, _room.Error);
-        return Task.CompletedTask;
-    }
-
-    private void SetError(ref HubException? slot, HubException? error)
-    {
-        var before = Error;
-        slot = error;
+        (var before, Error) = (Error, _sendError ?? _room.Error);
         if (Error != before && !_isDisposed)
             _errorChanged();
     }

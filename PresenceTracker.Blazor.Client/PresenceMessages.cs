@@ -85,7 +85,7 @@ public sealed class PresenceMessages : ComponentBase, IDisposable
         _channel?.Dispose();
         (_channel, _opened) = (new MessageChannel(this, Services, Topic, InvokeAsync, StateHasChanged), wanted);
         if (OnMessage.HasDelegate)
-            _channel.Listen(Name, message => OnMessage.InvokeAsync(message), () => OnMissed.InvokeAsync());
+            _channel.Listen(Name, message => message is null ? OnMissed.InvokeAsync() : OnMessage.InvokeAsync(message));
     }
 
     protected override void BuildRenderTree(RenderTreeBuilder builder) => builder.AddContent(0, ComponentErrors.Alert(Error?.Message));

@@ -85,7 +85,7 @@ public sealed class PresenceTyping : ComponentBase, IDisposable
 
         Close();
         _channel = new MessageChannel(this, Services, Topic, InvokeAsync, StateHasChanged);
-        _channel.Listen(MessageName, Receive, onMissed: () => Task.CompletedTask);
+        _channel.Listen(MessageName, Receive);
     }
 
     protected override void BuildRenderTree(RenderTreeBuilder builder) => builder.AddContent(0, ChildContent, this);
@@ -96,9 +96,9 @@ public sealed class PresenceTyping : ComponentBase, IDisposable
         && payload.TryGetProperty("isTyping", out var isTyping)
         && isTyping.ValueKind == JsonValueKind.False;
 
-    private Task Receive(RoomMessage message)
+    private Task Receive(RoomMessage? message)
     {
-        if (message.Sender is { } key)
+        if (message?.Sender is { } key)
             SetTyping(key, !IsStop(message.Payload));
         return Task.CompletedTask;
     }

@@ -14,7 +14,7 @@ internal sealed class CircuitCalls(CircuitPresence page, Task<CircuitConnection>
     private const int WaitingSendsMax = 10_000;
 
     private readonly TopicQueues _sends = new();
-    private int _waitingSends;
+    private readonly SemaphoreSlim _freeSends = new(WaitingSendsMax);
 
     public Task<JsonElement> InvokeAsync(string method, object?[] arguments)
     {
@@ -34,7 +34,7 @@ internal sealed class CircuitCalls(CircuitPresence page, Task<CircuitConnection>
     private async Task<JsonElement> ListenAsync(string topic, Func<Task<JsonElement>> listen)
     {
         var wasListed = false;
-        var first = RunInTopicQueueAsync(topic, () =>
+        var first = RunInQueueAsync(page.Queues, topic, () =>
         {
             wasListed = page.IsListedIn(topic);
             return listen();
@@ -48,42 +48,35 @@ internal sealed class CircuitCalls(CircuitPresence page, Task<CircuitConnection>
             return await first.ConfigureAwait(false);
 
         await page.Joins.WaitAsync(topic).ConfigureAwait(false);
-        return await RunInTopicQueueAsync(topic, () => page.IsListedIn(topic) ? listen() : first).ConfigureAwait(false);
+        return await RunInQueueAsync(page.Queues, topic, () => page.IsListedIn(topic) ? listen() : first).ConfigureAwait(false);
     }
 
     /// <summary>Starts sends in order: after the joins that are in progress, and before a later leave.</summary>
     private async Task<Task<JsonElement>> StartSendAsync(string topic, Func<Task<Task<JsonElement>>> start)
     {
+        if (!_freeSends.Wait(millisecondsTimeout: 0))
+            throw new HubException($"{WaitingSendsMax} messages are already waiting to be sent.").WithCode(PresenceErrorCodes.Overloaded);
+
         try
         {
-            if (Interlocked.Increment(ref _waitingSends) > WaitingSendsMax)
-            {
-                throw new HubException($"{WaitingSendsMax} messages are already waiting to be sent.").WithCode(
-                    PresenceErrorCodes.Overloaded
-                );
-            }
-
             var joined = page.Joins.WaitAsync(topic);
-            Task<Task<JsonElement>> starting = null!;
-            await _sends
-                .RunAsync(topic, async () =>
-                {
-                    await joined.ConfigureAwait(false);
-                    starting = RunInTopicQueueAsync(topic, start);
-                })
-                .ConfigureAwait(false);
-            return await starting.ConfigureAwait(false);
+            var starting = RunInQueueAsync(_sends, topic, async () =>
+            {
+                await joined.ConfigureAwait(false);
+                return RunInQueueAsync(page.Queues, topic, start);
+            });
+            return await starting.Unwrap().ConfigureAwait(false);
         }
         finally
         {
-            Interlocked.Decrement(ref _waitingSends);
+            _freeSends.Release();
         }
     }
 
-    private async Task<T> RunInTopicQueueAsync<T>(string topic, Func<Task<T>> step)
+    private static async Task<T> RunInQueueAsync<T>(TopicQueues queues, string topic, Func<Task<T>> step)
     {
         Task<T> running = null!;
-        await page.Queues.RunAsync(topic, () => running = step()).ConfigureAwait(false);
+        await queues.RunAsync(topic, () => running = step()).ConfigureAwait(false);
         return await running.ConfigureAwait(false);
     }
 }

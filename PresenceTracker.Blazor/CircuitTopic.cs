@@ -19,7 +19,7 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
     // Long enough for a crashed shard to restart.
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
-    private string? _userId = page.Client.Caller.UserId;
+    private string? _userIdAtJoin = page.Client.Caller.UserId;
 
     // A closed session stays until an explicit rejoin. An update must not log in again, and replace the session that replaced this one.
     private ClientSession? _session;
@@ -66,7 +66,7 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
         if (holder == page && !IsListed)
         {
             // A late kick of the previous owner does not affect the new one.
-            (_session, _owner, _userId) = (_isRemoved ? null : _session, null, page.Client.Caller.UserId);
+            (_session, _owner, _userIdAtJoin) = (_isRemoved ? null : _session, null, page.Client.Caller.UserId);
             (_isRemoved, _isPending) = (false, true);
         }
 
@@ -99,7 +99,7 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
         try
         {
             var wasListed = IsListed;
-            await _session.CallAsync(SlotId.OfTopic(topic), page.Client.NewSubscribeCall(spec, _userId)).ConfigureAwait(false);
+            await _session.CallAsync(SlotId.OfTopic(topic), page.Client.NewSubscribeCall(spec, _userIdAtJoin)).ConfigureAwait(false);
             (_isPending, _rejections) = (false, 0);
             page.OnListed(topic, key);
             SetRemoval(null);
@@ -139,10 +139,8 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
     private Task OnRevoked(Owner.ConnectionOwner owner, Refusal reason)
     {
         var shown = reason with { Message = page.TextOf(reason, topic, key) };
-        page.Background.Observe(
-            nameof(CircuitTopic),
-            page.Queues.RunAsync(topic, () => owner == _owner ? RemoveAsync(shown) : Task.CompletedTask)
-        );
+        var removing = page.Queues.RunAsync(topic, () => owner == _owner ? RemoveAsync(shown) : Task.CompletedTask);
+        page.Background.Observe(nameof(CircuitTopic), removing);
         return Task.CompletedTask;
     }
 

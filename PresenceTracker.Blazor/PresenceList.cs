@@ -23,9 +23,6 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     // Cached, because all pages on a server show the same list, and sorting a large one takes milliseconds.
     private static readonly ConditionalWeakTable<TopicView, string[]> DisplayedKeys = [];
 
-    private static readonly TimeSpan RenderIntervalMin = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan RenderIntervalMax = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan RenderIntervalPerKey = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan RetryDelayMin = TimeSpan.FromSeconds(1);
 
     private CancellationTokenSource _end = new();
@@ -246,6 +243,6 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
             && (room.MetaCount == 0 || (!_hiddenKeys!.Current.IsEmpty && TopicDiff.Between(_room, room).Events.IsEmpty))
         );
 
-    private static TimeSpan RenderIntervalOf(TopicView room) =>
-        TimeSpan.FromTicks(Math.Clamp((room.KeyCount * RenderIntervalPerKey).Ticks, RenderIntervalMin.Ticks, RenderIntervalMax.Ticks));
+    // A millisecond for each key, because the cost of a render grows with the list.
+    private static TimeSpan RenderIntervalOf(TopicView room) => TimeSpan.FromMilliseconds(Math.Clamp(room.KeyCount, min: 50, max: 1000));
 }
