@@ -1,9 +1,7 @@
-using System.Runtime.InteropServices;
-
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Stores the live entries of one replica by dot, in pages of sorted arrays, so that an entry costs little more than its array slot. Dots
+/// Stores the live entries of one replica by dot, in pages of sorted lists, so that an entry costs little more than its array slot. Dots
 /// mostly arrive in ascending order, which fills each page.
 /// </summary>
 /// <remarks>A dot is the sequence number of the operation that last wrote a presence.</remarks>
@@ -14,7 +12,7 @@ internal sealed class EntriesByDot
     // Sorted by the smallest dot that each page may contain.
     private readonly List<Page> _pages = [];
 
-    public ulong HighestDot => _pages.Count == 0 ? 0 : _pages[^1].Last.Dot;
+    public ulong HighestDot => _pages.Count == 0 ? 0 : _pages[^1].Items[^1].Dot;
 
     public Presence? Get(ulong dot) =>
         _pages.Count > 0 && _pages[PageOf(dot)] is var page && page.IndexOf(dot) is var index and >= 0 ? page.Items[index] : null;
@@ -28,15 +26,17 @@ internal sealed class EntriesByDot
         }
 
         var number = PageOf(entry.Dot);
-        var index = _pages[number].IndexOf(entry.Dot);
+        var page = _pages[number];
+        var index = page.IndexOf(entry.Dot);
         if (index >= 0)
         {
             return false;
         }
 
-        if (_pages[number].Count < PageMax)
+        if (page.Items.Count < PageMax)
         {
-            Pages[number].Insert(~index, entry);
+            page.Items.Insert(~index, entry);
+            _pages[number] = page with { First = Math.Min(page.First, entry.Dot) };
         }
         else if (~index == PageMax)
         {
@@ -44,7 +44,8 @@ internal sealed class EntriesByDot
         }
         else
         {
-            _pages.Insert(number + 1, Pages[number].SplitOff(PageMax / 2));
+            _pages[number] = page with { Items = page.Items[..(PageMax / 2)] };
+            _pages.Insert(number + 1, Page.Of(page.Items[(PageMax / 2)..]));
             Add(entry);
         }
 
@@ -59,12 +60,12 @@ internal sealed class EntriesByDot
             return false;
         }
 
-        Pages[number].RemoveAt(index);
-        if (_pages[number].Count == 0)
+        _pages[number].Items.RemoveAt(index);
+        if (_pages[number].Items.Count == 0)
         {
             _pages.RemoveAt(number);
         }
-        else if (_pages[number].Count < PageMax / 4)
+        else if (_pages[number].Items.Count < PageMax / 4)
         {
             Merge(number);
             Merge(Math.Max(0, number - 1));
@@ -81,7 +82,7 @@ internal sealed class EntriesByDot
         for (var number = PageOf(from); number < _pages.Count; number++)
         {
             var page = _pages[number];
-            for (var index = page.IndexAfter(from); index < page.Count; index++)
+            for (var index = page.IndexAfter(from); index < page.Items.Count; index++)
             {
                 if (page.Items[index].Dot > to)
                 {
@@ -106,14 +107,12 @@ internal sealed class EntriesByDot
         }
     }
 
-    private Span<Page> Pages => CollectionsMarshal.AsSpan(_pages);
-
     /// <summary>Merges a page with the next page if both are small.</summary>
     private void Merge(int number)
     {
-        if (number + 1 < _pages.Count && _pages[number].Count + _pages[number + 1].Count <= PageMax * 3 / 4)
+        if (number + 1 < _pages.Count && _pages[number].Items.Count + _pages[number + 1].Items.Count <= PageMax * 3 / 4)
         {
-            Pages[number].Append(_pages[number + 1]);
+            _pages[number] = _pages[number] with { Items = [.. _pages[number].Items, .. _pages[number + 1].Items] };
             _pages.RemoveAt(number + 1);
         }
     }
@@ -132,14 +131,12 @@ internal sealed class EntriesByDot
     }
 
     /// <param name="First">A lower bound of the dots in this page. All dots in earlier pages are below it.</param>
-    private record struct Page(ulong First, Presence[] Items, int Count)
+    private readonly record struct Page(ulong First, List<Presence> Items)
     {
-        public readonly Presence Last => Items[Count - 1];
-
-        public static Page Of(Presence[] items) => new(items[0].Dot, items, items.Length);
+        public static Page Of(List<Presence> items) => new(items[0].Dot, items);
 
         /// <returns>The index of the dot; if it is absent, the complement of the index where it would be inserted.</returns>
-        public readonly int IndexOf(ulong dot)
+        public int IndexOf(ulong dot)
         {
             if (dot < First)
             {
@@ -147,7 +144,7 @@ internal sealed class EntriesByDot
             }
 
             // Dots rise by at least 1, so the index is at most dot - First. If few entries were removed, the dot is right there.
-            var high = (int)Math.Min((ulong)Count - 1, dot - First);
+            var high = (int)Math.Min((ulong)Items.Count - 1, dot - First);
             var low = 0;
             var middle = high;
             while (low <= high)
@@ -165,42 +162,6 @@ internal sealed class EntriesByDot
             return ~low;
         }
 
-        public readonly int IndexAfter(ulong dot) => IndexOf(dot) is var index && index >= 0 ? index + 1 : ~index;
-
-        public void Insert(int index, Presence entry)
-        {
-            if (Count == Items.Length)
-            {
-                var larger = new Presence[Math.Min(PageMax, Count * 2)];
-                Items.CopyTo(larger, 0);
-                Items = larger;
-            }
-
-            Array.Copy(Items, index, Items, index + 1, Count - index);
-            Items[index] = entry;
-            Count++;
-            First = Math.Min(First, entry.Dot);
-        }
-
-        public void RemoveAt(int index)
-        {
-            Count--;
-            Array.Copy(Items, index + 1, Items, index, Count - index);
-            Items[Count] = null!;
-        }
-
-        /// <summary>Moves the entries from this index on into a new page.</summary>
-        public Page SplitOff(int index)
-        {
-            var rest = Of(Items[index..Count]);
-            (Items, Count) = (Items[..index], index);
-            return rest;
-        }
-
-        public void Append(Page next)
-        {
-            Items = [.. Items.AsSpan(0, Count), .. next.Items.AsSpan(0, next.Count)];
-            Count += next.Count;
-        }
+        public int IndexAfter(ulong dot) => IndexOf(dot) is var index && index >= 0 ? index + 1 : ~index;
     }
 }

@@ -23,9 +23,8 @@ internal sealed class OperationLog(LogBudget budget)
 
     private static readonly Comparer<Removal> BySequence = Comparer<Removal>.Create((one, other) => one.Sequence.CompareTo(other.Sequence));
 
-    // In sequence order. No page is empty, and all pages but the last are full.
-    private readonly List<Entry[]> _pages = [];
-    private int _lastCount;
+    // In sequence order. No page is empty, and only the last has spare capacity.
+    private readonly List<List<Entry>> _pages = [];
 
     // The few removals that have a text are also stored here, in sequence order. So the pages hold no references, and the garbage
     // collector never reads them.
@@ -37,23 +36,23 @@ internal sealed class OperationLog(LogBudget budget)
     public int Count { get; private set; }
 
     /// <summary>How many removals the log has memory for, used or not. The budget counts this number.</summary>
-    public int Capacity { get; private set; }
+    public int Capacity => _pages.Sum(page => page.Capacity);
 
     public void Append(Removal removal)
     {
-        if (_pages.Count == 0 || _lastCount == PageMax)
+        if (_pages.Count == 0 || _pages[^1].Count == PageMax)
         {
             _pages.Add([]);
-            _lastCount = 0;
         }
 
-        if (_lastCount == _pages[^1].Length)
+        var page = _pages[^1];
+        if (page.Count == page.Capacity)
         {
             // Grows by a quarter of the whole log instead of doubling. So little of the budget is unused, and an append still costs O(1).
-            Replace(_pages.Count - 1, 0, Math.Min(PageMax, _lastCount + Math.Max(1, Count / 4)));
+            Resize(page, Math.Min(PageMax, page.Count + Math.Max(1, Count / 4)));
         }
 
-        _pages[^1][_lastCount++] = new Entry(removal.Sequence, removal.Removed, (byte)removal.Cause);
+        page.Add(new Entry(removal.Sequence, removal.Removed, (byte)removal.Cause));
         Count++;
         if (removal.Text is not null)
         {
@@ -87,24 +86,17 @@ internal sealed class OperationLog(LogBudget budget)
 
         // Searches backwards from the newest page, because most requests ask only for recent removals.
         var page = _pages.Count;
-        while (page > 0 && _pages[page - 1][CountOf(page - 1) - 1].Sequence > from)
+        while (page > 0 && _pages[page - 1][^1].Sequence > from)
         {
             page--;
         }
 
-        for (; page < _pages.Count && between.Count < countMax; page++)
+        for (; page < _pages.Count && between.Count < countMax && _pages[page][0].Sequence <= to; page++)
         {
-            var removals = _pages[page].AsSpan(0, CountOf(page));
-            var first = FirstAfter(removals, from);
-            var end = Math.Min(FirstAfter(removals, to), first + countMax - between.Count);
-            if (first >= end)
+            var (first, end) = (FirstAfter(_pages[page], from), FirstAfter(_pages[page], to));
+            for (var index = first; index < end && between.Count < countMax; index++)
             {
-                break;
-            }
-
-            foreach (var entry in removals[first..end])
-            {
-                between.Add(RemovalOf(entry));
+                between.Add(RemovalOf(_pages[page][index]));
             }
         }
 
@@ -117,31 +109,20 @@ internal sealed class OperationLog(LogBudget budget)
         return _withText.Count > 0 && _withText.BinarySearch(removal, BySequence) is >= 0 and var index ? _withText[index] : removal;
     }
 
-    private int CountOf(int page) => page == _pages.Count - 1 ? _lastCount : _pages[page].Length;
-
     private void DropOldest(int count)
     {
         Count -= count;
-        var pages = 0;
-        for (; pages < _pages.Count && count >= CountOf(pages); pages++)
+        for (var number = 0; count > 0; number++)
         {
-            count -= CountOf(pages);
-            Start = _pages[pages][CountOf(pages) - 1].Sequence;
-            Resized(-_pages[pages].Length);
+            var page = _pages[number];
+            var dropped = Math.Min(count, page.Count);
+            Start = page[dropped - 1].Sequence;
+            page.RemoveRange(0, dropped);
+            count -= dropped;
         }
 
-        _pages.RemoveRange(0, pages);
-        if (count > 0)
-        {
-            Start = _pages[0][count - 1].Sequence;
-            Replace(0, count, CountOf(0) - count);
-        }
-
-        if (_pages.Count > 0 && _lastCount < _pages[^1].Length)
-        {
-            Replace(_pages.Count - 1, 0, _lastCount);
-        }
-
+        _pages.ForEach(page => Resize(page, page.Count));
+        _pages.RemoveAll(page => page.Count == 0);
         DropOldTexts();
     }
 
@@ -157,31 +138,16 @@ internal sealed class OperationLog(LogBudget budget)
         _withText.TrimExcess();
     }
 
-    /// <summary>Replaces a page with a new array of this capacity, which keeps the page's removals from an index on.</summary>
-    private void Replace(int page, int from, int capacity)
+    private void Resize(List<Entry> page, int capacity)
     {
-        var removals = new Entry[capacity];
-        var count = CountOf(page) - from;
-        Array.Copy(_pages[page], from, removals, 0, count);
-        if (page == _pages.Count - 1)
-        {
-            _lastCount = count;
-        }
-
-        Resized(capacity - _pages[page].Length);
-        _pages[page] = removals;
-    }
-
-    private void Resized(int by)
-    {
-        Capacity += by;
-        budget.Bytes += (long)by * BytesPerRemoval;
+        budget.Bytes += (long)(capacity - page.Capacity) * BytesPerRemoval;
+        page.Capacity = capacity;
     }
 
     private static int TextBytes(Removal removal) => TextOverheadBytes + (sizeof(char) * removal.Text!.Length);
 
-    private static int FirstAfter(ReadOnlySpan<Entry> removals, ulong sequence) =>
-        removals.BinarySearch(new Entry(sequence, 0, 0)) is var index && index >= 0 ? index + 1 : ~index;
+    private static int FirstAfter(List<Entry> page, ulong sequence) =>
+        page.BinarySearch(new Entry(sequence, 0, 0)) is var index && index >= 0 ? index + 1 : ~index;
 
     [StructLayout(LayoutKind.Sequential, Pack = 1)]
     private readonly record struct Entry(ulong Sequence, ulong Removed, byte Cause) : IComparable<Entry>
