@@ -30,13 +30,13 @@ internal static class ChangesBuilder
             return [];
         }
 
-        var parts = ImmutableArray.CreateBuilder<ReplicaChanges>();
+        List<ReplicaChanges> parts = [];
         if (position.Context >= replica.Log.Start)
         {
             AddDeltas(parts, replica, position.Context, bytesMax, partsMax);
             if (position.SnapshotReceivedTo == 0 || parts[^1].To == version)
             {
-                return parts.ToImmutable();
+                return [.. parts];
             }
 
             // The deltas do not fit into one response, so continue with chunks. At the next pull the log may no longer reach back this far,
@@ -57,16 +57,10 @@ internal static class ChangesBuilder
             from = Add(parts, ChunkFrom(replica, from, chunksTo, bytesMax), bytesMax);
         }
 
-        return parts.ToImmutable();
+        return [.. parts];
     }
 
-    private static void AddDeltas(
-        ImmutableArray<ReplicaChanges>.Builder parts,
-        ReplicaState replica,
-        ulong from,
-        int bytesMax,
-        int partsMax
-    )
+    private static void AddDeltas(List<ReplicaChanges> parts, ReplicaState replica, ulong from, int bytesMax, int partsMax)
     {
         while (from < replica.Context && parts.Count < partsMax)
         {
@@ -74,7 +68,7 @@ internal static class ChangesBuilder
         }
     }
 
-    private static ulong Add(ImmutableArray<ReplicaChanges>.Builder parts, ReplicaChanges part, int bytesMax)
+    private static ulong Add(List<ReplicaChanges> parts, ReplicaChanges part, int bytesMax)
     {
         if (part.To <= part.From)
         {
@@ -94,7 +88,7 @@ internal static class ChangesBuilder
         var bytes = 0;
         var removal = 0;
         var to = version;
-        foreach (var entry in replica.Between(from, version))
+        foreach (var entry in replica.Entries.Between(from, version))
         {
             var more = entry.EncodedBytesMax;
             if (!FitRemovalsThrough(entry.Dot - 1) || bytes + more + Removal.EncodedBytesMax > bytesMax)
@@ -146,7 +140,7 @@ internal static class ChangesBuilder
         var entries = ImmutableArray.CreateBuilder<Presence>();
         var bytes = 0;
         var to = end;
-        foreach (var entry in replica.Between(from, end))
+        foreach (var entry in replica.Entries.Between(from, end))
         {
             bytes += entry.EncodedBytesMax;
             if (bytes > bytesMax)

@@ -158,7 +158,7 @@ internal readonly struct ChangesMerge(ReplicaState replica, Listing listing, Mon
         var index = 0;
         foreach (var (from, to) in outdatedRanges)
         {
-            foreach (var stored in replica.Between(from, to).ToImmutableArray())
+            foreach (var stored in replica.Entries.Between(from, to).ToImmutableArray())
             {
                 while (index < changes.Entries.Length && changes.Entries[index].Dot < stored.Dot)
                 {

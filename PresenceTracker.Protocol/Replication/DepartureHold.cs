@@ -55,8 +55,7 @@ public sealed class DepartureHold
     internal static ulong? EndedBy(MembershipEffect effect) =>
         effect switch
         {
-            MembershipEffect.NodeUp(var record) => record.Node.Incarnation.ProcessId,
-            MembershipEffect.NodeReturned(var record) => record.Node.Incarnation.ProcessId,
+            MembershipEffect.NodeLive(var record) => record.Node.Incarnation.ProcessId,
             MembershipEffect.NodeRenamed(_, var record) => record.Node.Incarnation.ProcessId,
             MembershipEffect.NodeTrusted(var node) => node.Incarnation.ProcessId,
             _ => null,

@@ -14,12 +14,15 @@ namespace PresenceTracker.Protocol.Replication;
 internal sealed class EpochRebuild(PresenceSet set, PublishedState before, ReplicationOptions options)
 {
     private readonly SortedDictionary<ReplicaId, ulong> _targets = [];
+    private readonly SortedDictionary<string, TopicView> _topics = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, TopicView> _invisibleTopics = new(StringComparer.Ordinal);
     private readonly Queue<ReplicationInput.Write> _waiting = [];
     private int _operationsWaiting;
-    private bool _isFinished = true;
+
+    public bool IsRunning { get; private set; }
 
     /// <summary>Whether a write must wait, either for the rebuild or behind earlier writes that still wait.</summary>
-    public bool MustWait => !_isFinished || _waiting.Count > 0;
+    public bool MustWait => IsRunning || _waiting.Count > 0;
 
     public bool KnowsLiveNodes { get; set; }
 
@@ -29,11 +32,11 @@ internal sealed class EpochRebuild(PresenceSet set, PublishedState before, Repli
     public bool HasTimedOut { get; set; }
 
     /// <summary>Whether this epoch has everything that the previous epoch published, or the rebuild has timed out.</summary>
-    public bool IsComplete => !_isFinished && (HasTimedOut || (KnowsLiveNodes && IsReplayed && set.Replicas.LiveIds.All(HasReachedTarget)));
+    public bool IsComplete => IsRunning && (HasTimedOut || (KnowsLiveNodes && IsReplayed && set.Replicas.LiveIds.All(HasReachedTarget)));
 
     public void Start()
     {
-        _isFinished = false;
+        IsRunning = true;
         foreach (var (replica, context) in before.Contexts)
         {
             _targets[replica] = context;
@@ -46,7 +49,7 @@ internal sealed class EpochRebuild(PresenceSet set, PublishedState before, Repli
     /// </summary>
     public void OnNodeUp(NodeRecord node)
     {
-        if (!_isFinished && node.EpochOf(set.Self.Shard) is { Epoch: > 0 } epoch)
+        if (IsRunning && node.EpochOf(set.Self.Shard) is { Epoch: > 0 } epoch)
         {
             var replica = node.ReplicaOf(epoch.Shard);
             _targets[replica] = Math.Max(_targets.GetValueOrDefault(replica), epoch.CompleteAt);
@@ -69,10 +72,27 @@ internal sealed class EpochRebuild(PresenceSet set, PublishedState before, Repli
         return true;
     }
 
-    public void Finish()
+    /// <summary>Keeps the batch's topic views for <see cref="Finish"/>, instead of publishing them.</summary>
+    public void HoldBack(ChangeBatch batch)
     {
-        _isFinished = true;
+        foreach (var diff in batch.Diffs)
+        {
+            _topics[diff.Topic] = diff.After;
+        }
+
+        foreach (var diff in batch.InvisibleDiffs)
+        {
+            _invisibleTopics[diff.Topic] = diff.After;
+        }
+    }
+
+    /// <returns>The batch that replaces the state of the previous epoch, with one diff per topic.</returns>
+    public ChangeBatch Finish()
+    {
+        IsRunning = false;
         _targets.Clear();
+        var invisibleDiffs = TakeDiffs(before.InvisibleTopics, _invisibleTopics);
+        return new ChangeBatch(set.Listing.Version, TakeDiffs(before.Topics, _topics)) { InvisibleDiffs = invisibleDiffs };
     }
 
     /// <summary>Dequeues the waiting writes for one batch, so that other inputs do not wait for all of them.</summary>
@@ -92,4 +112,17 @@ internal sealed class EpochRebuild(PresenceSet set, PublishedState before, Repli
 
     private bool HasReachedTarget(ReplicaId replica) =>
         !_targets.TryGetValue(replica, out var target) || set.Replicas.Get(replica)!.HasAllSince(target);
+
+    private ImmutableArray<TopicDiff> TakeDiffs(IEnumerable<TopicView> published, SortedDictionary<string, TopicView> held)
+    {
+        var old = published.ToLookup(view => view.Topic, StringComparer.Ordinal);
+        foreach (var topic in old)
+            held.TryAdd(topic.Key, TopicView.Empty(topic.Key, set.Listing.Version));
+
+        ImmutableArray<TopicDiff> diffs = [.. held.Values.Select(after => TopicDiff.Between(OldViewOf(after.Topic), after))];
+        held.Clear();
+        return diffs;
+
+        TopicView OldViewOf(string topic) => old[topic].LastOrDefault() ?? TopicView.Empty(topic, before.Version);
+    }
 }

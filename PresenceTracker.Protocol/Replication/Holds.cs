@@ -37,12 +37,7 @@ internal sealed class Holds
     /// <summary>Why the presence is held; null if it is not held.</summary>
     public LeaveReason? ReasonOf(Presence presence) => _byPresence.TryGet(presence, out var hold) ? hold.Reason : null;
 
-    public ImmutableArray<Presence> Of(NodeId process) =>
-        [
-            .. _byDeadline.Values.Where(presence =>
-                presence.Node.Address == process.Address && presence.Node.Incarnation.ProcessId == process.Incarnation.ProcessId
-            ),
-        ];
+    public ImmutableArray<Presence> Of(NodeId process) => [.. _byDeadline.Values.Where(presence => presence.Node.IsSameProcess(process))];
 
     /// <summary>The held presences with this id. There are several only if several nodes held it.</summary>
     public KeyPresences WithId(PresenceId id) => _byId.Find(id);

@@ -26,10 +26,7 @@ internal sealed class InvisibleRepublisher(PresenceSet set, TokenSource tokens)
     {
         switch (effect)
         {
-            case MembershipEffect.NodeUp({ StoresInvisible: false } record):
-                _earlierReleaseNodes.Add(record.Node);
-                break;
-            case MembershipEffect.NodeReturned({ StoresInvisible: false } record):
+            case MembershipEffect.NodeLive({ StoresInvisible: false } record):
                 _earlierReleaseNodes.Add(record.Node);
                 break;
             case MembershipEffect.NodeRenamed(var old, var record) when _earlierReleaseNodes.Remove(old):

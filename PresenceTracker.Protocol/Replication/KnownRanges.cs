@@ -24,11 +24,8 @@ internal sealed class KnownRanges
     /// </summary>
     public ulong Context { get; private set; }
 
-    /// <summary>Every dot up to here is known as of a version above the context: where the next chunk begins.</summary>
-    public ulong SnapshotReceivedTo { get; private set; }
-
-    /// <summary>The lowest version that a dot up to <see cref="SnapshotReceivedTo"/> is known as of; zero if there is none.</summary>
-    public ulong SnapshotVersion { get; private set; }
+    /// <summary>The context, and how far the chunks of a running catch-up reach without a gap.</summary>
+    public PullPosition Position { get; private set; }
 
     /// <summary>Every dot up to here is known, as of any version.</summary>
     public ulong ContiguousTo { get; private set; }
@@ -77,7 +74,7 @@ internal sealed class KnownRanges
             // The common case: the replica is fully known and the delta has its next operations. Everything is then known as of the delta's
             // end.
             _ranges[0] = new KnownRange(0, to, to);
-            (Context, ContiguousTo) = (to, to);
+            (Context, ContiguousTo, Position) = (to, to, new PullPosition(to, 0, 0));
             return;
         }
 
@@ -135,17 +132,15 @@ internal sealed class KnownRanges
             Context = Math.Max(Context, Math.Min(ContiguousTo, lowestAsOf));
         }
 
-        SnapshotReceivedTo = 0;
-        SnapshotVersion = 0;
+        Position = new PullPosition(Context, 0, 0);
         foreach (var range in _ranges)
         {
-            if (range.From != SnapshotReceivedTo || range.AsOf <= Context)
+            if (range.From != Position.SnapshotReceivedTo || range.AsOf <= Context)
             {
                 break;
             }
 
-            SnapshotReceivedTo = range.To;
-            SnapshotVersion = range.From == 0 ? range.AsOf : Math.Min(SnapshotVersion, range.AsOf);
+            Position = new PullPosition(Context, range.To, range.From == 0 ? range.AsOf : Math.Min(Position.SnapshotVersion, range.AsOf));
         }
     }
 }

@@ -51,10 +51,7 @@ public sealed class PresenceSet
     internal Presence? OldestLocalInvisible => _ownInvisibleDots.Count == 0 ? null : _self.Get(_ownInvisibleDots.Min);
 
     /// <summary>How much of a replica this set has; null if membership has not announced the replica.</summary>
-    public PullPosition? PositionOf(ReplicaId replica) =>
-        Replicas.Get(replica) is { } state
-            ? new PullPosition(state.Context, state.Known.SnapshotReceivedTo, state.Known.SnapshotVersion)
-            : null;
+    public PullPosition? PositionOf(ReplicaId replica) => Replicas.Get(replica)?.Known.Position;
 
     /// <summary>Returns the local presence with this id, even if it is in its leave grace.</summary>
     public Presence? GetLocal(PresenceId id) => _self.Get(id);
@@ -249,14 +246,13 @@ public sealed class PresenceSet
     public ChangeBatch CompleteBatch()
     {
         var batch = Listing.CompleteBatch();
-        if (_endedAutomatically.Count == 0)
+        if (_endedAutomatically.Count > 0)
         {
-            return batch;
+            batch = batch with { EndedAutomatically = [.. _endedAutomatically] };
+            _endedAutomatically.Clear();
         }
 
-        ImmutableArray<PresenceId> ended = [.. _endedAutomatically];
-        _endedAutomatically.Clear();
-        return batch with { EndedAutomatically = ended };
+        return batch;
     }
 
     private TrackResult TrackAgain(Presence existing, WriteOperation.Track track)

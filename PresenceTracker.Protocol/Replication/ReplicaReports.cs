@@ -7,7 +7,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// A replica is the data that one shard of one node writes in one epoch (until the shard restarts). Its context is the sequence number up
 /// to which this node has applied all of its operations.
 /// </remarks>
-internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publication, PublishedState before)
+internal sealed class ReplicaReports(PresenceSet set, EpochRebuild rebuild, PublishedState before)
 {
     private readonly SortedDictionary<ReplicaId, PullPosition> _reported = [];
 
@@ -24,8 +24,7 @@ internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publicat
         {
             if (_reported.Remove(gone))
             {
-                NotifyReaders(new ReplicationEffect.ForgetProgress(gone), effects);
-                NotifyGossip(new GossipInput.ReplicaRemoved(gone), effects);
+                Notify(new ReplicationEffect.ForgetProgress(gone), new GossipInput.ReplicaRemoved(gone), effects);
             }
         }
 
@@ -39,8 +38,11 @@ internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publicat
 
             var position = set.PositionOf(replica)!.Value;
             _reported.Add(replica, position);
-            NotifyReaders(new ReplicationEffect.PublishProgress(replica, position.Context), effects);
-            NotifyGossip(new GossipInput.ReplicaAdded(replica, position), effects);
+            Notify(
+                new ReplicationEffect.PublishProgress(replica, position.Context),
+                new GossipInput.ReplicaAdded(replica, position),
+                effects
+            );
         }
     }
 
@@ -53,8 +55,11 @@ internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publicat
         if (_reported.TryGetValue(replica, out var reported) && set.PositionOf(replica) is { } position && position != reported)
         {
             _reported[replica] = position;
-            NotifyReaders(new ReplicationEffect.PublishProgress(replica, position.Context), effects);
-            NotifyGossip(new GossipInput.ContextMoved(replica, position), effects);
+            Notify(
+                new ReplicationEffect.PublishProgress(replica, position.Context),
+                new GossipInput.ContextMoved(replica, position),
+                effects
+            );
         }
     }
 
@@ -72,20 +77,14 @@ internal sealed class ReplicaReports(PresenceSet set, ReaderPublication publicat
     /// </summary>
     public void Withdraw(List<ReplicationEffect> effects)
     {
-        foreach (var replica in _reported.Keys)
-        {
-            NotifyGossip(new GossipInput.ReplicaRemoved(replica), effects);
-        }
-
+        effects.AddRange(_reported.Keys.Select(replica => new ReplicationEffect.TellGossip(new GossipInput.ReplicaRemoved(replica))));
         _reported.Clear();
     }
 
-    private void NotifyReaders(ReplicationEffect progress, List<ReplicationEffect> effects)
+    private void Notify(ReplicationEffect forReaders, GossipInput forGossip, List<ReplicationEffect> effects)
     {
-        if (!publication.IsHeldBack)
-            effects.Add(progress);
+        if (!rebuild.IsRunning)
+            effects.Add(forReaders);
+        effects.Add(new ReplicationEffect.TellGossip(forGossip));
     }
-
-    private static void NotifyGossip(GossipInput input, List<ReplicationEffect> effects) =>
-        effects.Add(new ReplicationEffect.TellGossip(input));
 }

@@ -7,13 +7,15 @@ namespace PresenceTracker.Protocol.Replication;
 /// </remarks>
 internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
 {
-    private readonly EntriesByDot _entries = new();
     private readonly LookupSet<Presence> _byId = new(PresenceIdentity.Comparer);
 
     // Caches the last inserted presence, because its writer looks it up next.
     private Presence? _last;
 
     public ReplicaId Id { get; } = id;
+
+    /// <summary>Change them only with <see cref="Insert"/> and <see cref="Remove"/>, which also index them by id.</summary>
+    public EntriesByDot Entries { get; } = new();
 
     public KnownRanges Known { get; } = new();
 
@@ -62,8 +64,6 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
     /// </summary>
     public bool HasAllSince(ulong? version) => Context >= version && IsSettled;
 
-    public ulong HighestDot => _entries.HighestDot;
-
     public Presence? Get(PresenceId id) =>
         _last is not null && PresenceIdentity.Comparer.Equals(id, _last) ? _last
         : _byId.TryGet(id, out var presence) ? presence
@@ -71,14 +71,14 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
 
     public Presence? Get(Presence sameId) => _byId.TryGet(sameId, out var presence) ? presence : null;
 
-    public Presence? Get(ulong dot) => _entries.Get(dot);
+    public Presence? Get(ulong dot) => Entries.Get(dot);
 
     /// <summary>The presence with this id that the replica shows to readers. During a catch-up, its entry may be gone already.</summary>
     public Presence? GetShown(PresenceId id) => Get(id) is { } entry && Visibility.IsShown(entry.Dot) ? entry : Departures.GetShown(id);
 
     public void Insert(Presence presence)
     {
-        if (!_entries.Add(presence) || !_byId.Add(presence))
+        if (!Entries.Add(presence) || !_byId.Add(presence))
         {
             throw new InvariantViolationException($"The replica already contains the dot or the id of {presence}.");
         }
@@ -88,7 +88,7 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
 
     public void Remove(Presence presence)
     {
-        if (!_entries.Remove(presence.Dot) || !_byId.Remove(presence))
+        if (!Entries.Remove(presence.Dot) || !_byId.Remove(presence))
         {
             throw new InvariantViolationException($"The replica does not contain {presence}.");
         }
@@ -96,10 +96,4 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
         if (_last?.Dot == presence.Dot)
             _last = null;
     }
-
-    /// <inheritdoc cref="EntriesByDot.Between"/>
-    public IEnumerable<Presence> Between(ulong from, ulong to) => _entries.Between(from, to);
-
-    /// <inheritdoc cref="EntriesByDot.DescendingFrom"/>
-    public IEnumerable<Presence> DescendingFrom(ulong dot) => _entries.DescendingFrom(dot);
 }

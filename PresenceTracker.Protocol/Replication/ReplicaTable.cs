@@ -45,10 +45,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     /// <summary>Removes and returns the replicas that may have become live, or stopped being live, since the last call.</summary>
     public IReadOnlyList<ReplicaId> TakeChanged()
     {
-        if (_changed.Count == 0)
-            return [];
-
-        ReplicaId[] changed = [.. _changed];
+        var changed = _changed.ToArray();
         _changed.Clear();
         return changed;
     }
@@ -248,7 +245,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
     private void Hide(ReplicaState replica, LeaveReason reason, bool isPurge, MonotonicTime now)
     {
-        replica.Visibility.StartHiding(reason, isPurge, replica.HighestDot);
+        replica.Visibility.StartHiding(reason, isPurge, replica.Entries.HighestDot);
         VisibilityChanges.HideDepartures(replica, listing, now);
         TrackVisibilityChange(replica);
     }

@@ -17,7 +17,6 @@ public sealed class ReplicationCore
 {
     private readonly ReplicationOptions _options;
     private readonly TokenSource _tokens;
-    private readonly ReaderPublication _publication;
     private readonly ReplicaReports _reports;
     private readonly FlushWindow _flush;
     private readonly EpochRebuild _rebuild;
@@ -46,10 +45,9 @@ public sealed class ReplicationCore
         _republisher = new InvisibleRepublisher(Set, _tokens);
         _pausedGraces = new PausedLeaveGraces(Set);
         _returning = new ReturningNodes(Set, options.ShowReturnedAfter, _tokens);
-        _publication = new ReaderPublication(before);
-        _reports = new ReplicaReports(Set, _publication, before);
-        _flush = new FlushWindow(Set, _reports, options, _tokens);
         _rebuild = new EpochRebuild(Set, before, options);
+        _reports = new ReplicaReports(Set, _rebuild, before);
+        _flush = new FlushWindow(Set, _reports, options, _tokens);
     }
 
     /// <summary>The replica that this epoch writes.</summary>
@@ -111,8 +109,7 @@ public sealed class ReplicationCore
         if (_rebuild.IsComplete)
         {
             // The new state replaces the state that the previous epoch published, and the writes resume.
-            _rebuild.Finish();
-            _publication.Release(Set.Listing.Version, effects);
+            Publish(_rebuild.Finish(), effects);
             _reports.PublishAll(effects);
             ExecuteQueuedWrites(now, effects);
         }
@@ -123,7 +120,6 @@ public sealed class ReplicationCore
         if (Self.Epoch > 0)
         {
             _rebuild.Start();
-            _publication.HoldBack();
             effects.Add(new ReplicationEffect.RequestLiveNodes());
             effects.Add(new ReplicationEffect.RequestReplay(Self.Epoch));
         }
@@ -166,20 +162,20 @@ public sealed class ReplicationCore
         {
             // Each result captures the presence now, because a later operation of the same batch may change or end it.
             var operation = write.Operations[i];
-            results[i] = ResultOf(operation, Write(operation, now));
+            results[i] = ResultOf(operation, Write(operation, now), now);
         }
 
         return ImmutableCollectionsMarshal.AsImmutableArray(results);
     }
 
-    private WriteResult ResultOf(WriteOperation operation, TrackResult result)
+    private WriteResult ResultOf(WriteOperation operation, TrackResult result, MonotonicTime now)
     {
         // A presence that has just ended needs no lookup.
         if (result.Status == TrackStatus.Untracked || Set.GetLocal(operation.Id) is not { } own)
         {
             if (operation is WriteOperation.Expire expired && result.Status == TrackStatus.Untracked)
                 _silentOwners.Add(expired.Id, expired.RenewedAt);
-            _silentOwners.OnEnded(operation.Id);
+            _silentOwners.OnEnded(operation.Id, now);
             _leases.Forget(operation.Id);
             return new WriteResult(result, null, default);
         }
@@ -386,7 +382,7 @@ public sealed class ReplicationCore
     private void CompleteBatch(MonotonicTime now, List<ReplicationEffect> effects, ReadOnlySpan<ReplicationEffect> answers = default)
     {
         var batch = _silentOwners.Annotate(Set.CompleteBatch(), now);
-        _publication.Publish(batch, effects);
+        Publish(batch, effects);
         _leases.BatchCompleted(batch, now, effects);
 
         _reports.ReportChanged(effects);
@@ -415,5 +411,13 @@ public sealed class ReplicationCore
             _leases.Forget(id);
             effects.Add(new ReplicationEffect.EndedAutomatically(id));
         }
+    }
+
+    private void Publish(ChangeBatch batch, List<ReplicationEffect> effects)
+    {
+        if (_rebuild.IsRunning)
+            _rebuild.HoldBack(batch);
+        else if (!batch.IsEmpty)
+            effects.Add(new ReplicationEffect.Publish(batch));
     }
 }

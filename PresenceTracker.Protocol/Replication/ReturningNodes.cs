@@ -17,8 +17,7 @@ internal sealed class ReturningNodes(PresenceSet set, TimeSpan retryInterval, To
     {
         var node = effect switch
         {
-            MembershipEffect.NodeUp(var record) => record.Node,
-            MembershipEffect.NodeReturned(var record) => record.Node,
+            MembershipEffect.NodeLive(var record) => record.Node,
             MembershipEffect.NodeRenamed(_, var record) => record.Node,
             MembershipEffect.EpochRaised(var raised, var epoch) when epoch.Shard == set.Self.Shard => raised,
             _ => null,

@@ -6,7 +6,7 @@ namespace PresenceTracker.Protocol.Replication;
 internal sealed class SilentOwners
 {
     private readonly LookupTable<PresenceId, MonotonicTime> _aliveAt = new();
-    private readonly List<(PresenceId Id, MonotonicTime AliveAt)> _ended = [];
+    private readonly List<(PresenceId Id, TimeSpan Silence)> _ended = [];
 
     /// <summary>Records the last sign of life. Only the first report counts, because a lost connection is reported repeatedly.</summary>
     public void Add(PresenceId id, MonotonicTime aliveAt)
@@ -24,24 +24,22 @@ internal sealed class SilentOwners
             _aliveAt.Remove(id);
     }
 
-    public void OnEnded(PresenceId id)
+    public void OnEnded(PresenceId id, MonotonicTime now)
     {
         if (_aliveAt.Count > 0 && _aliveAt.Remove(id, out var aliveAt))
-            _ended.Add((id, aliveAt));
+            _ended.Add((id, now - aliveAt));
     }
 
     /// <summary>Returns the batch with <see cref="ChangeBatch.TimedOut"/> set.</summary>
     public ChangeBatch Annotate(ChangeBatch batch, MonotonicTime now)
     {
         foreach (var id in batch.EndedAutomatically)
-            OnEnded(id);
+            OnEnded(id, now);
         if (_ended.Count == 0)
             return batch;
 
-        var timedOut = ImmutableArray.CreateBuilder<(PresenceId, TimeSpan)>(_ended.Count);
-        foreach (var (id, aliveAt) in _ended)
-            timedOut.Add((id, now - aliveAt));
+        batch = batch with { TimedOut = [.. _ended] };
         _ended.Clear();
-        return batch with { TimedOut = timedOut.MoveToImmutable() };
+        return batch;
     }
 }

@@ -64,7 +64,7 @@ internal static class VisibilityChanges
     /// </remarks>
     public static void Replace(ReplicaState old, ReplicaState replica, Listing listing)
     {
-        var oldShown = old.Between(0, ulong.MaxValue).Where(presence => old.Visibility.IsShown(presence.Dot)).ToList();
+        var oldShown = old.Entries.Between(0, ulong.MaxValue).Where(presence => old.Visibility.IsShown(presence.Dot)).ToList();
         oldShown.AddRange(old.Departures.TakeShown());
         foreach (var previous in oldShown)
         {
@@ -79,7 +79,7 @@ internal static class VisibilityChanges
             }
         }
 
-        foreach (var presence in replica.Between(0, ulong.MaxValue).Where(presence => !replica.Visibility.IsShown(presence.Dot)))
+        foreach (var presence in replica.Entries.Between(0, ulong.MaxValue).Where(presence => !replica.Visibility.IsShown(presence.Dot)))
         {
             listing.Join(presence);
         }
@@ -94,7 +94,7 @@ internal static class VisibilityChanges
     public static int ShowSlice(ReplicaState replica, Listing listing, int entriesMax)
     {
         var visibility = replica.Visibility;
-        var slice = replica.Between(visibility.ShownThrough, ulong.MaxValue).Take(entriesMax).ToList();
+        var slice = replica.Entries.Between(visibility.ShownThrough, ulong.MaxValue).Take(entriesMax).ToList();
         foreach (var presence in slice)
         {
             if (!visibility.IsShown(presence.Dot))
@@ -127,7 +127,7 @@ internal static class VisibilityChanges
             hidden++;
         }
 
-        var slice = replica.DescendingFrom(visibility.ShownThrough).Take(entriesMax - hidden).ToList();
+        var slice = replica.Entries.DescendingFrom(visibility.ShownThrough).Take(entriesMax - hidden).ToList();
         foreach (var presence in slice)
         {
             listing.LeaveOrHold(presence, visibility, now);

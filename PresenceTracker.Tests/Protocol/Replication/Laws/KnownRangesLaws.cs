@@ -65,8 +65,8 @@ public sealed class KnownRangesLaws(ITestOutputHelper output)
         var snapshotReceivedTo = Dots(0, DotsMax).TakeWhile(dot => model[dot] > context).LastOrDefault();
         Assert.Equal(context, ranges.Context);
         Assert.Equal(ContiguousTo(model), ranges.ContiguousTo);
-        Assert.Equal(snapshotReceivedTo, ranges.SnapshotReceivedTo);
-        Assert.Equal(Dots(0, snapshotReceivedTo).Select(dot => model[dot]).DefaultIfEmpty(0UL).Min(), ranges.SnapshotVersion);
+        Assert.Equal(snapshotReceivedTo, ranges.Position.SnapshotReceivedTo);
+        Assert.Equal(Dots(0, snapshotReceivedTo).Select(dot => model[dot]).DefaultIfEmpty(0UL).Min(), ranges.Position.SnapshotVersion);
     }
 
     private static ulong ContiguousTo(ulong[] model) => Dots(0, DotsMax).TakeWhile(dot => model[dot] > 0).LastOrDefault();
