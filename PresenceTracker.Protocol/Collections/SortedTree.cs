@@ -7,16 +7,24 @@ namespace PresenceTracker.Protocol.Collections;
 /// on the path to the key. It is a B+ tree (Bayer and McCreight, 1972). Its nodes are wide, so a change copies few nodes and a read touches
 /// adjacent memory. A binary tree would have one object for each entry and a dozen on each path.
 /// </summary>
-/// <param name="root">Null if the tree is empty.</param>
-internal readonly struct SortedTree<TValue>(SortedTreeNode<TValue>? root, int count)
+/// <param name="Root">Null if the tree is empty.</param>
+internal readonly record struct SortedTree<TValue>(SortedTreeNode<TValue>? Root, int Count)
 {
     public static SortedTree<TValue> Empty => default;
 
-    public SortedTreeNode<TValue>? Root { get; } = root;
+    public bool TryGet(string key, [MaybeNullWhen(false)] out TValue value)
+    {
+        var node = Root;
+        while (node is SortedTreeBranch<TValue> branch)
+        {
+            node = branch[branch.IndexOf(key)];
+        }
 
-    public int Count { get; } = count;
-
-    public bool TryGet(string key, [MaybeNullWhen(false)] out TValue value) => SortedTreeNode<TValue>.TryGet(Root, key, out value);
+        var leaf = (SortedTreeLeaf<TValue>?)node;
+        var index = leaf?.Find(key) ?? -1;
+        value = index < 0 ? default : leaf![index].Value;
+        return index >= 0;
+    }
 
     public SortedTreeEnumerator<TValue> GetEnumerator() => new(Root);
 

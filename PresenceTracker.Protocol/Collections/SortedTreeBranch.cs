@@ -1,9 +1,10 @@
 namespace PresenceTracker.Protocol.Collections;
 
 /// <summary>An inner node, which holds its children in key order.</summary>
-internal sealed class SortedTreeBranch<TValue> : SortedTreeNode<TValue>
+internal sealed class SortedTreeBranch<TValue>(object editor, SortedTreeNode<TValue>[] children, int count)
+    : SortedTreeNode<TValue>(editor, count)
 {
-    private SortedTreeNode<TValue>[] _children;
+    private SortedTreeNode<TValue>[] _children = children;
 
     // Reset to null when children are added or removed. Several readers may build the index concurrently, and they all build the same
     // one.
@@ -11,17 +12,6 @@ internal sealed class SortedTreeBranch<TValue> : SortedTreeNode<TValue>
 
     // 0 until a reader needs it, so that writers do not pay for access by position.
     private int _keyCount;
-
-    public SortedTreeBranch(object editor, SortedTreeNode<TValue> left, SortedTreeNode<TValue> right)
-        : this(editor, [left, right], 2, null) { }
-
-    private SortedTreeBranch(object editor, SortedTreeNode<TValue>[] children, int count, KeyIndex? keyIndex)
-        : base(editor)
-    {
-        _children = children;
-        _keyIndex = keyIndex;
-        Count = count;
-    }
 
     public override int KeyCount => _keyCount > 0 ? _keyCount : _keyCount = KeysBefore(Count);
 
@@ -62,7 +52,7 @@ internal sealed class SortedTreeBranch<TValue> : SortedTreeNode<TValue>
 
     public override SortedTreeNode<TValue> SplitAt(int index, object editor)
     {
-        var right = new SortedTreeBranch<TValue>(editor, CopyRange(_children, index, Count - index), Count - index, null);
+        var right = new SortedTreeBranch<TValue>(editor, CopyRange(_children, index, Count - index), Count - index);
         Array.Clear(_children, index, Count - index);
         Count = index;
         _keyIndex = null;
@@ -78,7 +68,7 @@ internal sealed class SortedTreeBranch<TValue> : SortedTreeNode<TValue>
     }
 
     protected override SortedTreeNode<TValue> Copy(object editor) =>
-        new SortedTreeBranch<TValue>(editor, CopyRange(_children, 0, Count), Count, _keyIndex);
+        new SortedTreeBranch<TValue>(editor, CopyRange(_children, 0, Count), Count) { _keyIndex = _keyIndex };
 
     private KeyIndex BuildKeyIndex()
     {

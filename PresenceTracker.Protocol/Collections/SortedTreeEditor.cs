@@ -18,7 +18,7 @@ internal sealed class SortedTreeEditor<TValue>
 
     private object EditToken => _editToken ??= new object();
 
-    public bool TryGet(string key, [MaybeNullWhen(false)] out TValue value) => SortedTreeNode<TValue>.TryGet(_root, key, out value);
+    public bool TryGet(string key, [MaybeNullWhen(false)] out TValue value) => new SortedTree<TValue>(_root, Count).TryGet(key, out value);
 
     /// <summary>Starts editing another tree.</summary>
     /// <param name="editToken">
@@ -41,7 +41,7 @@ internal sealed class SortedTreeEditor<TValue>
         _root = _root is null ? new SortedTreeLeaf<TValue>(EditToken) : _root.EditableBy(EditToken);
         if (Put(_root, key, out var leaf, out var index) is { } right)
         {
-            _root = new SortedTreeBranch<TValue>(EditToken, _root, right);
+            _root = new SortedTreeBranch<TValue>(EditToken, [_root, right], count: 2);
         }
 
         return ref leaf.ValueAt(index);

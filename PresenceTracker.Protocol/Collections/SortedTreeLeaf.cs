@@ -15,11 +15,10 @@ internal sealed class SortedTreeLeaf<TValue> : SortedTreeNode<TValue>
         : this(editor, new (string Key, TValue Value)[1], []) { }
 
     private SortedTreeLeaf(object editor, (string Key, TValue Value)[] entries, ReadOnlySpan<byte> tags)
-        : base(editor)
+        : base(editor, tags.Length)
     {
         _entries = entries;
         tags.CopyTo(_tags);
-        Count = tags.Length;
     }
 
     public override string FirstKey => _entries[0].Key;

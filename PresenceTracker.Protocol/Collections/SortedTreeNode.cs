@@ -1,20 +1,16 @@
-using System.Diagnostics.CodeAnalysis;
-
 namespace PresenceTracker.Protocol.Collections;
 
 /// <summary>A node of a <see cref="SortedTree{TValue}"/>: a leaf with entries, or a branch with the nodes below it.</summary>
 /// <param name="editor">The token of the edit that created the node and may change it in place. Any other edit copies it.</param>
-internal abstract class SortedTreeNode<TValue>(object editor)
+internal abstract class SortedTreeNode<TValue>(object editor, int count)
 {
     public const int CountMax = KeyTags.CountMax;
 
     // Arrays grow in small steps, because most topics are small and fit into one partly filled leaf.
     private const int CapacityStep = 4;
 
-    private readonly object _editor = editor;
-
     /// <summary>The number of entries in a leaf, or of children in a branch.</summary>
-    public int Count { get; protected set; }
+    public int Count { get; protected set; } = count;
 
     /// <summary>The number of keys in this subtree. Read it only in a completed tree, because branches cache it.</summary>
     public virtual int KeyCount => Count;
@@ -23,22 +19,8 @@ internal abstract class SortedTreeNode<TValue>(object editor)
 
     public abstract string FirstKey { get; }
 
-    /// <param name="root">Null if the tree is empty.</param>
-    public static bool TryGet(SortedTreeNode<TValue>? root, string key, [MaybeNullWhen(false)] out TValue value)
-    {
-        while (root is SortedTreeBranch<TValue> branch)
-        {
-            root = branch[branch.IndexOf(key)];
-        }
-
-        var leaf = (SortedTreeLeaf<TValue>?)root;
-        var index = leaf?.Find(key) ?? -1;
-        value = index < 0 ? default : leaf![index].Value;
-        return index >= 0;
-    }
-
     /// <returns>This node if the given editor made it; otherwise a copy that the editor may change.</returns>
-    public SortedTreeNode<TValue> EditableBy(object editor) => ReferenceEquals(_editor, editor) ? this : Copy(editor);
+    public SortedTreeNode<TValue> EditableBy(object other) => ReferenceEquals(editor, other) ? this : Copy(other);
 
     public abstract void RemoveAt(int index);
 
