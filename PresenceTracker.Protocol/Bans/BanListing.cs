@@ -5,39 +5,42 @@ using PresenceTracker.Protocol.Tables;
 namespace PresenceTracker.Protocol.Bans;
 
 /// <summary>
-/// Mirrors the ban table into the bans topic. The table is the source of truth: it has one <em>register</em> per key and topic, with the
-/// latest ban or unban. But applications read bans from the topic, and nodes of release 0.2 know only the topic. So each ban in force must
-/// also be listed there as a <em>lease</em>, a presence that expires and that any node can take over.
+/// Keeps a public list of the bans in step with the replicated ban table. The table is the source of truth: for each <see cref="BanKey"/>
+/// (a user, and the topic that they are banned from) it has the latest ban or unban. The list is the reserved topic <c>presence:bans</c>.
+/// Applications read it, and nodes of release 0.2 have no table and know only the list.
 /// </summary>
 /// <remarks>
-/// <para>A register and its leases can differ in two ways. The lease is <em>missing</em> if none shows the ban in force. A lease is
-/// <em>stale</em> if it shows an earlier ban. Three steps remove the differences:</para>
+/// <para>Each ban in force is listed as a <em>lease</em>: an entry that expires, and that belongs to the node that wrote it. Another node
+/// <em>takes it over</em> by writing an entry with the same id. The table and the list replicate separately, so they can differ: a lease is
+/// <em>missing</em> if none shows the ban in force, and <em>stale</em> if it shows an earlier ban. Three steps fix that:</para>
 /// <list type="number">
 /// <item><see cref="OnLocalDecision"/>: the node on which a moderator bans or unbans writes the lease.</item>
 /// <item><see cref="OnChanged"/>: a node that learns of a change corrects its own stale leases, and notes any difference.</item>
-/// <item><see cref="Repair"/>: shortly afterwards, the one node that is <em>responsible</em> for the key removes what remains.</item>
+/// <item><see cref="Repair"/>: shortly afterwards, one node fixes the rest. A hash of the user makes it <em>responsible</em>.</item>
 /// </list>
-/// <para>Every <c>now</c> is the wall clock in UTC ticks.</para>
+/// <para>Writes are only queued, until <see cref="TakeWrites"/>. Each <c>now</c> is the wall clock in UTC ticks, like a ban's end
+/// (<c>Until</c>, which is 0 for an unban). The <c>context</c> supplies monotonic time, and sends messages.</para>
 /// </remarks>
-/// <param name="nextRef">Returns a ref (unique version id) that no presence has yet.</param>
+/// <param name="sync">Knows the live nodes that have a ban table.</param>
+/// <param name="nextRef">Returns a unique version id for a new lease.</param>
 internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, BanValue> sync, Func<string> nextRef)
 {
     // The reason with which this class ends a lease, so that the end does not count as an unban.
     private const string Superseded = "superseded by a later decision";
 
-    // The registers that differ from their leases, each with the time at which either last changed.
+    // The keys whose leases differ from the table, each with the time at which either last changed.
     private readonly SortedDictionary<BanKey, MonotonicTime> _differing = [];
     private readonly List<WriteOperation> _writes = [];
-    private readonly LegacyBanEnds _legacyEnds = new();
+    private readonly LegacyBanEnds _legacyEnds = new(); // Requests that ask nodes of release 0.2 to end their stale leases.
 
-    /// <summary>The bans topic as of the last diff.</summary>
+    /// <summary>The listed leases. The caller updates this whenever the topic changes.</summary>
     public TopicView View { get; set; } = TopicView.Empty(BanLease.Topic);
 
     public IReadOnlyCollection<BanKey> Differing => _differing.Keys;
 
     /// <summary>
-    /// Whether the ban was lifted by ending its lease: explicitly (as release 0.2 unbans), or because its owner, an actor or a connection,
-    /// has ended. An expiry, a takeover or the loss of a node is not an unban.
+    /// Whether a lease was ended in order to lift its ban. Release 0.2 unbans by removing the lease, and an application can list a ban that
+    /// ends with an actor or a connection. An expiry, a takeover or the loss of a node is not an unban.
     /// </summary>
     public static bool IsUnban(PresenceEvent change) =>
         change is { LeaveReason: LeaveReason.Untracked or LeaveReason.Removed or LeaveReason.OwnerDied or LeaveReason.ConnectionLost }
@@ -45,7 +48,7 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
 
     public bool IsMissing(BanKey key, long now) => IsMissing(table[key], LeasesOf(key), now);
 
-    /// <summary>Writes a ban or unban that was made on this node to the bans topic.</summary>
+    /// <summary>Lists or unlists a ban that a moderator on this node has just written to the table.</summary>
     /// <param name="listed">The key's leases as the caller saw them. <see cref="View"/> may not show this node's last write yet.</param>
     public void OnLocalDecision(BanKey key, KeyPresences listed, long now, IPartContext context)
     {
@@ -57,14 +60,14 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
         _legacyEnds.Send(context);
     }
 
-    /// <summary>Compares a register with its leases, after either has changed.</summary>
+    /// <summary>Compares the key's row in the table with its leases, after either has changed.</summary>
     public void OnChanged(BanKey key, long now, IPartContext context)
     {
         if (Reconcile(key, isResponsible: false, now))
             _differing[key] = context.Now;
     }
 
-    /// <summary>Corrects the registers that still differ from their leases, if a hash of the key selects this node.</summary>
+    /// <summary>Checks the differing keys again, and fixes those for which this node is responsible.</summary>
     public void Repair(long now, IPartContext context)
     {
         NodeId[] nodes = [self, .. sync.LivePeers];
@@ -77,7 +80,7 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
         _legacyEnds.Send(context);
     }
 
-    /// <summary>Returns the operations that the shard of the bans topic must execute, in their order.</summary>
+    /// <summary>Removes and returns the queued writes. The caller must apply them to the topic, in this order.</summary>
     public ImmutableArray<WriteOperation> TakeWrites()
     {
         ImmutableArray<WriteOperation> writes = [.. _writes];
@@ -85,11 +88,11 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
         return writes;
     }
 
-    /// <summary>Queues the corrections that this node must make to the leases of one register.</summary>
+    /// <summary>Queues the corrections that this node must make to the leases of one key.</summary>
     /// <returns>Whether a lease was missing or stale.</returns>
     private bool Reconcile(BanKey key, bool isResponsible, long now)
     {
-        if (!table.Rows.TryGet(key, out var value))
+        if (table.Rows.Find(key)?.Value is not { } value)
             return false;
 
         var leases = LeasesOf(key).ToList();
@@ -107,31 +110,37 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
     /// <summary>Lists a ban in force, which takes its lease over from any other node. Otherwise ends this node's lease.</summary>
     private void WriteLease(BanKey key, BanValue value, long now)
     {
+        // Track also returns null if the ban's reason is too long to be listed.
         var track = value.Until > now ? BanLease.Track(key, value, now, nextRef()) : null;
         _writes.Add(track ?? EndOf(BanLease.IdOf(key)));
     }
 
-    /// <summary>Ends a stale lease that neither <see cref="WriteLease"/> nor its own node would remove.</summary>
+    /// <summary>Ends a stale lease that neither <see cref="WriteLease"/> nor another node would remove.</summary>
     private void EndStale(BanLease lease, bool isResponsible, long now)
     {
-        var isOverwritable = IsOverwritable(lease);
-        var isTakenOver = isOverwritable && table[lease.Key].Until > now;
-        // Only a real lease has a term. An application can also list a ban under an actor or a connection.
-        var isLegacyLease = lease.Presence.Term > 0 && sync.IsOfEarlierRelease(lease.Presence.Node);
-        if (IsOwn(lease) && !isOverwritable)
-            _writes.Add(EndOf(lease.Presence.Id));
-        else if (!IsOwn(lease) && isLegacyLease && isResponsible && !isTakenOver)
+        if (IsOwn(lease))
+        {
+            if (!IsOverwritable(lease))
+                _writes.Add(EndOf(lease.Presence.Id));
+            return;
+        }
+
+        // Other nodes end their own stale leases, except those of release 0.2, which must be asked. They cannot be asked to end an entry
+        // that belongs to an actor or a connection, whose Term (the number of nodes that have held it) is 0.
+        var mustBeAsked = sync.IsOfEarlierRelease(lease.Presence.Node) && lease.Presence.Term > 0;
+        var isTakenOverByNewBan = IsOverwritable(lease) && table[lease.Key].Until > now;
+        if (isResponsible && mustBeAsked && !isTakenOverByNewBan)
             _legacyEnds.Add(lease.Presence, decidedAt: _differing[lease.Key]);
     }
 
-    // Not EndLease: the shard would remember that and repeat it after a partition, when the same lease may represent a later ban.
+    // Untrack acts once. WriteOperation.EndLease would be repeated after a network partition, when the same id may list a later ban.
     private static WriteOperation EndOf(PresenceId lease) => new WriteOperation.Untrack(lease, RemovalCause.Removed, Superseded);
 
     // A lease lasts at least a second, so a ban that ends sooner is not listed again.
     private static bool IsMissing(BanValue value, IEnumerable<BanLease> leases, long now) =>
         value.Until > now + TimeSpan.TicksPerSecond && !leases.Any(lease => lease.Matches(value));
 
-    // Whether it has the id that WriteLease uses. An application can also list a ban under an owner of its own.
+    // Whether it has the id that WriteLease uses. An application can also list a ban under an id of its own.
     private static bool IsOverwritable(BanLease lease) => lease.Presence.Id == BanLease.IdOf(lease.Key);
 
     private bool IsOwn(BanLease lease) => lease.Presence.Node.Incarnation.ProcessId == self.Incarnation.ProcessId;

@@ -14,12 +14,14 @@ internal sealed class BanLoading(TableSync<BanKey, BanValue> sync, BanListing li
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(5);
 
     private bool _hasStoreFailed;
-    private bool _isSynced;
     private bool _isTransferOverdue;
     private bool _isLoaded;
 
     // The bans that the bans topic does not list yet; null until the table is complete.
     private Queue<BanKey>? _unlisted;
+
+    /// <summary>Whether this node has received its peers' presences.</summary>
+    public bool IsSynced { get; private set; }
 
     /// <summary>Call this after the part has handled the message.</summary>
     /// <param name="now">The wall clock in UTC ticks.</param>
@@ -52,14 +54,14 @@ internal sealed class BanLoading(TableSync<BanKey, BanValue> sync, BanListing li
     {
         if (message is Gossip.GossipEffect.BecameSynced)
         {
-            _isSynced = true;
+            IsSynced = true;
             context.Schedule(new TransferOverdue(), StepTimeout);
         }
 
         _hasStoreFailed |= message is BanStoreInput.Unavailable;
         _isTransferOverdue |= message is TransferOverdue;
         sync.IsComplete |= message is BanStoreInput.Read || (_hasStoreFailed && sync.HasAnyPeersTable);
-        return sync.IsComplete && _isSynced && (sync.HasNeighborsTables || _isTransferOverdue);
+        return sync.IsComplete && IsSynced && (sync.HasNeighborsTables || _isTransferOverdue);
     }
 
     public sealed record TransferOverdue;

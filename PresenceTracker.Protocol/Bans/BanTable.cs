@@ -27,7 +27,7 @@ internal sealed class BanTable(BanOptions options)
     /// <summary>The estimated memory of all registers.</summary>
     public long Bytes { get; private set; }
 
-    public BanValue this[BanKey key] => Rows.TryGet(key, out var value) ? value : BanValue.None;
+    public BanValue this[BanKey key] => Rows.Find(key)?.Value ?? BanValue.None;
 
     /// <summary>Stores a decision of this node.</summary>
     /// <returns>False if there is no room for it.</returns>
@@ -37,7 +37,7 @@ internal sealed class BanTable(BanOptions options)
     /// <param name="source">The process id of the peer that sent it; 0 if it was read from a lease or the store.</param>
     public void Merge(BanKey key, BanValue value, ulong source, long now, IPartContext context)
     {
-        if (!IsRemovable(value, now) || Rows.TryGet(key, out _))
+        if (!IsRemovable(value, now) || Rows.Find(key) is not null)
             Put(key, value, source, 2L * options.BytesMax, now, context);
     }
 
@@ -86,12 +86,12 @@ internal sealed class BanTable(BanOptions options)
             return false;
         }
 
-        var isKnown = Rows.TryGet(key, out var before);
+        var before = Rows.Find(key)?.Value;
         if (!Rows.Merge(key, value, source))
             return true;
 
-        if (isKnown)
-            Count(key, before!, -1);
+        if (before is not null)
+            Count(key, before, -1);
         Count(key, this[key], 1);
         context.Execute(new BanPublished(key, this[key]));
 

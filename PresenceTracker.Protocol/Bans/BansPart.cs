@@ -31,7 +31,6 @@ public sealed class BansPart
     private readonly BanListing _listing;
     private readonly BanLoading _loading;
     private readonly Queue<Decided> _unacknowledged = [];
-    private bool _isSynced;
     private bool _isRepairScheduled;
     private bool _isSweepScheduled;
 
@@ -66,7 +65,7 @@ public sealed class BansPart
         }
 
         // Until this node has received its peers' presences, a missing lease may simply not have arrived yet.
-        if (_isSynced && _listing.Differing.Count > 0)
+        if (_loading.IsSynced && _listing.Differing.Count > 0)
             Schedule(ref _isRepairScheduled, new RepairDue(), RepairAfter, context);
         if (_table.Bytes > 0)
             Schedule(ref _isSweepScheduled, new SweepDue(), SweepInterval, context);
@@ -110,13 +109,10 @@ public sealed class BansPart
             case BanStoreInput.Read(var rows):
                 Merge(rows, source: 0, now, context);
                 break;
-            case BanStoreInput.Unavailable or BanLoading.TransferOverdue or BanLoading.ListingOverdue:
+            case GossipEffect.BecameSynced or BanStoreInput.Unavailable or BanLoading.TransferOverdue or BanLoading.ListingOverdue:
                 break;
             case TopicDiff diff:
                 Read(diff, now, context);
-                break;
-            case GossipEffect.BecameSynced:
-                _isSynced = true;
                 break;
             case RepairDue:
                 _isRepairScheduled = false;

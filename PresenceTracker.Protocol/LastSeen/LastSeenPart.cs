@@ -215,7 +215,7 @@ public sealed class LastSeenPart
                 _silentNodes.Apply(effect, _utcNow());
                 _sync.Receive(effect, context);
                 if (effect is MembershipEffect.NodeDown or MembershipEffect.NodeRemoved)
-                    Share(_unreported.All.Where(seen => !_sync.IsLive(seen.Leave.Node)), _utcNow());
+                    Share(_unreported.All.Where(seen => !_sync.IsLive(seen.Value.Node)), _utcNow());
                 break;
             default:
                 _sync.Receive(message, context);
@@ -251,7 +251,7 @@ public sealed class LastSeenPart
     {
         _unreported.Add(key, leave);
         if (!_sync.IsLive(leave.Node))
-            Share([(key, leave)], now);
+            Share([new(key, leave)], now);
         if (_unreported.CurrentGenerationCount >= _options.KeysMin)
             Share(_unreported.Rotate(), now);
     }
@@ -276,8 +276,7 @@ public sealed class LastSeenPart
     }
 
     // During an outage of the store, the backlog can hold departures that no longer fit into the table.
-    private LastSeenValue DepartureOf(string key) =>
-        _table.Rows.TryGet(key, out var departure) ? departure : _backlog?.DepartureOf(key) ?? default;
+    private LastSeenValue DepartureOf(string key) => _table.Rows.Find(key)?.Value ?? _backlog?.DepartureOf(key) ?? default;
 
     private void Tick(IPartContext context)
     {
@@ -324,7 +323,7 @@ public sealed class LastSeenPart
         && erased.Rank >= now - presence.LeaveGrace.Ticks - _options.SilenceMax.Ticks;
 
     /// <summary>Shares the times that this node observed, unless the users' own nodes have reported these leaves.</summary>
-    private void Share(IEnumerable<(string Key, SeenLeave Leave)> leaves, long now)
+    private void Share(IEnumerable<KeyValuePair<string, SeenLeave>> leaves, long now)
     {
         foreach (var (key, leave) in leaves)
         {

@@ -13,12 +13,12 @@ internal sealed class LastSeenTable(int keysMin, LastSeenBacklog? backlog = null
 
     public ReplicatedTable<string, LastSeenValue> Rows { get; } = new(LastSeenValue.Max);
 
-    public LastSeenValue this[string key] => Rows.TryGet(key, out var departure) ? departure : default;
+    public LastSeenValue this[string key] => Rows.Find(key)?.Value ?? default;
 
     /// <param name="source">The process id of the peer that sent the departure; 0 if it is from this node.</param>
     public void Merge(string key, LastSeenValue departure, ulong source, long now)
     {
-        if (source != 0 && departure.LeftAt <= _forgottenUpTo && !Rows.TryGet(key, out _))
+        if (source != 0 && departure.LeftAt <= _forgottenUpTo && Rows.Find(key) is null)
             return;
 
         var known = this[key];

@@ -1,4 +1,5 @@
 using PresenceTracker.Protocol.Membership;
+using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.LastSeen;
 
@@ -15,23 +16,20 @@ internal sealed class SilentNodes
 
     public void Apply(MembershipEffect effect, long now)
     {
-        var (node, isSilent) = effect switch
+        var silent = effect switch
         {
-            MembershipEffect.NodeLive(var record) => (record.Node, false),
-            MembershipEffect.NodeRenamed(_, var record) => (record.Node, false),
-            MembershipEffect.NodeTrusted(var trusted) => (trusted, false),
-            MembershipEffect.NodeSuspected(var suspect) => (suspect, true),
-            MembershipEffect.NodeDown(var down) => (down, true),
-            MembershipEffect.NodeRemoved(var removed, _) => (removed, true),
-            _ => ((NodeId?)null, false),
+            MembershipEffect.NodeSuspected(var node) => node,
+            MembershipEffect.NodeDown(var node) => node,
+            MembershipEffect.NodeRemoved(var node, _) => node,
+            _ => null,
         };
-        if (node is null)
+        if (silent is not null)
+            _sinceByProcess.TryAdd(silent.Incarnation.ProcessId, now);
+        else if (DepartureHold.EndedBy(effect) is { } responding)
+            _sinceByProcess.Remove(responding);
+        else
             return;
 
-        if (isSilent)
-            _sinceByProcess.TryAdd(node.Incarnation.ProcessId, now);
-        else
-            _sinceByProcess.Remove(node.Incarnation.ProcessId);
         foreach (var (process, _) in _sinceByProcess.Where(entry => now - entry.Value > RememberedFor).ToList())
             _sinceByProcess.Remove(process);
     }

@@ -6,41 +6,26 @@ namespace PresenceTracker.Protocol.LastSeen;
 /// </summary>
 internal sealed class UnreportedLeaves
 {
-    private Generation _young = new();
-    private Generation _old = new();
+    private OrderedDictionary<string, SeenLeave> _young = [];
+    private OrderedDictionary<string, SeenLeave> _old = [];
 
-    public int CurrentGenerationCount => _young.Keys.Count;
+    public int CurrentGenerationCount => _young.Count;
 
-    public bool IsEmpty => _young.Keys.Count + _old.Keys.Count == 0;
+    public bool IsEmpty => _young.Count + _old.Count == 0;
 
-    public IEnumerable<(string Key, SeenLeave Leave)> All => _old.All.Concat(_young.All);
+    public IEnumerable<KeyValuePair<string, SeenLeave>> All => _old.Concat(_young);
 
-    public void Add(string key, SeenLeave leave)
-    {
-        ref var entry = ref _young.Leaves.GetOrAddRef(key);
-        if (entry.Node is null)
-            _young.Keys.Add(key);
-        entry = leave;
-    }
+    public void Add(string key, SeenLeave leave) => _young[key] = leave;
 
     /// <returns>When this node last saw the key leave, in UTC ticks; 0 if that was not recently.</returns>
-    public long TimeOf(string key) => _young.Leaves.TryGet(key, out var leave) || _old.Leaves.TryGet(key, out leave) ? leave.At : 0;
+    public long TimeOf(string key) => _young.TryGetValue(key, out var leave) || _old.TryGetValue(key, out leave) ? leave.At : 0;
 
     /// <summary>Begins a new generation, and removes and returns the old one.</summary>
-    public IEnumerable<(string Key, SeenLeave Leave)> Rotate()
+    public IEnumerable<KeyValuePair<string, SeenLeave>> Rotate()
     {
         var expired = _old;
-        (_old, _young) = (_young, new Generation());
-        return expired.All;
-    }
-
-    private sealed class Generation
-    {
-        public LookupTable<string, SeenLeave> Leaves { get; } = new();
-
-        public List<string> Keys { get; } = [];
-
-        public IEnumerable<(string Key, SeenLeave Leave)> All => Keys.Select(key => (key, Leaves.GetOrAddRef(key)));
+        (_old, _young) = (_young, []);
+        return expired;
     }
 }
 

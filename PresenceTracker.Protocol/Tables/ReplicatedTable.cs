@@ -1,5 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
-
 namespace PresenceTracker.Protocol.Tables;
 
 /// <summary>
@@ -11,6 +9,8 @@ internal sealed class ReplicatedTable<TKey, TValue>(Func<TValue, TValue, TValue>
     where TKey : notnull
     where TValue : IEquatable<TValue>
 {
+    private static readonly Comparer<Row> ByVersion = Comparer<Row>.Create((one, other) => one.Version.CompareTo(other.Version));
+
     private readonly LookupTable<TKey, Row> _rows = new();
 
     // In version order. It includes obsolete rows until they make up a third of it.
@@ -21,12 +21,7 @@ internal sealed class ReplicatedTable<TKey, TValue>(Func<TValue, TValue, TValue>
 
     public int Count => _rows.Count;
 
-    public bool TryGet(TKey key, [MaybeNullWhen(false)] out TValue value)
-    {
-        var isFound = _rows.TryGet(key, out var row);
-        value = isFound ? row!.Value : default;
-        return isFound;
-    }
+    public Row? Find(TKey key) => _rows.TryGet(key, out var row) ? row : null;
 
     /// <param name="source">The process id of the peer that sent the value; 0 if it is from this node.</param>
     /// <returns>Whether the table has changed.</returns>
@@ -53,17 +48,8 @@ internal sealed class ReplicatedTable<TKey, TValue>(Func<TValue, TValue, TValue>
     /// <summary>Returns the rows that have changed after that version, in version order.</summary>
     public IEnumerable<Row> After(ulong version)
     {
-        var (first, end) = (0, _log.Count);
-        while (first < end)
-        {
-            var middle = (first + end) / 2;
-            if (_log[middle].Version > version)
-                end = middle;
-            else
-                first = middle + 1;
-        }
-
-        for (var index = first; index < _log.Count; index++)
+        var found = _log.BinarySearch(new Row(default!, default!, version, Source: 0), ByVersion);
+        for (var index = found >= 0 ? found + 1 : ~found; index < _log.Count; index++)
         {
             if (!_log[index].IsObsolete)
                 yield return _log[index];

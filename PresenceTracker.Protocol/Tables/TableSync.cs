@@ -144,10 +144,8 @@ internal sealed class TableSync<TKey, TValue>(
             break;
         }
 
-        return (
-            new TablePage<TKey, TValue>(to, ++_lastNumber, rows.DrainToImmutable(), IsLast: IsComplete && version == table.Version),
-            version
-        );
+        var isLast = IsComplete && version == table.Version;
+        return (new TablePage<TKey, TValue>(to, ++_lastNumber, rows.DrainToImmutable(), isLast), version);
     }
 
     private void Retry(Peer peer, IPartContext context)
