@@ -235,59 +235,46 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
 
     private void OnAnswer(NodeId from, LeaseMessage.LeaseAnswer answer, MonotonicTime now, List<LeaseEffect> effects)
     {
-        if (_repeated.TryGetValue(answer.Token, out var repeated))
+        // A late answer finds no request, because that is already completed.
+        if (_outstanding.TryGetValue(answer.Token, out var request) && Accept(request.Holder, request.CallCount, request.SentAt))
         {
-            OnAnswer(from, answer, repeated, now, effects);
-            return;
+            if (request.Next.IsDefault)
+            {
+                Complete(answer.Token, LeaseOutcome.Answered, answer.Results, effects);
+            }
+            else if (now < request.Until)
+            {
+                _outstanding.Remove(answer.Token);
+                SendCalls(request, request.Next, now, effects);
+            }
+        }
+        else if (_repeated.TryGetValue(answer.Token, out var repeated) && Accept(repeated.Holder, repeated.Ends.Length, repeated.SentAt))
+        {
+            _repeated.Remove(answer.Token);
+            var held = repeated.Ends.Where((_, index) => answer.Results[index].Status == TrackStatus.AlreadyTracked).ToImmutableArray();
+            if (repeated.HasEndTimes && !held.IsEmpty)
+            {
+                effects.Add(new LeaseEffect.ForgetEnds(held));
+            }
+            else
+            {
+                ResendEnds(from, held, answer.Clock, now, effects);
+            }
         }
 
-        if (!_outstanding.TryGetValue(answer.Token, out var request))
+        // Records the holder's clock if the answer matches the request, and reports a violation otherwise.
+        bool Accept(NodeId holder, int callCount, MonotonicTime sentAt)
         {
-            // The answer is late, and the request is already completed.
-            return;
-        }
+            if (!IsAnswerOf(holder, from) || callCount != answer.Results.Length)
+            {
+                effects.Add(new LeaseEffect.ReportViolation(LeaseViolation.MalformedAnswer, from));
+                return false;
+            }
 
-        if (!IsAnswerOf(request.Holder, from) || request.CallCount != answer.Results.Length)
-        {
-            effects.Add(new LeaseEffect.ReportViolation(LeaseViolation.MalformedAnswer, from));
-            return;
-        }
-
-        RecordClock(from, request.SentAt, answer);
-        if (request.Next.IsDefault)
-        {
-            Complete(answer.Token, LeaseOutcome.Answered, answer.Results, effects);
-        }
-        else if (now < request.Until)
-        {
-            _outstanding.Remove(answer.Token);
-            SendCalls(request, request.Next, now, effects);
+            _clocks[from.Address] = new PeerClock(from.Incarnation.ProcessId, sentAt, answer.Clock);
+            return true;
         }
     }
-
-    private void OnAnswer(NodeId from, LeaseMessage.LeaseAnswer answer, RepeatedEnds repeated, MonotonicTime now, List<LeaseEffect> effects)
-    {
-        if (!IsAnswerOf(repeated.Holder, from) || repeated.Ends.Length != answer.Results.Length)
-        {
-            effects.Add(new LeaseEffect.ReportViolation(LeaseViolation.MalformedAnswer, from));
-            return;
-        }
-
-        _repeated.Remove(answer.Token);
-        RecordClock(from, repeated.SentAt, answer);
-        var held = repeated.Ends.Where((_, index) => answer.Results[index].Status == TrackStatus.AlreadyTracked).ToImmutableArray();
-        if (repeated.HasEndTimes && !held.IsEmpty)
-        {
-            effects.Add(new LeaseEffect.ForgetEnds(held));
-        }
-        else
-        {
-            ResendEnds(from, held, answer.Clock, now, effects);
-        }
-    }
-
-    private void RecordClock(NodeId peer, MonotonicTime askedAt, LeaseMessage.LeaseAnswer answer) =>
-        _clocks[peer.Address] = new PeerClock(peer.Incarnation.ProcessId, askedAt, answer.Clock);
 
     /// <summary>
     /// Converts a local time to the other node's clock. The result may be too early, but never too late. As in Cristian's algorithm

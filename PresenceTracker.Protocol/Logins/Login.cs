@@ -5,10 +5,6 @@ namespace PresenceTracker.Protocol.Logins;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Login(string key, LoginId id, int sessionsMax)
 {
-    private volatile bool _isReplaced;
-    private volatile bool _isSuperseded;
-    private volatile bool _isEnded;
-
     public string Key { get; } = key;
 
     public LoginId Id { get; } = id;
@@ -18,21 +14,21 @@ public sealed class Login(string key, LoginId id, int sessionsMax)
     /// <summary>Whether newer logins have replaced this one, which is final. Any thread can read it.</summary>
     public bool IsReplaced
     {
-        get => _isReplaced;
-        internal set => _isReplaced = value;
+        get => Volatile.Read(ref field);
+        internal set => Volatile.Write(ref field, value);
     }
 
     /// <summary>Whether this node has listed a later attempt of the same client, which is final. Any thread can read it.</summary>
     public bool IsSuperseded
     {
-        get => _isSuperseded;
-        internal set => _isSuperseded = value;
+        get => Volatile.Read(ref field);
+        internal set => Volatile.Write(ref field, value);
     }
 
     internal bool IsEnded
     {
-        get => _isEnded;
-        set => _isEnded = value;
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
     }
 
     /// <summary>Since when the login has been listed and connected; null if it is not.</summary>
