@@ -4,9 +4,8 @@ namespace PresenceTracker.Protocol.Reporting;
 /// The undelivered events of one shard, in order. An entry is one event, or the net change between two views of a topic. Views share their
 /// memory with the live state, so a net change costs the same however many events it replaces.
 /// </summary>
-/// <param name="withUniqueId">Gives an id to each event of a net change.</param>
 /// <param name="unstable">Records the latest reports, whose changes may not have replicated to the other nodes yet.</param>
-internal sealed class EventBacklog(Func<KeyEvent, KeyEvent> withUniqueId, UnstableReports unstable)
+internal sealed class EventBacklog(UnstableReports unstable)
 {
     private const int NetChangeBytes = 200;
 
@@ -68,7 +67,8 @@ internal sealed class EventBacklog(Func<KeyEvent, KeyEvent> withUniqueId, Unstab
     }
 
     /// <summary>Removes the next batch, which counts as undelivered until <see cref="Complete"/>.</summary>
-    public List<KeyEvent> Take()
+    /// <param name="withUniqueId">Gives an id to each event of a net change.</param>
+    public List<KeyEvent> Take(Func<KeyEvent, KeyEvent> withUniqueId)
     {
         List<KeyEvent> batch = [];
         var since = OldestSince;

@@ -4,28 +4,17 @@ namespace PresenceTracker.Protocol.Reporting;
 /// Queues this node's events for the receiver (a webhook or event handler) by shard, forms batches, and retries the keys of batches that
 /// could not be delivered.
 /// </summary>
-internal sealed class EventDispatch
+/// <param name="unstable">Records the reported changes that may not have been replicated to the other reporting nodes yet.</param>
+internal sealed class EventDispatch(ReportingOptions options, ulong process, UnstableReports unstable)
 {
-    private readonly ReportingOptions _options;
-    private readonly ulong _process;
+    private readonly Lane[] _lanes = [.. Enumerable.Range(0, options.ShardCount).Select(_ => new Lane(new EventBacklog(unstable)))];
 
-    private readonly UnstableReports _unstable;
-    private readonly Lane[] _lanes;
-    private long _lastId;
-
-    /// <param name="unstable">Records the reported changes that may not have been replicated to the other reporting nodes yet.</param>
-    public EventDispatch(ReportingOptions options, ulong process, UnstableReports unstable)
-    {
-        (_options, _process, _unstable) = (options, process, unstable);
-
-        // The process id stays the same when reporting restarts after an exception, so each run needs its own range of ids.
-        _lastId = (long)options.Restarts << 40;
-        _lanes = [.. Enumerable.Range(0, options.ShardCount).Select(_ => new Lane(new EventBacklog(WithUniqueId, unstable)))];
-    }
+    // The process id stays the same when reporting restarts after an exception, so each run needs its own range of ids.
+    private long _lastId = (long)options.Restarts << 40;
 
     public long Bytes => _lanes.Sum(lane => lane.Backlog.Bytes);
 
-    public bool IsFull => Bytes >= _options.BytesMax;
+    public bool IsFull => Bytes >= options.BytesMax;
 
     public bool IsCoalescing => _lanes.Any(lane => lane.Backlog.IsCoalescingAnyTopic);
 
@@ -40,7 +29,7 @@ internal sealed class EventDispatch
     /// Whether the reports of one diff may be queued. A diff can be as large as its topic, for example when a node fails.
     /// </summary>
     public bool Accepts(List<KeyEvent> reports) =>
-        reports.Count == 0 || (!IsFull && reports.Sum(report => (long)report.Bytes) <= _options.BytesMax);
+        reports.Count == 0 || (!IsFull && reports.Sum(report => (long)report.Bytes) <= options.BytesMax);
 
     public IReadOnlyList<KeyEvent> InFlightOf(int shard) => _lanes[shard].InFlight?.Events ?? [];
 
@@ -50,7 +39,7 @@ internal sealed class EventDispatch
     public KeyEvent WithUniqueId(KeyEvent report) =>
         report with
         {
-            Change = report.Change with { Id = $"{(report.Change with { Id = null! }).Id}-{_process:x}-{++_lastId:x}" },
+            Change = report.Change with { Id = $"{(report.Change with { Id = null! }).Id}-{process:x}-{++_lastId:x}" },
             HasUniqueId = true,
         };
 
@@ -68,8 +57,8 @@ internal sealed class EventDispatch
                 continue;
 
             var retry = stateOf is null ? null : TakeRetry(lane, now, stateOf);
-            retry?.ForEach(_unstable.Add);
-            var events = retry ?? (lane.Backlog.OldestSince is null ? null : lane.Backlog.Take());
+            retry?.ForEach(unstable.Add);
+            var events = retry ?? (lane.Backlog.OldestSince is null ? null : lane.Backlog.Take(WithUniqueId));
             if (events is { Count: > 0 })
                 effects.Add(lane.InFlight = new ReportingEffect.Send(shard, events, IsRetry: retry is not null));
         }
@@ -103,7 +92,7 @@ internal sealed class EventDispatch
         foreach (var dropped in batch.Events)
             lane.Dropped.Add(dropped);
         lane.Dropped.Rejected(batch.Events.Count, now + ReportingOptions.RetryInterval);
-        if (_lanes.Sum(other => other.Dropped.Bytes) <= _options.BytesMax)
+        if (_lanes.Sum(other => other.Dropped.Bytes) <= options.BytesMax)
             return true;
 
         Array.ForEach(_lanes, other => other.Dropped.Clear());

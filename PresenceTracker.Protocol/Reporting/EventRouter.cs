@@ -1,5 +1,3 @@
-using PresenceTracker.Protocol.Membership;
-
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
@@ -12,9 +10,10 @@ namespace PresenceTracker.Protocol.Reporting;
 /// key's first joins and last leaves, whichever node owns the topic, until all reporting nodes have seen the last one.
 /// </remarks>
 internal sealed class EventRouter(
-    NodeDirectory directory,
+    ReportingOptions options,
     ReportingClock clock,
     MemberHistory members,
+    Stability stability,
     ReporterTable reporters,
     ReporterChoice choice,
     FollowedKeys keys,
@@ -43,6 +42,61 @@ internal sealed class EventRouter(
             keys.Report(seen, usesUniqueId: true, mayOthersReport: true);
         if (reports.Count > 0)
             effects.Add(new ReportingEffect.Coalesced(reports.Count));
+    }
+
+    /// <summary>
+    /// Call this for each topic when this node starts beside other reporters. A presence has its time in whole seconds, so they leave all
+    /// joins of that second to the topic's new owner.
+    /// </summary>
+    public void RouteJoinsOfThisSecond(TopicView topic)
+    {
+        if (reporters.OwnerOf(topic.Topic) is not null)
+            return;
+
+        foreach (var joined in KeyEvent.Joins(topic, presence => presence.SinceUnixSeconds >= clock.UnixNow / 1000, clock.UnixNow))
+        {
+            dispatch.BacklogOf(topic.Topic).Add(joined, clock.Now);
+            if (joined.ChangesKey)
+                keys.Report(joined, usesUniqueId: false, mayOthersReport: true);
+        }
+    }
+
+    /// <summary>Routes the standby copies of a stopped or failed node again, each to the next in rank, which may be this node.</summary>
+    /// <param name="isHandedOver">Whether it has stopped gracefully, and has announced that it has no backlog.</param>
+    /// <returns>False if copies of events since <paramref name="undeliveredSince"/> were discarded for lack of memory.</returns>
+    public bool TakeOver(Reporter reporter, MonotonicTime undeliveredSince, bool isHandedOver)
+    {
+        var copies = standby.Take(reporter, out var discardedUpTo);
+        if (isHandedOver)
+            copies.RemoveAll(copy => copy.AssignedAt <= reporter.Stopping?.StableTime);
+        if (dispatch.IsFull && copies.Count > 0)
+            return false;
+
+        var isBackdated = false;
+        foreach (var (copy, seenAt, _) in copies)
+        {
+            if (choice.FirstReporterSureToSee(copy, seenAt) is { } next)
+            {
+                standby.Add(next, copy, seenAt, clock.Now);
+                continue;
+            }
+
+            // Older copies are repeated only as a precaution, and must not count towards the age of the backlog that this node announces.
+            var since = seenAt < undeliveredSince ? undeliveredSince : seenAt;
+            if (!isBackdated)
+                dispatch.Backdate(since);
+            isBackdated = true;
+            dispatch.BacklogOf(copy.Presence.Topic).Add(Inherit(copy, reporter, isHandedOver), since);
+        }
+
+        copies.ForEach(copy => keys.PlanCorrectionIfWrong(copy.Event.Presence));
+        // Copies that were discarded for lack of memory do not matter if they are so old that the reporter must have delivered them.
+        return discardedUpTo is not { } discarded
+            || (
+                discarded < undeliveredSince
+                && !(discarded + options.ReplicationLagMax >= reporter.Stopping?.Since)
+                && (isHandedOver || stability.IsStableThrough(discarded))
+            );
     }
 
     /// <param name="owner">The node that owns the topic; null for this node.</param>
@@ -94,6 +148,28 @@ internal sealed class EventRouter(
     /// <summary>Whether another node may have reported this join before a reset, which made the receiver discard it.</summary>
     private bool MayHaveBeenReset(KeyEvent seen) =>
         seen.Change.Kind == PresenceEventKind.Joined
-        && seen.Presence.Node != directory.Self
+        && seen.Presence.Node != reporters.Self
         && seen.Presence.SinceUnixSeconds * 1000 < reset.Latest;
+
+    /// <summary>Returns the event with which this node repeats one of a reporter that has disappeared.</summary>
+    private KeyEvent Inherit(KeyEvent copy, Reporter reporter, bool isHandedOver)
+    {
+        if (!reporter.MayHaveSeen(copy))
+        {
+            if (!copy.ChangesKey)
+                return copy;
+
+            var usesUniqueId = copy.IsInferredLeave || keys.Contains(copy.Presence);
+            keys.Report(copy, usesUniqueId, mayOthersReport: false);
+            return usesUniqueId ? dispatch.WithUniqueId(copy) : copy;
+        }
+
+        // The reporter had no backlog, so if the receiver lacks this event, the event is only moments old. Give it the current time, so
+        // that the receiver orders it after everything that the reporter has sent.
+        if (isHandedOver && keys.IsCurrent(copy))
+            copy = copy with { At = clock.UnixNow };
+        if (copy.MayChangeKey)
+            keys.Inherit(copy, isHandedOver);
+        return copy;
+    }
 }

@@ -11,16 +11,7 @@ namespace PresenceTracker.Protocol.Reporting;
 /// therefore get unique ids. A <em>key change</em> is a key's first join or last leave. A <em>correction</em> resends the key's current
 /// state.
 /// </remarks>
-/// <param name="evicted">
-/// Called when a key is forgotten early for lack of memory, with its topic, whether it needed a correction, and whether it was disputed.
-/// </param>
-internal sealed class FollowedKeys(
-    long bytesMax,
-    ReportingClock clock,
-    EventDispatch dispatch,
-    IReadOnlyDictionary<string, TopicView> topics,
-    Action<string, bool, bool> evicted
-)
+internal sealed class FollowedKeys(long bytesMax, ReportingClock clock, EventDispatch dispatch, SortedDictionary<string, TopicView> topics)
 {
     private static readonly TimeSpan ForgottenAreKeptFor = TimeSpan.FromMinutes(1);
 
@@ -30,6 +21,9 @@ internal sealed class FollowedKeys(
     private readonly LookupTable<(string Topic, string Key), LinkedListNode<Key>> _byKey = new();
     private readonly LinkedList<Key> _byAge = [];
     private List<Key> _toCorrect = [];
+
+    /// <summary>A key was dropped for lack of memory. Passes its topic, and whether it needed a correction and was disputed.</summary>
+    public event Action<string, bool, bool>? Evicted;
 
     public long Bytes { get; private set; }
 
@@ -46,14 +40,10 @@ internal sealed class FollowedKeys(
 
     public bool IsDisputed(Presence presence) => Find(presence) is { IsDisputed: true };
 
-    public bool WasReportedWithUniqueId(Presence presence) => Find(presence) is { WasReportedWithUniqueId: true };
-
     public bool WasInferredGone(Presence presence) => Find(presence) is { Last.IsInferredLeave: true };
 
     /// <summary>Whether the event is a key change that agrees with the current list.</summary>
     public bool IsCurrent(KeyEvent report) => report.ChangesKey && report.IsLeave != IsListed(report.Presence);
-
-    public bool IsListed(Presence presence) => topics.GetValueOrDefault(presence.Topic)?.Contains(presence.Key) == true;
 
     /// <summary>Records a key change that this node reports as it sees it.</summary>
     /// <param name="mayOthersReport">Whether another node may report the same change.</param>
@@ -140,6 +130,17 @@ internal sealed class FollowedKeys(
             PlanCorrection(join);
     }
 
+    /// <summary>
+    /// Plans a correction of the keys that a batch may have put online after a reset at this time, although they have left. No leave may
+    /// follow, because the reset took its place. A report with a unique id has already corrected the key.
+    /// </summary>
+    public void PlanCorrectionOfOvertaken(IEnumerable<KeyEvent> batch, long? resetAt)
+    {
+        var joins = batch.Where(sent => sent.At < resetAt && sent is { ChangesKey: true, IsLeave: false });
+        foreach (var join in joins.Where(join => !IsListed(join.Presence) && Find(join.Presence) is not { WasReportedWithUniqueId: true }))
+            PlanCorrection(join);
+    }
+
     /// <summary>Queues the current state of the keys that the receiver may have wrong.</summary>
     public void Correct()
     {
@@ -209,6 +210,8 @@ internal sealed class FollowedKeys(
             Bytes -= _forgotten.Dequeue().Last.Bytes;
     }
 
+    private bool IsListed(Presence presence) => topics.GetValueOrDefault(presence.Topic)?.Contains(presence.Key) == true;
+
     private KeyPresences PresencesOf(KeyEvent seen) =>
         topics.GetValueOrDefault(seen.Presence.Topic)?.GetByKey(seen.Presence.Key) ?? default;
 
@@ -236,7 +239,7 @@ internal sealed class FollowedKeys(
         {
             Remove(oldest);
             LastEvictedAt = clock.Now;
-            evicted(oldest.Last.Presence.Topic, oldest.NeedsCorrection, oldest.IsDisputed);
+            Evicted?.Invoke(oldest.Last.Presence.Topic, oldest.NeedsCorrection, oldest.IsDisputed);
             oldest.NeedsCorrection = false;
         }
 

@@ -1,4 +1,3 @@
-using PresenceTracker.Protocol.Membership;
 using PresenceTracker.Protocol.Node;
 using static PresenceTracker.Protocol.Reporting.ReporterTable;
 
@@ -11,7 +10,6 @@ namespace PresenceTracker.Protocol.Reporting;
 /// <remarks>In all parameters and results, a null reporter stands for this node.</remarks>
 internal sealed class ReporterChoice(
     ReportingOptions options,
-    NodeDirectory directory,
     MemberHistory members,
     Stability stability,
     ReporterTable reporters,
@@ -48,7 +46,7 @@ internal sealed class ReporterChoice(
     /// <returns>A reporter that stays; null if this node must decide as usual.</returns>
     public Reporter? SuccessorFor(KeyEvent seen) =>
         reporters.IsStopping
-        && (ProcessOf(seen.Presence.Node) == ProcessOf(directory.Self) || seen.Change.LeaveReason == LeaveReason.Replaced)
+        && (ProcessOf(seen.Presence.Node) == ProcessOf(reporters.Self) || seen.Change.LeaveReason == LeaveReason.Replaced)
         && !reporters.HasLegacyReporter
             ? reporters.Listed.FirstOrDefault(reporter => !reporter.Status.IsStopping)
             : null;
@@ -97,7 +95,7 @@ internal sealed class ReporterChoice(
 
     // It may have seen the event before this node did.
     private bool MayHaveSent(Reporter vanished, KeyEvent seen) =>
-        vanished.MayHaveSeen(seen) && ActingNode.Choose([vanished.Node, directory.Self], seen.Presence.Topic) == vanished.Node;
+        vanished.MayHaveSeen(seen) && ActingNode.Choose([vanished.Node, reporters.Self], seen.Presence.Topic) == vanished.Node;
 
     // A node never lists the presences of a member that ended before it joined.
     private bool Lists(Reporter reporter, Presence presence) => !members.HasEndedBefore(presence.Node, reporter.JoinedAt);

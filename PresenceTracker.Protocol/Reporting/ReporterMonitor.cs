@@ -25,11 +25,13 @@ internal sealed class ReporterMonitor(
     RecoveryWindows recovery,
     ResetPlan reset,
     HandoverCheck handover,
-    Takeover takeover
+    EventRouter router
 )
 {
     // Smaller jumps of the clock are within the usual difference between the times at which two nodes see a change.
     private const long HarmlessJumpMilliseconds = 50;
+
+    private readonly ViewComparison _views = new(clock, members, stability, reporters);
 
     /// <summary>Whether any reporter has appeared or returned since this node started.</summary>
     public bool HasMetReporter { get; private set; }
@@ -39,7 +41,7 @@ internal sealed class ReporterMonitor(
     /// <summary>Adds the reporters that started before this node.</summary>
     public void Start(TopicView registry)
     {
-        reporters.AddFailedMembers();
+        members.Update(Now).ForEach(reporters.AddUnregistered);
         foreach (var (presence, status) in RegistrationsIn(registry))
         {
             clock.Observe(status.Clock);
@@ -51,13 +53,13 @@ internal sealed class ReporterMonitor(
         }
 
         reporters.MarkStarted();
-        reporters.CompareViews();
+        _views.Compare();
         ReadStatuses();
     }
 
     public void OnRegistryChanged(TopicDiff diff)
     {
-        reporters.AddFailedMembers();
+        members.Update(Now).ForEach(reporters.AddUnregistered);
         var registrations = RegistrationsIn(diff.After).ToList();
         foreach (var (presence, status) in registrations)
             OnRegistered(presence, status);
@@ -69,7 +71,7 @@ internal sealed class ReporterMonitor(
         if (gone.Count > 0)
             CheckMembership(probes: null);
         else
-            reporters.CompareViews();
+            _views.Compare();
         ReadStatuses();
     }
 
@@ -84,7 +86,7 @@ internal sealed class ReporterMonitor(
     /// <param name="probes">Receives a probe for each reporter that may have crashed; null to send none.</param>
     public void CheckMembership(List<ReportingEffect>? probes)
     {
-        reporters.AddFailedMembers();
+        members.Update(Now).ForEach(reporters.AddUnregistered);
         members.Expire(Now);
         var states = new LookupTable<ulong, MemberState>();
         foreach (var (record, state) in directory.Nodes)
@@ -101,11 +103,44 @@ internal sealed class ReporterMonitor(
                 Suspect(reporter, isMember, isUp ? null : probes);
         }
 
-        reporters.CompareViews();
+        _views.Compare();
+    }
+
+    /// <summary>Looks for failed reporters, and forgets the reported keys whose changes all reporters have seen.</summary>
+    public void Tick(List<ReportingEffect> effects)
+    {
+        // The clock runs ahead of this machine's to match the fastest reporter. Shrink that lead only while statuses are exchanged,
+        // because they restore it if the other clock is still ahead.
+        if (!stability.IsIdle)
+            clock.Decay();
+        CheckMembership(probes: effects);
+        ReadStatuses();
+
+        // A reporter with a full backlog sends only net changes, so it may omit the one that reverses a report of this node.
+        if (recovery.FollowsAllKeys && reporters.IsAnyCoalescing)
+            recovery.KeepFollowingAllKeys(options.StabilityWait);
+        if (!recovery.MayViewsDiffer)
+            keys.ForgetStable(stability, members, reporters);
+    }
+
+    /// <summary>Plans a reset if a reported key was forgotten for lack of memory while the receiver may have it wrong.</summary>
+    /// <param name="wasDisputed">Whether another reporter may have reported the key too.</param>
+    public void OnKeyEvicted(string topic, bool neededCorrection, bool wasDisputed)
+    {
+        // While this node reports the changes of all keys, it reports this key's next change itself, even though it has forgotten the key.
+        var mayOwnerOmitChange = !recovery.FollowsAllKeys && reporters.IsOwnerCoalescing(topic);
+
+        // While this node hands topics over to a new reporter, both report them.
+        var mayBeReportedTwice = wasDisputed && reporters.IsHandingOver;
+
+        // While a reporter is still missing, the reset can wait until it returns or is written off.
+        var isCatchingUp = recovery.IsRepairing && !reporters.IsAnyMissing;
+        if (neededCorrection || mayOwnerOmitChange || mayBeReportedTwice || isCatchingUp)
+            reset.Plan(ResetCause.TooManyKeys);
     }
 
     /// <summary>Reacts to the resets and repairs that the other reporters announce, and to a missing reporter.</summary>
-    public void ReadStatuses()
+    private void ReadStatuses()
     {
         if (reporters.IsAnyMissing)
             recovery.BeginRepair();
@@ -188,7 +223,7 @@ internal sealed class ReporterMonitor(
         var suspectedSince = reporter.SuspectedSince ??= Now;
         var isHandedOver = isGraceful && reporter.Status is { IsStopping: true, BehindSeconds: 0 };
         handover.Begin(reporter, deadline: Now + options.ReplicationLagMax, reporters.HasOlderReporter);
-        var hasAllCopies = takeover.TakeOver(reporter, reporter.BacklogSince ?? suspectedSince + -options.ReplicationLagMax, isHandedOver);
+        var hasAllCopies = router.TakeOver(reporter, reporter.BacklogSince ?? suspectedSince + -options.ReplicationLagMax, isHandedOver);
         reporters.MarkVanished(reporter);
         if (!isGraceful)
             return;
@@ -196,8 +231,7 @@ internal sealed class ReporterMonitor(
         // The older reporters may have known a failed node that this one has never met, and whose users no node has reported as gone. This
         // node cannot report those leaves, so the receiver needs a reset.
         var isLastOlder = reporter.JoinedAt is null && !reporters.Listed.Any(other => other.JoinedAt is null);
-        var hasUncopiedEvents =
-            (isLastOlder && !reporters.HasAgreedWithOlder) || !hasAllCopies || reporter.BacklogSince < reporters.StartedAt;
+        var hasUncopiedEvents = (isLastOlder && !_views.HasAgreedWithOlder) || !hasAllCopies || reporter.BacklogSince < reporters.StartedAt;
         if (hasUncopiedEvents || reporter.Status.IsRepairing || reporter.Status.ResetBefore is not null)
             reset.Plan(ResetCause.BacklogLost);
 

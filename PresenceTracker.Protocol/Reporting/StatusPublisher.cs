@@ -1,0 +1,64 @@
+using System.Numerics;
+
+namespace PresenceTracker.Protocol.Reporting;
+
+/// <summary>
+/// Publishes this node's <see cref="ReporterStatus"/> whenever it changes. The status tells the other reporters (the nodes that send events
+/// to the same webhook or handler) what they must resend if this node disappears.
+/// </summary>
+internal sealed class StatusPublisher(
+    ReportingOptions options,
+    ReportingClock clock,
+    MemberHistory members,
+    Stability stability,
+    ReporterTable reporters,
+    FollowedKeys keys,
+    RecoveryWindows recovery,
+    ResetPlan reset,
+    EventDispatch dispatch,
+    UnstableReports unstable
+)
+{
+    public ReporterStatus? Last { get; private set; }
+
+    /// <summary>Whether the first periodic <see cref="ReportingInput.Tick"/> has arrived.</summary>
+    public bool HasTicked { get; set; }
+
+    public void Publish(List<ReportingEffect> effects)
+    {
+        // A reset makes the receiver discard its state. It stays pending until the joins after it are delivered, so that another reporter
+        // can repeat it.
+        var oldest = dispatch.OldestSince;
+        reset.ClearIfDelivered(oldest);
+
+        // The others resend their copies back to the age of the oldest undelivered event, so that must be an upper bound. It is announced
+        // from 5 s on, doubled and rounded up to a power of two, so that the status rarely changes. A stopping node announces it from 1 s
+        // on, because it has no later chance.
+        var age = (ulong)(clock.Now - oldest ?? TimeSpan.Zero).TotalSeconds;
+        var behind = age < (reporters.IsStopping ? 1UL : 5UL) ? 0 : (long)BitOperations.RoundUpToPowerOf2(2 * age);
+
+        // A null BehindSeconds marks this node as new until its first tick, so that the others do not take it for a returning one. Nodes of
+        // release 0.2.0 keep its topics meanwhile, so beside them it stays new until they have reported the leaves that only they see.
+        // The clock starts at zero.
+        var isNew = !HasTicked || (clock.Now < default(MonotonicTime) + options.SettleTime && reporters.HasLegacyReporter);
+
+        // A repair corrects what this node sent while another reporter was unreachable. It lasts until the corrections are delivered.
+        var isDeliveringRepair = Last is { IsRepairing: true } && oldest <= recovery.RepairEndsAt;
+        var status = new ReporterStatus(
+            isNew && behind == 0 && !reporters.IsStopping ? null : behind,
+            reporters.StartedAtUnix,
+            reset.PendingSince,
+            recovery.IsRepairing || isDeliveringRepair || keys.HasCorrections || dispatch.HasDroppedKeys
+        )
+        {
+            IsStopping = reporters.IsStopping,
+            IsCoalescing = dispatch.IsCoalescing,
+            Unstable = reporters.IsStopping ? unstable.Encode(stability, members, reporters) : null,
+            Round = stability.Round,
+            View = stability.View,
+        };
+        if (status != Last)
+            effects.Add(new ReportingEffect.Register((status with { Clock = clock.UnixNow }).ToMeta()));
+        Last = status;
+    }
+}
