@@ -100,14 +100,19 @@ internal sealed class HostSettings(SettingValues values, SettingsReader reader)
         errors.AddRange(settings.ValidateSecret(HostOption.ApiKey, HostOption.PreviousApiKey));
         if (values[HostOption.WebhookUrl.Name] is not null && reader.Text(HostOption.WebhookSecret.Name) is null)
         {
-            errors.Add($"{HostOption.WebhookSecret.Spellings}: expected {Secrets.WebhookFormat}; --webhook-url needs it");
+            errors.Add(
+                $"{HostOption.WebhookSecret.Spellings}: expected {Secrets.WebhookFormat}; {HostOption.WebhookUrl.Argument} needs it"
+            );
         }
 
         // Kestrel serves its own endpoints in place of the URLs, if it has any.
         if (settings.Node.Transport is null && !configuration.GetSection("Kestrel:Endpoints").GetChildren().Any())
             errors.AddRange(settings.PortConflicts(served));
         errors.AddRange(FrameworkSettings.ValidateLogLevels(configuration));
-        foreach (var url in served.Where(url => isOpen && !LoopbackHosts.IsLoopback(url)))
+        if (!isOpen)
+            return settings;
+
+        foreach (var url in served.Where(url => !LoopbackHosts.IsLoopback(url)))
         {
             errors.Add(
                 $"{url} can be reached from other machines, so anyone could write to it: set {HostOption.ApiKey.Argument} "

@@ -12,10 +12,18 @@ internal sealed class TokenSettings
     // RFC 7518, section 3.2. A shorter secret could be found by brute force from a single token.
     private const int SecretBytesMin = 32;
 
-    // Setting any of these enables user tokens. The other two options do so only if the switch is on, or a rule is valid.
-    private static readonly IEnumerable<HostOption> Options = HostOption
-        .All.Where(option => option.Name.StartsWith("jwt-", StringComparison.Ordinal))
-        .Except([HostOption.JwtAllowHttp, HostOption.JwtRequiredClaims]);
+    // Setting any of these enables user tokens.
+    private static readonly HostOption[] Options =
+    [
+        HostOption.JwtSecret,
+        HostOption.JwtIssuer,
+        HostOption.JwtKeysUrl,
+        HostOption.JwtAudience,
+        HostOption.JwtAudienceClaim,
+        HostOption.JwtUserClaim,
+        HostOption.JwtPresenceClaim,
+        HostOption.JwtTopics,
+    ];
 
     /// <summary>The HMAC secrets. <see cref="SecretFiles"/> can change them.</summary>
     public required IReadOnlyList<string> Secrets { get; set; }

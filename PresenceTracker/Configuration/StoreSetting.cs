@@ -49,7 +49,10 @@ internal static partial class StoreSetting
     /// <summary>Guesses why text that is not a valid setting was given. The result does not repeat the text.</summary>
     /// <returns>Null if the text resembles no common mistake.</returns>
     public static string? FindMistake(string text) =>
-        Array.Find(Mistakes, mistake => Regex.IsMatch(text, mistake.Pattern, RegexOptions.CultureInvariant)).Explanation;
+        Mistakes
+            .Where(mistake => Regex.IsMatch(text, mistake.Pattern, RegexOptions.CultureInvariant))
+            .Select(mistake => mistake.Explanation)
+            .FirstOrDefault();
 
     private static string Unquote(string text) =>
         text is ['"', .., '"'] or ['\'', .., '\''] or ['`', .., '`'] or ['“', .., '”'] or ['‘', .., '’'] ? text[1..^1].Trim() : text;
