@@ -4,7 +4,8 @@ namespace PresenceTracker.Wire;
 
 /// <summary>
 /// Encodes and decodes the sender, which is field 1 of every message between nodes. The other codecs leave that field unset. Protobuf
-/// messages can be concatenated, so the sender is written as a message that has no other field, followed by the body.
+/// messages can be concatenated, so the sender is written first, as a <c>KeepLink</c> (only a node id in field 1) or a <c>Leaving</c>
+/// (an address in field 1), followed by the body.
 /// </summary>
 internal static class SenderCodec
 {
