@@ -1,4 +1,3 @@
-using System.Reflection;
 using Microsoft.AspNetCore.SignalR;
 
 namespace PresenceTracker.SignalR.Errors;
@@ -10,12 +9,32 @@ namespace PresenceTracker.SignalR.Errors;
 /// </remarks>
 internal static class CodedHubExceptions
 {
-    /// <summary>Creates the nested exception type that is named after the code.</summary>
-    public static HubException Create(PresenceErrorCode code, string message)
-    {
-        var type = typeof(CodedHubExceptions).GetNestedType($"{code}{nameof(HubException)}", BindingFlags.NonPublic);
-        return type is null ? new InternalErrorHubException(message) : (HubException)Activator.CreateInstance(type, message)!;
-    }
+    public static HubException Create(PresenceErrorCode code, string message) =>
+        code switch
+        {
+            PresenceErrorCode.InvalidRequest => new InvalidRequestHubException(message),
+            PresenceErrorCode.InvalidMeta => new InvalidMetaHubException(message),
+            PresenceErrorCode.InvalidPayload => new InvalidPayloadHubException(message),
+            PresenceErrorCode.LimitExceeded => new LimitExceededHubException(message),
+            PresenceErrorCode.TooLarge => new TooLargeHubException(message),
+            PresenceErrorCode.Unauthenticated => new UnauthenticatedHubException(message),
+            PresenceErrorCode.TokenExpired => new TokenExpiredHubException(message),
+            PresenceErrorCode.Forbidden => new ForbiddenHubException(message),
+            PresenceErrorCode.Banned => new BannedHubException(message),
+            PresenceErrorCode.ReservedName => new ReservedNameHubException(message),
+            PresenceErrorCode.Disconnected => new DisconnectedHubException(message),
+            PresenceErrorCode.NotFound => new NotFoundHubException(message),
+            PresenceErrorCode.NotJoined => new NotJoinedHubException(message),
+            PresenceErrorCode.AlreadyJoined => new AlreadyJoinedHubException(message),
+            PresenceErrorCode.RateLimited => new RateLimitedHubException(message),
+            PresenceErrorCode.SlowConsumer => new SlowConsumerHubException(message),
+            PresenceErrorCode.Overloaded => new OverloadedHubException(message),
+            PresenceErrorCode.Unavailable => new UnavailableHubException(message),
+            PresenceErrorCode.Timeout => new TimeoutHubException(message),
+            PresenceErrorCode.Replaced => new ReplacedHubException(message),
+            PresenceErrorCode.Superseded => new SupersededHubException(message),
+            _ => new InternalErrorHubException(message),
+        };
 
     /// <summary>An application's own <see cref="HubException"/> counts as a denial.</summary>
     public static PresenceErrorCode CodeOf(Exception failure) =>
