@@ -12,21 +12,22 @@ internal static class TopicEndpoints
     // Larger lists are streamed, because a stalled client would keep two copies of a buffered response in memory.
     private const int BufferedListBytesMax = 32 * 1024;
 
+    // An application's endpoint filter can read these values by their position, so new parameters go last.
     public static async Task<IResult> ListAsync(
         PathName topic,
         string? nodes,
         string? since,
+        ApiRequest request,
         [Description("Lists only these keys. Repeat the parameter, or separate them with commas.")] string[]? keys,
         [Description("The number of keys to skip. Requires limit. Default: 0.")] string? offset,
         [Description("Lists one page of 1 to 500 keys. The header X-Total-Count has the number of keys that match.")] string? limit,
         [Description("Lists only keys whose sort field starts with this text, ignoring case and accents. Requires limit.")] string? prefix,
+        [Description("Lists only keys whose group field has this value. Requires limit.")] string? group,
         [Description(
             "Lists only the first 100 keys in whose sort field each word of this text begins a word. Requires limit. "
                 + "The header X-Has-More is true if further keys can match."
         )]
-            string? search,
-        [Description("Lists only keys whose group field has this value. Requires limit.")] string? group,
-        ApiRequest request
+            string? search
     )
     {
         var (name, extras) = (NameOf(topic, request.Tracker), ExtrasOf(nodes, since));
