@@ -15,9 +15,8 @@ namespace Microsoft.AspNetCore.Builder;
 /// <summary>Maps the presence hub.</summary>
 public static class PresenceHubEndpointRouteBuilderExtensions
 {
-    private static readonly EndpointGuard ExpiryGuard = new(CheckExpiryAsync);
+    private static readonly EndpointGuard CredentialsGuard = new(CheckCredentialsAsync);
     private static readonly EndpointGuard ApiKeyGuard = new(CheckApiKeyAsync);
-    private static readonly EndpointGuard SignOutGuard = new(CheckSignOutAsync);
 
     /// <summary>Maps <see cref="PresenceHub"/>. Use <c>MapHub</c> for a hub that derives from it.</summary>
     /// <remarks>
@@ -50,8 +49,7 @@ public static class PresenceHubEndpointRouteBuilderExtensions
         });
         if (canRenewTokens)
             hub.WithMetadata(HubTokenValidator.RenewableEndpoint);
-        hub.Add(ExpiryGuard.AddTo);
-        hub.Add(SignOutGuard.AddTo);
+        hub.Add(CredentialsGuard.AddTo);
         return DirectUpgrade.EnableFor(hub);
     }
 
@@ -67,14 +65,13 @@ public static class PresenceHubEndpointRouteBuilderExtensions
         return hub;
     }
 
-    private static Task CheckExpiryAsync(HttpContext context, RequestDelegate next) =>
-        HubCredentials.TryStore(context) ? next(context) : RejectionLog.RejectAsync(context, Credentials.Expired);
-
-    // A request with an id belongs to a connection. Its session closes it, and a poll must still be able to fetch the reason.
-    private static Task CheckSignOutAsync(HttpContext context, RequestDelegate next) =>
-        !context.Request.Query.ContainsKey("id") && SignOuts.RefusalOf(context) is { } signedOut
-            ? RejectionLog.RejectAsync(context, signedOut)
-            : next(context);
+    private static Task CheckCredentialsAsync(HttpContext context, RequestDelegate next)
+    {
+        // A request with an id belongs to a connection. Its session closes it, and a poll must still be able to fetch the reason.
+        if (!context.Request.Query.ContainsKey("id") && SignOuts.RefusalOf(context) is { } signedOut)
+            return RejectionLog.RejectAsync(context, signedOut);
+        return HubCredentials.TryStore(context) ? next(context) : RejectionLog.RejectAsync(context, Credentials.Expired);
+    }
 
     private static Task CheckApiKeyAsync(HttpContext context, RequestDelegate next)
     {

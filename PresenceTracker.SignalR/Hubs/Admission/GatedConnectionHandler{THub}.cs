@@ -3,50 +3,38 @@ using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
-using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Hubs.Clients;
 
 namespace PresenceTracker.SignalR.Hubs.Admission;
 
-/// <summary>Registers hub connections with the <see cref="ConnectionGate"/>, and attaches a <see cref="ClientActivity"/>.</summary>
+/// <summary>Passes hub connections through the <see cref="HubAdmission"/>, and attaches a <see cref="ClientActivity"/>.</summary>
 internal class GatedConnectionHandler<THub>(
     HubLifetimeManager<THub> lifetimeManager,
-    IServiceProvider services,
-    IHubProtocolResolver protocolResolver,
-    IOptions<HubOptions> globalHubOptions,
-    IOptions<HubOptions<THub>> hubOptions,
-    ILoggerFactory loggerFactory,
-    IUserIdProvider userIdProvider,
-    IServiceScopeFactory serviceScopeFactory
+    IHubProtocolResolver protocols,
+    ILoggerFactory loggers,
+    IServiceProvider services
 )
     : HubConnectionHandler<THub>(
         lifetimeManager,
-        protocolResolver,
-        globalHubOptions,
-        hubOptions,
-        loggerFactory,
-        userIdProvider,
-        serviceScopeFactory
+        protocols,
+        services.GetRequiredService<IOptions<HubOptions>>(),
+        services.GetRequiredService<IOptions<HubOptions<THub>>>(),
+        loggers,
+        services.GetRequiredService<IUserIdProvider>(),
+        services.GetRequiredService<IServiceScopeFactory>()
     )
     where THub : Hub
 {
-    private readonly ConnectionGate _gate = OnHubMapped(services);
-    private readonly bool _servesPresence = ServesPresence(services);
-    private bool? _usesAzure;
+    private readonly HubAdmission _admission = services.GetRequiredService<HubAdmission>().Add(typeof(THub), ServesPresence(services));
     private TimeProvider? _time;
 
     public override async Task OnConnectedAsync(ConnectionContext connection)
     {
         // Closing a connection before its handshake makes its client back off.
-        if (
-            !HubAdmission.HasAdmitted(connection)
-            && await _gate.AdmitAsync(connection.ConnectionClosed, needsBans: _servesPresence).ConfigureAwait(false) is not null
-        )
+        if (!await _admission.TryAdmitAsync(connection, typeof(THub)).ConfigureAwait(false))
             return;
 
-        // Azure SignalR Service chooses the server for a client, and has a graceful shutdown of its own.
-        _usesAzure ??= AzureSignalRGuards.IsServiceInUse(services);
-        using var live = _usesAzure.Value ? null : _gate.Open(() => HubClient.End(connection.Features, connection.Abort), isHub: true);
+        using var live = _admission.Open(connection);
         ClientActivity.Watch(connection, live, _time ??= ApplicationClock.Of(services));
         await base.OnConnectedAsync(connection).ConfigureAwait(false);
     }
@@ -54,10 +42,4 @@ internal class GatedConnectionHandler<THub>(
     private static bool ServesPresence(IServiceProvider services) =>
         typeof(THub).IsAssignableTo(typeof(PresenceHub))
         || services.GetService<IServiceProviderIsService>()?.IsService(typeof(UserTrackingFilter<THub>)) == true;
-
-    private static ConnectionGate OnHubMapped(IServiceProvider services)
-    {
-        services.GetRequiredService<HubAdmission>().Add(typeof(THub), needsBans: ServesPresence(services));
-        return services.GetRequiredService<ConnectionGate>();
-    }
 }

@@ -9,6 +9,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Primitives;
 using PresenceTracker.SignalR.Connections;
+using PresenceTracker.SignalR.Hubs.Clients;
 
 namespace PresenceTracker.SignalR.Hubs.Admission;
 
@@ -16,14 +17,21 @@ namespace PresenceTracker.SignalR.Hubs.Admission;
 /// Passes the first request of each hub connection through the <see cref="ConnectionGate"/>, after the application's middleware and before
 /// any WebSocket upgrade. It is a routing policy, because applications map their own hubs.
 /// </summary>
+/// <remarks>
+/// Under Azure SignalR Service, the application only sees a client's negotiate request, and the SDK replaces that endpoint with one that
+/// keeps the metadata but not the request delegate. This policy then only puts each <see cref="EndpointGuard"/> back in front of it.
+/// </remarks>
 internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider services) : MatcherPolicy, IEndpointSelectorPolicy
 {
     // For each hub with a gated handler, whether it needs the bans.
     private readonly ConcurrentDictionary<Type, bool> _hubs = new();
-    private readonly ConditionalWeakTable<RouteEndpoint, RouteEndpoint> _gated = [];
+    private readonly ConditionalWeakTable<RouteEndpoint, RouteEndpoint> _replacements = [];
+    private bool? _usesAzure;
 
-    // After the policies that choose an endpoint.
+    // After the policies that choose an endpoint, and after that of the Azure SDK.
     public override int Order => int.MaxValue;
+
+    private bool UsesAzure => _usesAzure ??= AzureSignalRGuards.IsServiceInUse(services);
 
     /// <summary>Adds admission and draining for hubs and all other endpoints. Can be called repeatedly.</summary>
     public static void AddTo(IServiceCollection services)
@@ -35,37 +43,53 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
         );
     }
 
-    /// <summary>False for a connection that came another way, such as through Azure SignalR Service.</summary>
-    public static bool HasAdmitted(ConnectionContext connection) =>
-        connection.GetHttpContext()?.GetEndpoint()?.Metadata.GetMetadata<HubAdmission>() is not null;
-
     /// <summary>Call it when the hub is mapped.</summary>
-    public void Add(Type hub, bool needsBans) => _hubs[hub] = needsBans;
+    public HubAdmission Add(Type hub, bool needsBans)
+    {
+        _hubs[hub] = needsBans;
+        return this;
+    }
 
-    public bool AppliesToEndpoints(IReadOnlyList<Endpoint> endpoints) =>
-        endpoints.Any(IsGated) && !AzureSignalRGuards.IsServiceInUse(services);
+    /// <summary>Admits a connection that did not pass this policy, such as one that came through Azure SignalR Service.</summary>
+    public async ValueTask<bool> TryAdmitAsync(ConnectionContext connection, Type hub) =>
+        connection.GetHttpContext()?.GetEndpoint()?.Metadata.GetMetadata<HubAdmission>() is not null
+        || await gate.AdmitAsync(connection.ConnectionClosed, needsBans: _hubs[hub]).ConfigureAwait(false) is null;
+
+    /// <returns>Null under Azure SignalR Service, which chooses the server for a client, and has a graceful shutdown of its own.</returns>
+    public LiveConnection? Open(ConnectionContext connection) =>
+        UsesAzure ? null : gate.Open(() => HubClient.End(connection.Features, connection.Abort), isHub: true);
+
+    public bool AppliesToEndpoints(IReadOnlyList<Endpoint> endpoints) => endpoints.Any(IsReplaced);
 
     public Task ApplyAsync(HttpContext httpContext, CandidateSet candidates)
     {
         for (var index = 0; index < candidates.Count; index++)
         {
-            if (candidates.IsValidCandidate(index) && candidates[index].Endpoint is RouteEndpoint endpoint && IsGated(endpoint))
-                candidates.ReplaceEndpoint(index, _gated.GetValue(endpoint, WithAdmission), candidates[index].Values);
+            if (candidates.IsValidCandidate(index) && candidates[index].Endpoint is RouteEndpoint endpoint && IsReplaced(endpoint))
+                candidates.ReplaceEndpoint(index, _replacements.GetValue(endpoint, Replace), candidates[index].Values);
         }
 
         return Task.CompletedTask;
     }
 
+    private static RequestDelegate WithGuards(Endpoint endpoint, RequestDelegate next) =>
+        EndpointGuard.AllOf(endpoint).Aggregate(next, (rest, guard) => guard.Wrap(rest));
+
+    private bool IsReplaced(Endpoint endpoint) => UsesAzure ? AzureSignalRGuards.IsNegotiate(endpoint) : IsGated(endpoint);
+
     private bool IsGated(Endpoint endpoint) => endpoint.Metadata.GetMetadata<HubMetadata>() is { } hub && _hubs.ContainsKey(hub.HubType);
 
-    private RouteEndpoint WithAdmission(RouteEndpoint endpoint)
+    private RouteEndpoint Replace(RouteEndpoint endpoint)
     {
         var (metadata, next) = (endpoint.Metadata, endpoint.RequestDelegate!);
+        if (UsesAzure)
+            return new(WithGuards(endpoint, next), endpoint.RoutePattern, endpoint.Order, metadata, endpoint.DisplayName);
+
         var needsBans = _hubs[metadata.GetRequiredMetadata<HubMetadata>().HubType];
-        var isNegotiate = metadata.GetMetadata<NegotiateMetadata>() is not null;
+        var isNegotiate = AzureSignalRGuards.IsNegotiate(endpoint);
 
         // The guards also run first, so that a request that they reject takes no place in the queue.
-        var admit = metadata.GetOrderedMetadata<EndpointGuard>().Aggregate((RequestDelegate)AdmitAsync, (rest, guard) => guard.Wrap(rest));
+        var admit = WithGuards(endpoint, AdmitAsync);
         return new(ServeAsync, endpoint.RoutePattern, endpoint.Order, new([.. metadata, this]), endpoint.DisplayName);
 
         // A request with an id was admitted when it negotiated, because SignalR accepts only the ids that it has issued.

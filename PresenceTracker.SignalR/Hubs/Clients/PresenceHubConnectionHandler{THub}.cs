@@ -18,36 +18,27 @@ internal sealed class PresenceHubConnectionHandler<THub> : GatedConnectionHandle
 {
     public PresenceHubConnectionHandler(
         HubLifetimeManager<THub> lifetimeManager,
-        IServiceProvider services,
-        IHubProtocolResolver protocolResolver,
-        IOptions<HubOptions> globalHubOptions,
-        IOptions<HubOptions<THub>> hubOptions,
-        ILoggerFactory loggerFactory,
-        IUserIdProvider userIdProvider,
-        IServiceScopeFactory serviceScopeFactory
+        IHubProtocolResolver protocols,
+        ILoggerFactory loggers,
+        IServiceProvider services
     )
         : base(
             new PresenceHubLifetimeManager<THub>(lifetimeManager, new Lazy<HubConnections>(services.GetRequiredService<HubConnections>)),
-            services,
-            new PresenceProtocolResolver(
-                protocolResolver,
-                typeof(THub),
-                InEffect(hubOptions.Value, globalHubOptions.Value).MaximumReceiveMessageSize
-            ),
-            globalHubOptions,
-            hubOptions,
-            new RefusalLogFilter(loggerFactory),
-            userIdProvider,
-            serviceScopeFactory
+            new PresenceProtocolResolver(protocols, typeof(THub), OptionsInEffect(services).MaximumReceiveMessageSize),
+            new RefusalLogFilter(loggers),
+            services
         )
     {
         if (typeof(THub).IsAssignableTo(typeof(PresenceHub)))
         {
-            services.GetRequiredService<SignalRInternals>().Check(loggerFactory.CreateLogger<SignalRInternals>());
+            services.GetRequiredService<SignalRInternals>().Check(loggers.CreateLogger<SignalRInternals>());
             AuthorizerNotice.EndpointMapped(services);
         }
     }
 
     // AddHubOptions copies the global options, including the protocols, into those of the hub. Without it SignalR ignores the latter.
-    private static HubOptions InEffect(HubOptions own, HubOptions global) => own.SupportedProtocols is null ? global : own;
+    private static HubOptions OptionsInEffect(IServiceProvider services) =>
+        services.GetRequiredService<IOptions<HubOptions<THub>>>().Value is { SupportedProtocols: not null } own
+            ? own
+            : services.GetRequiredService<IOptions<HubOptions>>().Value;
 }
