@@ -9,6 +9,9 @@ internal sealed class ConnectionKeys(ClientSession session, IFeedClient client)
 {
     private volatile Parts? _parts;
 
+    /// <summary>The keys of a list that arrives in parts, until its last part is received.</summary>
+    public IReadOnlyList<string> EarlierParts => _parts?.Keys ?? [];
+
     /// <summary>Looks up a value for each key, if the client may watch them all. A key that must appear offline gets the default.</summary>
     /// <param name="read">Receives the distinct keys. Those that must appear offline are replaced by random ones.</param>
     public async Task<IReadOnlyDictionary<string, T>> LookUpAsync<T>(

@@ -16,7 +16,6 @@ internal sealed class ConnectionCalls(HubClient client)
     public const int OverlappingMax = 32;
 
     private readonly List<(object?[] Subjects, Task Ended)> _overlapping = [];
-    private readonly ContextUser _user = new(client.Connection, client.Identity.RenewsInPlace);
     private SessionLimits? _checkLimits;
 
     /// <summary>
@@ -25,21 +24,16 @@ internal sealed class ConnectionCalls(HubClient client)
     /// </summary>
     public static object?[] FreeSlotRequest { get; } = new object?[1];
 
-    public KeyParts KeyParts => field ??= new();
+    public HubClient Client => client;
+
+    /// <summary>The rate limits of each <see cref="OlderCallCheck"/>. The session's own limits count the call itself.</summary>
+    public SessionLimits CheckLimits =>
+        LazyInitializer.EnsureInitialized(ref _checkLimits, () => new(client.Session.Registry.Options, client.Session.Registry.Time));
 
     /// <summary>Whether the client has declared that it relies only on the order within a subject.</summary>
     public bool MayOverlap { get; set; }
 
     public static ConnectionCalls Of(HubCallerContext connection) => connection.Features.GetRequiredFeature<ConnectionCalls>();
-
-    public void UpdateUser(SignalRInternals internals) => _user.Update(client.Caller.User, internals);
-
-    public OlderCallCheck NewCheck(HubCall[] olderCalls)
-    {
-        var registry = client.Session.Registry;
-        var limits = LazyInitializer.EnsureInitialized(ref _checkLimits, () => new(registry.Options, registry.Time));
-        return new(client.Session, limits, olderCalls);
-    }
 
     /// <summary>Runs a call after the earlier calls that share a subject with it.</summary>
     /// <param name="subjects">Null to wait for all earlier calls.</param>

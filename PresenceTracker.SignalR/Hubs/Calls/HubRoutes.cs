@@ -5,7 +5,7 @@ using PresenceTracker.SignalR.Hubs.Protocols;
 namespace PresenceTracker.SignalR.Hubs.Calls;
 
 /// <summary>How the calls of one <see cref="PresenceHub"/> method run in one hub class.</summary>
-/// <param name="MayOverlap">Whether a call may run while the connection's calls about other topics are still in progress.</param>
+/// <param name="MayOverlap">Whether a call that has subjects, such as a topic, may run while calls about others are in progress.</param>
 /// <param name="Run">Runs a call, including the application's filters if they apply. Null to leave that to SignalR.</param>
 internal sealed record HubRoute(PresenceMethod Method, bool MayOverlap, HubPipeline? Run);
 
@@ -28,7 +28,7 @@ internal sealed class HubRoutes
     {
         _filters = filters;
         _methods = hubType.GetMethods().Where(IsPresenceMethod).ToDictionary(method => method.Name);
-        _routes = _methods.Values.ToDictionary(method => method, method => ConnectionRouteOf(method) ?? GuardedRouteOf(method, options));
+        _routes = _methods.Values.ToDictionary(method => method, method => RouteOf(method, options));
     }
 
     /// <summary>Whether the application expects a connection's calls to run one at a time, which is SignalR's default.</summary>
@@ -48,29 +48,19 @@ internal sealed class HubRoutes
     /// <returns>Null for a method that the application has added.</returns>
     public HubRoute? Find(MethodInfo method) => _routes.GetValueOrDefault(method);
 
-    /// <summary>The methods that manage the connection are like its handshake: they give no access, and filters do not see them.</summary>
-    /// <returns>Null for any other method.</returns>
-    /// <remarks>Only token renewal overlaps, as it waits for authentication. The others must be ordered with all other calls.</remarks>
-    private static HubRoute? ConnectionRouteOf(MethodInfo method) =>
-        method.Name switch
-        {
-            nameof(PresenceHub.RenewPresenceToken) => new(PresenceMethods.ByName[method.Name], MayOverlap: true, RenewTokenAsync),
-            nameof(PresenceHub.EnableConcurrentPresenceCalls)
-            or nameof(PresenceHub.IdentifyPresenceClient)
-            or nameof(PresenceHub.FlushPresenceMessages) => new(PresenceMethods.ByName[method.Name], MayOverlap: false, InvokeAsync),
-            _ => null,
-        };
-
     // The token arrives in a wrapper that keeps it out of SignalR's log.
     private static async ValueTask<object?> RenewTokenAsync(HubInvocationContext call) =>
         await ((PresenceHub)call.Hub).RenewPresenceToken(MethodAliasProtocol.TokenOf(call.HubMethodArguments[0])).ConfigureAwait(false);
 
-    private HubRoute GuardedRouteOf(MethodInfo method, PresenceHubOptions options)
+    private HubRoute RouteOf(MethodInfo method, PresenceHubOptions options)
     {
+        var rules = PresenceMethods.ByName[method.Name];
+        if (rules.ManagesConnection)
+            return new(rules, MayOverlap: true, method.Name == nameof(PresenceHub.RenewPresenceToken) ? RenewTokenAsync : InvokeAsync);
+
         // Code written for one call at a time can be bypassed by concurrent calls, for example if it counts a connection's rooms.
         var runsApplicationCode = _filters.InterceptCalls || IsOverridden(method.Name);
         var mayOverlap = !runsApplicationCode || options.AllowConcurrentHubCode;
-        var rules = PresenceMethods.ByName[method.Name];
         return new(rules, mayOverlap, OlderGuardsOf(method.Name, rules) ?? OwnFiltersOf(method));
     }
 

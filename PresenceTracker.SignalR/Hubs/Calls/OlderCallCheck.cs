@@ -7,10 +7,10 @@ namespace PresenceTracker.SignalR.Hubs.Calls;
 /// Hub filters see a view or a friends list as calls of older methods, such as <c>Watch</c>, which never run. This class gets their outcome
 /// from the authorizer, because a filter can act on success, for example by adding the connection to a group.
 /// </summary>
-/// <param name="limits">Separate from the session's limits, which count the call itself.</param>
 /// <param name="calls">The older calls, before any filter has changed them.</param>
-internal sealed class OlderCallCheck(ClientSession session, SessionLimits limits, HubCall[] calls)
+internal sealed class OlderCallCheck(ConnectionCalls connection, HubCall[] calls)
 {
+    private readonly ClientSession _session = connection.Client.Session;
     private readonly HashSet<string> _topics = [.. calls.Select(call => PresenceMethods.TopicOf(call.Arguments)).OfType<string>()];
     private Task<ImmutableDictionary<string, Refusal>>? _unlistable;
     private bool _isCounted;
@@ -21,8 +21,8 @@ internal sealed class OlderCallCheck(ClientSession session, SessionLimits limits
     {
         if (!_isCounted)
         {
-            limits.TakeCall();
-            limits.TakeCountedTopics(_topics.Count);
+            connection.CheckLimits.TakeCall();
+            connection.CheckLimits.TakeCountedTopics(_topics.Count);
             _isCounted = true;
         }
 
@@ -39,7 +39,7 @@ internal sealed class OlderCallCheck(ClientSession session, SessionLimits limits
     /// <returns>For a friends list that was allowed in part, the call with which an older client would have retried.</returns>
     public HubCall? FindAllowedPart()
     {
-        if (calls is not [{ Arguments: [List<string> keys] } whole] || session.Driver.GrantOf(new(SlotKind.Friends)) is not { } grant)
+        if (calls is not [{ Arguments: [List<string> keys] } whole] || _session.Driver.GrantOf(new(SlotKind.Friends)) is not { } grant)
             return null;
 
         var allowed = keys.FindAll(key => !grant.Answer.Omitted.ContainsKey(key));
@@ -48,18 +48,18 @@ internal sealed class OlderCallCheck(ClientSession session, SessionLimits limits
 
     private Task<ImmutableDictionary<string, Refusal>> CheckTopicsAsync(string[] topics)
     {
-        Array.ForEach(topics, session.Tracker.Settings.CheckTopic);
-        return AskAsync(topics[0], token => session.Policy.FindUnlistableAsync(session.Requester, topics, token));
+        Array.ForEach(topics, _session.Tracker.Settings.CheckTopic);
+        return AskAsync(topics[0], token => _session.Policy.FindUnlistableAsync(_session.Requester, topics, token));
     }
 
     private async Task<Refusal?> CheckKeysAsync(IReadOnlyList<string> keys)
     {
-        SessionLimits.CheckCount("keys of a connection", keys.Count, session.Registry.Options.KeysMax, nameof(PresenceHubOptions.KeysMax));
+        SessionLimits.CheckCount("keys of a connection", keys.Count, _session.Registry.Options.KeysMax, nameof(PresenceHubOptions.KeysMax));
         foreach (var key in keys)
-            session.Tracker.Settings.CheckKey(key ?? "");
+            _session.Tracker.Settings.CheckKey(key ?? "");
         return keys.Count == 0
             ? null
-            : await AskAsync("", token => Refusal.CatchAsync(session.Policy.CheckKeysAsync(session.Requester, keys, token)).AsTask())
+            : await AskAsync("", token => Refusal.CatchAsync(_session.Policy.CheckKeysAsync(_session.Requester, keys, token)).AsTask())
                 .ConfigureAwait(false);
     }
 
@@ -67,8 +67,8 @@ internal sealed class OlderCallCheck(ClientSession session, SessionLimits limits
     private async Task<T> AskAsync<T>(string subject, Func<CancellationToken, Task<T>> check)
     {
         var request = new RequestCall(Topic: null, async (_, token) =>
-            await session.Authorizer.SearchAsync(check, token).ConfigureAwait(false)
+            await _session.Authorizer.SearchAsync(check, token).ConfigureAwait(false)
         );
-        return (T)(await session.CallAsync(new(SlotKind.Requests, subject), request).ConfigureAwait(false))!;
+        return (T)(await _session.CallAsync(new(SlotKind.Requests, subject), request).ConfigureAwait(false))!;
     }
 }

@@ -41,7 +41,7 @@ internal sealed class PresenceCallFilter(IServiceProvider services, SignalRInter
 
         // Filters and hub methods must check the claims of the connection's latest token.
         var connection = ConnectionCalls.Of(call.Context);
-        connection.UpdateUser(internals);
+        connection.Client.Identity.UpdateContextUser(internals);
 
         // A route can replace SignalR's pipeline, so that guards written for older methods also apply to newer ones.
         var routes = _routesByHub.GetOrAdd(call.HubMethod.ReflectedType!, static (hub, filter) => filter.CreateRoutes(hub), this);
@@ -63,10 +63,6 @@ internal sealed class PresenceCallFilter(IServiceProvider services, SignalRInter
             : connection.RunInOrderAsync(call, subjects, run);
     }
 
-    private HubRoutes CreateRoutes(Type hubType) =>
-        new(
-            hubType,
-            new ApplicationFilters(hubType, services, internals),
-            services.GetRequiredService<IOptions<PresenceHubOptions>>().Value
-        );
+    private HubRoutes CreateRoutes(Type hub) =>
+        new(hub, new ApplicationFilters(hub, services, internals), services.GetRequiredService<IOptions<PresenceHubOptions>>().Value);
 }

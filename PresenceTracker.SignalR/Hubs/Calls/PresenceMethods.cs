@@ -23,6 +23,9 @@ internal sealed record PresenceMethod(Func<IReadOnlyList<object?>, object?[]>? S
 
     /// <summary>Whether the call changes a presence.</summary>
     public bool IsWrite { get; init; }
+
+    /// <summary>Whether the method is like the connection's handshake: it gives no access, and hub filters do not see it.</summary>
+    public bool ManagesConnection { get; init; }
 }
 
 /// <summary>Has a row for every method of <see cref="PresenceHub"/>.</summary>
@@ -30,6 +33,7 @@ internal static class PresenceMethods
 {
     private static readonly PresenceMethod OfTopic = new(arguments => [arguments[0]]);
     private static readonly PresenceMethod OfKeys = new(_ => [Subject.Keys]);
+    private static readonly PresenceMethod OfConnection = new(Subjects: null) { ManagesConnection = true };
 
     private enum Subject
     {
@@ -52,15 +56,15 @@ internal static class PresenceMethods
             [nameof(PresenceHub.SendToTopic)] = OfTopic,
             [nameof(PresenceHub.ListenToTopic)] = OfTopic,
             [nameof(PresenceHub.UnlistenToTopic)] = OfTopic,
-            [nameof(PresenceHub.FlushPresenceMessages)] = new(Subjects: null),
+            [nameof(PresenceHub.FlushPresenceMessages)] = OfConnection,
             [nameof(PresenceHub.List)] = new(arguments => [arguments[0], Subject.LargeResult]),
             [nameof(PresenceHub.SubscribeKeys)] = OfKeys,
             [nameof(PresenceHub.IsOnline)] = OfKeys,
             [nameof(PresenceHub.SecondsSinceSeen)] = OfKeys,
             [nameof(PresenceHub.EnablePresenceNotices)] = new(Subjects: null),
-            [nameof(PresenceHub.EnableConcurrentPresenceCalls)] = new(Subjects: null),
-            [nameof(PresenceHub.IdentifyPresenceClient)] = new(Subjects: null),
-            [nameof(PresenceHub.RenewPresenceToken)] = new(_ => [Subject.Token]),
+            [nameof(PresenceHub.EnableConcurrentPresenceCalls)] = OfConnection,
+            [nameof(PresenceHub.IdentifyPresenceClient)] = OfConnection,
+            [nameof(PresenceHub.RenewPresenceToken)] = new(_ => [Subject.Token]) { ManagesConnection = true },
             [nameof(PresenceHub.UnwatchPresenceView)] = new(arguments => [(Subject.View, arguments[0])]),
             [nameof(PresenceHub.TrackPresence)] = OfTopic with
             {
@@ -72,8 +76,7 @@ internal static class PresenceMethods
             [nameof(PresenceHub.WatchPresenceKeys)] = OfKeys with
             {
                 StandsFor = [nameof(PresenceHub.SubscribeKeys)],
-                ToOlderCalls = call =>
-                    [new(nameof(PresenceHub.SubscribeKeys), ConnectionCalls.Of(call.Context).KeyParts.KeysToCheck(call))],
+                ToOlderCalls = call => [new(nameof(PresenceHub.SubscribeKeys), KeysOfPart(call))],
                 HasFallback = true,
             },
             [nameof(PresenceHub.WatchPresenceView)] = new(SubjectsOfView)
@@ -95,6 +98,16 @@ internal static class PresenceMethods
     // A view follows the join of its topic, on which the authorizer's answer may depend.
     private static object?[] SubjectsOfView(IReadOnlyList<object?> arguments) =>
         TopicOf(arguments) is { } topic ? [(Subject.View, arguments[0]), topic] : [(Subject.View, arguments[0])];
+
+    // A filter of SubscribeKeys expects the whole list, so it sees the earlier parts again with the last one.
+    private static List<string> KeysOfPart(HubInvocationContext call)
+    {
+        if (call.HubMethodArguments is not [IReadOnlyList<string> keys, int offset, int total])
+            return [];
+
+        var completesList = offset > 0 && keys.Count == total - offset;
+        return completesList ? [.. ConnectionCalls.Of(call.Context).Client.Presences.Keys.EarlierParts, .. keys] : [.. keys];
+    }
 
     private static HubCall[] WatchCallsOf(object? id, JsonElement json)
     {

@@ -53,7 +53,7 @@ internal sealed partial class StandInCall(
     {
         List<HubCall> allowed = [];
         var olderCalls = method.ToOlderCalls!(call);
-        var check = method.IsWrite ? null : ConnectionCalls.Of(call.Context).NewCheck(olderCalls);
+        var check = method.IsWrite ? null : new OlderCallCheck(ConnectionCalls.Of(call.Context), olderCalls);
         foreach (var older in olderCalls)
         {
             var arrived = new TaskCompletionSource<HubInvocationContext>();
@@ -116,9 +116,7 @@ internal sealed partial class StandInCall(
             if (rewritten is not null && !AreEqual(rewritten, method.ToOlderCalls!(filtered)))
                 throw Unsupported($"A hub filter changes the arguments of {rewritten[0].Method}");
 
-            var result = await HubRoutes.InvokeAsync(filtered).ConfigureAwait(false);
-            ConnectionCalls.Of(call.Context).KeyParts.Record(filtered);
-            return result;
+            return await HubRoutes.InvokeAsync(filtered).ConfigureAwait(false);
         });
 
         // Filters that allow the older method but not this one may not know it, so the client is asked to fall back.

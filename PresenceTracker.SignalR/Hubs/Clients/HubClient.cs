@@ -88,8 +88,6 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
         }
     }
 
-    public void CheckIdentity() => Identity.Check(_tracker);
-
     public Task<double?> RenewTokenAsync(string? token) => Identity.RenewTokenAsync(token);
 
     public async ValueTask SendAsync(FeedMessage message)

@@ -41,7 +41,7 @@ internal sealed class HubConnections(
             HubClientIds.ReadFromRequest(client, hubType);
             connection
                 .Features.Get<IConnectionHeartbeatFeature>()
-                ?.OnHeartbeat(static client => ((HubClient)client).CheckIdentity(), client);
+                ?.OnHeartbeat(static client => ((HubClient)client).Identity.Check(), client);
         }
 
         HubSocket.Watch(connection, presences);

@@ -1,6 +1,7 @@
 using System.Security.Claims;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.SignalR;
+using PresenceTracker.SignalR.Hubs.Calls;
 using PresenceTracker.SignalR.Hubs.Clients;
 
 namespace PresenceTracker.SignalR.Hubs.Tokens;
@@ -10,6 +11,7 @@ internal sealed class HubIdentity
 {
     private static readonly Refusal OtherUser = new(PresenceErrorCode.Unauthenticated, "The connection's user has changed. Connect again.");
 
+    private readonly Lock _contextUserGate = new();
     private readonly HubClient _client;
     private readonly PresenceHubOptions _options;
     private readonly IConnectionUserFeature? _user;
@@ -22,6 +24,9 @@ internal sealed class HubIdentity
     private ClaimsPrincipal? _lastCheckedUser;
     private volatile Renewal? _renewal;
 
+    // The claims of Context.User, before any hub code saw it.
+    private Claim[] _issuedClaims;
+
     public HubIdentity(HubClient client, Credentials credentials, PresenceHubOptions options)
     {
         var connection = client.Connection;
@@ -31,7 +36,7 @@ internal sealed class HubIdentity
         _isRenewable = request?.GetEndpoint()?.Metadata.Contains(HubTokenValidator.RenewableEndpoint) == true;
         _tokens = _isRenewable && options.RenewTokensInPlace ? new HubTokenValidator(request!) : null;
         _initialCaller = new PresenceCaller(connection.ConnectionId, connection.UserIdentifier, _user?.User ?? connection.User);
-        _lastCheckedUser = _initialCaller.User;
+        (_lastCheckedUser, _issuedClaims) = (_initialCaller.User, [.. connection.User.Claims]);
     }
 
     // The principal changes with each long-polling request, a stateful reconnect, and the authentication refresh of .NET 11.
@@ -43,8 +48,6 @@ internal sealed class HubIdentity
         {
             ExpiresAt = CurrentRenewal is { } renewal ? renewal.ExpiresAt : RequestExpiry,
         };
-
-    public bool RenewsInPlace => _tokens is not null;
 
     private ClientSession Session => _client.Session;
 
@@ -63,7 +66,7 @@ internal sealed class HubIdentity
         _renewal is { } renewal && !(LaterRequestUser is { } user && HubCredentials.ExpiryOf(user) > renewal.LatestExpiry) ? renewal : null;
 
     /// <summary>Called once a second. Closes the session if the user has changed, and reauthorizes it if the claims have.</summary>
-    public void Check(Tracker tracker)
+    public void Check()
     {
         if (_user?.User is not { } user || user == _lastCheckedUser)
             return;
@@ -72,11 +75,30 @@ internal sealed class HubIdentity
         _lastCheckedUser = user;
         if (IdentityOf(user) != IdentityOf(_initialCaller.User))
             Session.Close(OtherUser);
-        else if (!ClaimsOf(user).SequenceEqual(ClaimsOf(before)))
-            tracker.Background.Observe(nameof(HubClient), _client.Presences.IdentityChangedAsync());
+        else if (!HaveSameContent(user.Claims, before?.Claims ?? []))
+            Session.Tracker.Background.Observe(nameof(HubClient), _client.Presences.IdentityChangedAsync());
+    }
 
-        static IEnumerable<(string, string)> ClaimsOf(ClaimsPrincipal? user) =>
-            user?.Claims.Select(claim => (claim.Type, claim.Value)) ?? [];
+    /// <summary>Updates <c>Context.User</c> for hub methods and filters. SignalR would keep the user of the first token.</summary>
+    public void UpdateContextUser(SignalRInternals internals)
+    {
+        var connection = _client.Connection;
+        if (Caller.User is not { } latest || latest == connection.User)
+            return;
+
+        lock (_contextUserGate)
+        {
+            // Each poll brings another principal, usually with the same claims.
+            if (HaveSameContent(latest.Claims, _issuedClaims))
+                return;
+
+            // A client must not shed a restriction that hub code has added, such as a "muted" claim, unless tokens are renewed in place.
+            if (_tokens is not null || connection.User.Claims.SequenceEqual(_issuedClaims))
+            {
+                _issuedClaims = [.. latest.Claims];
+                internals.SetUser(connection, latest);
+            }
+        }
     }
 
     /// <param name="token">Null to keep the current token.</param>
@@ -100,6 +122,9 @@ internal sealed class HubIdentity
         Session.CloseReason?.Throw();
         return (Credentials.ExpiresAt - Session.Registry.Time.GetUtcNow())?.TotalSeconds;
     }
+
+    private static bool HaveSameContent(IEnumerable<Claim> left, IEnumerable<Claim> right) =>
+        left.Select(claim => (claim.Type, claim.Value)).SequenceEqual(right.Select(claim => (claim.Type, claim.Value)));
 
     private (bool IsAuthenticated, string? Id) IdentityOf(ClaimsPrincipal? user) =>
         (user?.Identity?.IsAuthenticated == true, _options.UserIdOf(user) ?? user?.Identity?.Name);
