@@ -26,11 +26,12 @@ namespace PresenceTracker.SignalR.Hubs;
 public sealed class HubPresence
 {
     private readonly Tracker _tracker;
-    private readonly HubConnections _connections;
     private readonly RejectionLog _rejections;
 
-    internal HubPresence(Tracker tracker, HubConnections connections, SessionRegistry sessions) =>
-        (_tracker, _connections, _rejections) = (tracker, connections, sessions.Rejections);
+    internal HubPresence(HubConnections connections) =>
+        (Connections, _tracker, _rejections) = (connections, connections.Sessions.Tracker, connections.Sessions.Rejections);
+
+    internal HubConnections Connections { get; }
 
     /// <summary>
     /// Adds the key to the topic's presence list, and sends the client that list and every later change. If the connection has already
@@ -39,7 +40,7 @@ public sealed class HubPresence
     /// <param name="key">Null for the id of the authenticated user.</param>
     /// <returns>The ref of the presence.</returns>
     public Task<string> JoinAsync(HubCallerContext connection, string topic, string? key, Meta? meta = null) =>
-        CallAsync(connection, (topic, key), () => Of(connection).JoinAsync(topic, key, meta ?? Meta.Empty, CallOrigin.Application));
+        JoinAsync<Meta>(connection, topic, key, meta ?? Meta.Empty);
 
     /// <summary>Joins the topic with a meta that is serialized from an object.</summary>
     /// <inheritdoc cref="JoinAsync(HubCallerContext, string, string?, Meta?)"/>
@@ -57,9 +58,7 @@ public sealed class HubPresence
     /// <param name="key">Null for the id of the authenticated user.</param>
     /// <returns>The ref of the presence.</returns>
     public Task<string> TrackAsync(HubCallerContext connection, string topic, string? key = null, Meta? meta = null) =>
-        CallAsync(connection, (topic, key), () =>
-            OfAnyProtocol(connection).JoinAsync(topic, key, meta ?? Meta.Empty, CallOrigin.ServerTracking)
-        );
+        TrackAsync<Meta>(connection, topic, key, meta ?? Meta.Empty);
 
     /// <summary>Lists the key in the topic without sending anything to the client. The meta is serialized from an object.</summary>
     /// <inheritdoc cref="TrackAsync(HubCallerContext, string, string?, Meta?)"/>
@@ -151,7 +150,7 @@ public sealed class HubPresence
     /// not need to have joined.
     /// </summary>
     public Task ListenAsync(HubCallerContext connection, string topic) =>
-        CallAsync(connection, (topic, null), () => Of(connection).ListenAsync(topic, _connections.Of(connection)));
+        CallAsync(connection, (topic, null), () => Of(connection).ListenAsync(topic, Connections.Of(connection)));
 
     /// <summary>Stops sending the topic's messages to the connection.</summary>
     public Task UnlistenAsync(HubCallerContext connection, string topic) =>
@@ -163,7 +162,7 @@ public sealed class HubPresence
     /// subscriptions or drops messages for the client.
     /// </summary>
     public Task EnableNoticesAsync(HubCallerContext connection) =>
-        CallAsync(connection, default, () => Task.FromResult(_connections.Of(connection).WantsNotices = true));
+        CallAsync(connection, default, () => Task.FromResult(Connections.Of(connection).WantsNotices = true));
 
     /// <summary>
     /// Joins the topic without sending the client its presence list or counts. Unlike after <c>TrackAsync</c>, the presence belongs to the
@@ -172,9 +171,7 @@ public sealed class HubPresence
     /// <param name="key">Null for the id of the authenticated user.</param>
     /// <returns>The ref of the presence.</returns>
     public Task<string> JoinWithoutListAsync(HubCallerContext connection, string topic, string? key, Meta? meta = null) =>
-        CallAsync(connection, (topic, key), () =>
-            OfAnyProtocol(connection).JoinAsync(topic, key, meta ?? Meta.Empty, CallOrigin.Application, FeedKind.None)
-        );
+        JoinWithoutListAsync<Meta>(connection, topic, key, meta ?? Meta.Empty);
 
     /// <summary>Joins the topic without sending the client its presence list. The meta is serialized from an object.</summary>
     /// <inheritdoc cref="JoinWithoutListAsync(HubCallerContext, string, string?, Meta?)"/>
@@ -260,36 +257,21 @@ public sealed class HubPresence
     public Task<HoldersResult> ReauthorizeAsync(string userId, CancellationToken cancellationToken = default) =>
         _tracker.ReauthorizeAsync(userId, cancellationToken);
 
-    internal Task<double?> RenewTokenAsync(HubCallerContext connection, string? token) =>
-        CallAsync(connection, default, () => _connections.OfAnyProtocol(connection).RenewTokenAsync(token));
+    internal ConnectionPresences Of(HubCallerContext connection) => Connections.Of(connection).Presences;
 
-    internal Task<string> JoinAsClientAsync(HubCallerContext connection, string topic, string? key, JsonElement? meta) =>
-        CallAsync(connection, (topic, key), () => Of(connection).JoinAsync(topic, key, PresenceHub.MetaOf(meta)));
-
-    internal Task<string> JoinWithoutListAsClientAsync(HubCallerContext connection, string topic, string? key, JsonElement? meta) =>
-        CallAsync(connection, (topic, key), () =>
-            OfAnyProtocol(connection).JoinAsync(topic, key, PresenceHub.MetaOf(meta), CallOrigin.Client, FeedKind.None)
+    internal Task WatchListAsync(HubCallerContext connection, string topic, CallOrigin origin) =>
+        CallAsync(connection, (topic, null), () =>
+            Of(connection).JoinAsync(new(topic, Key: null, Meta.Empty, FeedKind.Members) { Origin = origin })
         );
 
-    internal Task IdentifyClientAsync(HubCallerContext connection, Type hubType, string? identity) => CallAsync(connection, default, () =>
+    internal Task CallAsync(HubCallerContext connection, (string? Topic, string? Key) subject, Func<Task> call) =>
+        CallAsync(connection, subject, async () =>
         {
-            var client = _connections.OfAnyProtocol(connection);
-            client.WantsMessageIds = true;
-            return HubClientIds.IdentifyOpenConnectionAsync(client, hubType, identity ?? "");
+            await call().ConfigureAwait(false);
+            return true;
         });
 
-    internal Task FlushMessagesAsync(HubCallerContext connection) =>
-        CallAsync(connection, default, () => _connections.Of(connection).FlushMessagesAsync());
-
-    internal Task WatchAsClientAsync(HubCallerContext connection, string topic) => WatchListAsync(connection, topic, CallOrigin.Client);
-
-    internal Task<string> UpdateAsClientAsync(HubCallerContext connection, string topic, JsonElement? meta) =>
-        CallAsync(connection, (topic, null), () => OfAnyProtocol(connection).UpdateAsync(topic, PresenceHub.MetaOf(meta)));
-
-    internal Task LeaveAsClientAsync(HubCallerContext connection, string topic) =>
-        CallAsync(connection, (topic, null), () => OfAnyProtocol(connection).LeaveAsync(topic));
-
-    // SignalR hides the message of any other exception from the client.
+    /// <summary>Runs a call, and throws its rejection as a <see cref="HubException"/>, because SignalR hides other messages.</summary>
     internal async Task<T> CallAsync<T>(HubCallerContext connection, (string? Topic, string? Key) subject, Func<Task<T>> call)
     {
         try
@@ -319,6 +301,8 @@ public sealed class HubPresence
         }
     }
 
+    private ConnectionPresences OfAnyProtocol(HubCallerContext connection) => Connections.OfAnyProtocol(connection).Presences;
+
     // After an error the client would stay on this stopped node, unlisted. So the call fails only when the connection has closed.
     private async Task CloseForReconnectAsync(HubCallerContext connection)
     {
@@ -332,20 +316,4 @@ public sealed class HubPresence
         ConfiguredTaskAwaitable UntilClosedAsync(TimeSpan timeout) =>
             Task.Delay(timeout, _tracker.SystemClock, connection.ConnectionAborted).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
-
-    private Task WatchListAsync(HubCallerContext connection, string topic, CallOrigin origin) =>
-        CallAsync(connection, (topic, null), () =>
-            Of(connection).JoinAsync(new(topic, Key: null, Meta.Empty, FeedKind.Members) { Origin = origin })
-        );
-
-    private ConnectionPresences Of(HubCallerContext connection) => _connections.Of(connection).Presences;
-
-    private ConnectionPresences OfAnyProtocol(HubCallerContext connection) => _connections.OfAnyProtocol(connection).Presences;
-
-    private Task CallAsync(HubCallerContext connection, (string? Topic, string? Key) subject, Func<Task> call) =>
-        CallAsync(connection, subject, async () =>
-        {
-            await call().ConfigureAwait(false);
-            return true;
-        });
 }

@@ -1,7 +1,9 @@
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using Microsoft.AspNetCore.SignalR;
+using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs.Calls;
+using PresenceTracker.SignalR.Hubs.Clients;
 using PresenceTracker.SignalR.Hubs.Protocols;
 
 namespace PresenceTracker.SignalR.Hubs;
@@ -17,14 +19,13 @@ namespace PresenceTracker.SignalR.Hubs;
 // A new method needs such an alias, and a row in PresenceMethods.
 public class PresenceHub(HubPresence presence) : Hub
 {
-    /// <summary>
-    /// Adds the key to the topic's presence list, and sends the client that list and every later change. If the connection has already
-    /// joined, its meta is replaced.
-    /// </summary>
-    /// <param name="key">Null for the id of the authenticated user.</param>
+    // For the calls that send none of our payloads, and so work with any hub protocol.
+    private HubClient Client => presence.Connections.OfAnyProtocol(Context);
+
+    /// <inheritdoc cref="HubPresence.JoinAsync(HubCallerContext, string, string?, Meta?)"/>
     /// <param name="meta">A JSON object; null for an empty one.</param>
-    /// <returns>The ref of the presence.</returns>
-    public virtual Task<string> Join(string topic, string? key, JsonElement? meta) => presence.JoinAsClientAsync(Context, topic, key, meta);
+    public virtual Task<string> Join(string topic, string? key, JsonElement? meta) =>
+        presence.CallAsync(Context, (topic, key), () => presence.Of(Context).JoinAsync(topic, key, MetaOf(meta)));
 
     /// <summary>Like <see cref="Join"/>, but sends the client no presence list.</summary>
     /// <remarks>
@@ -34,7 +35,7 @@ public class PresenceHub(HubPresence presence) : Hub
     /// <inheritdoc cref="Join"/>
     [HubMethodName(MethodAliasProtocol.Prefix + nameof(TrackPresence))]
     public virtual Task<string> TrackPresence(string topic, string? key, JsonElement? meta) =>
-        presence.JoinWithoutListAsClientAsync(Context, topic, key, meta);
+        presence.CallAsync(Context, (topic, key), () => Client.Presences.JoinAsync(topic, key, MetaOf(meta), feed: FeedKind.None));
 
     /// <inheritdoc cref="HubPresence.WatchViewAsync(HubCallerContext, string, JsonElement)"/>
     /// <remarks>
@@ -50,16 +51,17 @@ public class PresenceHub(HubPresence presence) : Hub
     public virtual Task UnwatchPresenceView(string id) => presence.UnwatchViewAsync(Context, id);
 
     /// <inheritdoc cref="HubPresence.WatchAsync"/>
-    public virtual Task Watch(string topic) => presence.WatchAsClientAsync(Context, topic);
+    public virtual Task Watch(string topic) => presence.WatchListAsync(Context, topic, CallOrigin.Client);
 
     /// <inheritdoc cref="HubPresence.WatchCountAsync"/>
     public virtual Task WatchCount(string topic) => presence.WatchCountAsync(Context, topic);
 
     /// <inheritdoc cref="HubPresence.UpdateAsync(HubCallerContext, string, Meta)"/>
-    public virtual Task<string> Update(string topic, JsonElement? meta) => presence.UpdateAsClientAsync(Context, topic, meta);
+    public virtual Task<string> Update(string topic, JsonElement? meta) =>
+        presence.CallAsync(Context, (topic, null), () => Client.Presences.UpdateAsync(topic, MetaOf(meta)));
 
     /// <inheritdoc cref="HubPresence.LeaveAsync"/>
-    public virtual Task Leave(string topic) => presence.LeaveAsClientAsync(Context, topic);
+    public virtual Task Leave(string topic) => presence.CallAsync(Context, (topic, null), () => Client.Presences.LeaveAsync(topic));
 
     /// <inheritdoc cref="HubPresence.ListAsync"/>
     public virtual Task<object> List(string topic) => presence.ListAsync(Context, topic);
@@ -85,7 +87,8 @@ public class PresenceHub(HubPresence presence) : Hub
     /// <param name="token">Null to keep the current token.</param>
     /// <returns>The seconds until the connection's authentication expires; null if it does not.</returns>
     [HubMethodName(MethodAliasProtocol.Prefix + nameof(RenewPresenceToken))]
-    public Task<double?> RenewPresenceToken(string? token) => presence.RenewTokenAsync(Context, token);
+    public Task<double?> RenewPresenceToken(string? token) =>
+        presence.CallAsync(Context, default, () => Client.Identity.RenewTokenAsync(token));
 
     /// <inheritdoc cref="HubPresence.IsOnlineAsync"/>
     public virtual Task<IReadOnlyDictionary<string, bool>> IsOnline(IReadOnlyList<string> keys) => presence.IsOnlineAsync(Context, keys);
@@ -108,7 +111,8 @@ public class PresenceHub(HubPresence presence) : Hub
     /// that is moving to another node calls it before it closes this connection. Hub filters do not see this call.
     /// </summary>
     [HubMethodName(MethodAliasProtocol.Prefix + nameof(FlushPresenceMessages))]
-    public Task FlushPresenceMessages() => presence.FlushMessagesAsync(Context);
+    public Task FlushPresenceMessages() =>
+        presence.CallAsync(Context, default, () => presence.Connections.Of(Context).FlushMessagesAsync());
 
     /// <inheritdoc cref="HubPresence.EnableNoticesAsync"/>
     public virtual Task EnablePresenceNotices() => presence.EnableNoticesAsync(Context);
@@ -130,7 +134,8 @@ public class PresenceHub(HubPresence presence) : Hub
     /// </summary>
     /// <param name="identity"><c>ID</c>, <c>ID.ATTEMPT</c> or <c>ID.ATTEMPT.PLACE</c>.</param>
     [HubMethodName(MethodAliasProtocol.Prefix + nameof(IdentifyPresenceClient))]
-    public Task IdentifyPresenceClient(string identity) => presence.IdentifyClientAsync(Context, GetType(), identity);
+    public Task IdentifyPresenceClient(string identity) =>
+        presence.CallAsync(Context, default, () => HubClientIds.IdentifyOpenConnectionAsync(Client, GetType(), identity ?? ""));
 
     internal static Meta MetaOf(JsonElement? meta) =>
         meta is { ValueKind: not JsonValueKind.Null } given ? Metas.Parse(JsonMarshal.GetRawUtf8Value(given)) : Meta.Empty;

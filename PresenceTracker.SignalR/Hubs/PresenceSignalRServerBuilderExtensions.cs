@@ -34,11 +34,7 @@ public static class PresenceSignalRServerBuilderExtensions
         builder.Services.TryAddSingleton<AuthorizerNotice>();
         builder.Services.AddHostedService<ClientTimeoutNotice>();
         builder.Services.AddSingleton<HubConnections>();
-        builder.Services.AddSingleton(services => new HubPresence(
-            services.GetRequiredService<Tracker>(),
-            services.GetRequiredService<HubConnections>(),
-            services.GetRequiredService<SessionRegistry>()
-        ));
+        builder.Services.AddSingleton(services => new HubPresence(services.GetRequiredService<HubConnections>()));
         builder.Services.AddSingleton(typeof(HubConnectionHandler<>), typeof(PresenceHubConnectionHandler<>));
         return builder;
     }

@@ -21,18 +21,11 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
     private volatile bool _isClosing;
     private bool _hasInvalidUrl;
 
-    public HubClient(
-        HubConnectionContext connection,
-        Credentials credentials,
-        Tracker tracker,
-        SessionRegistry sessions,
-        TopicFeeds feeds,
-        AccessPolicy policy
-    )
+    public HubClient(HubConnectionContext context, Credentials credentials, SessionRegistry sessions, TopicFeeds feeds, AccessPolicy policy)
     {
-        (Connection, _tracker) = (connection, tracker);
+        (Connection, _tracker) = (context, sessions.Tracker);
         Identity = new HubIdentity(this, credentials, sessions.Options);
-        var http = connection.GetHttpContext();
+        var http = context.GetHttpContext();
         _upgrade = http?.Features.Get<IHttpUpgradeFeature>() as DirectUpgrade;
         WantsMessageIds = http?.Request.Query.ContainsKey("presence_client") == true;
         WantsJoinTimes = bool.TryParse(http?.Request.Query["since"], out var wants) && wants;
@@ -87,8 +80,6 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
             abort();
         }
     }
-
-    public Task<double?> RenewTokenAsync(string? token) => Identity.RenewTokenAsync(token);
 
     public async ValueTask SendAsync(FeedMessage message)
     {

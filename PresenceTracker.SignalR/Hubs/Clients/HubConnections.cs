@@ -12,21 +12,17 @@ using PresenceTracker.SignalR.Hubs.Tokens;
 namespace PresenceTracker.SignalR.Hubs.Clients;
 
 /// <summary>The hub connections of this node, of all hubs. Thread-safe.</summary>
-internal sealed class HubConnections(
-    Tracker tracker,
-    SessionRegistry sessions,
-    TopicFeeds feeds,
-    AccessPolicy policy,
-    IOptions<PresenceApiOptions> api
-)
+internal sealed class HubConnections(SessionRegistry sessions, TopicFeeds feeds, AccessPolicy policy, IOptions<PresenceApiOptions> api)
 {
     private static readonly InvocationMessage Sample = new("presence_state", [PresencePayload.Keys(["ann"])]);
 
     private readonly ConcurrentDictionary<string, (HubClient Client, string? UnsupportedProtocol)> _connections = [];
 
+    public SessionRegistry Sessions => sessions;
+
     public void Add(HubConnectionContext connection, Type hubType)
     {
-        var client = new HubClient(connection, HubCredentials.Of(connection.GetHttpContext(), api.Value), tracker, sessions, feeds, policy);
+        var client = new HubClient(connection, HubCredentials.Of(connection.GetHttpContext(), api.Value), sessions, feeds, policy);
         var presences = client.Presences;
         _connections[connection.ConnectionId] = (client, NameIfUnsupported(connection.Protocol));
 

@@ -17,6 +17,7 @@ internal sealed class MessagePackProtocol(IHubProtocol inner) : HubProtocolDecor
 {
     public const string ProtocolName = "messagepack";
 
+    // Older nodes accept message payloads with 64 levels, and the envelope adds one.
     private const int DepthMax = 65;
 
     // Avoids six-byte escapes for non-ASCII letters, because the meta is stored and replicated exactly as serialized here.
@@ -65,41 +66,18 @@ internal sealed class MessagePackProtocol(IHubProtocol inner) : HubProtocolDecor
         }
     }
 
-    protected override HubMessage BeforeWrite(HubMessage message) =>
-        message switch
-        {
-            InvocationMessage call when call.Arguments.Any(argument => argument is PresencePayload) => new InvocationMessage(
-                call.InvocationId,
-                call.Target,
-                [.. call.Arguments.Select(MapOf)],
-                call.StreamIds
-            )
-            {
-                Headers = call.Headers,
-            },
-            CompletionMessage { Result: PresencePayload payload } completion => new CompletionMessage(
-                completion.InvocationId!,
-                error: null,
-                MapOf(payload),
-                hasResult: true
-            )
-            {
-                Headers = completion.Headers,
-            },
-            _ => message,
-        };
-
-    private static object? MapOf(object? argument)
+    protected override HubMessage BeforeWrite(HubMessage message)
     {
-        if (argument is not PresencePayload payload)
-        {
-            return argument;
-        }
+        if (message is CompletionMessage { Result: PresencePayload result } reply)
+            return new CompletionMessage(reply.InvocationId!, error: null, MapOf(result), hasResult: true) { Headers = reply.Headers };
+        if (message is not InvocationMessage call || !call.Arguments.Any(argument => argument is PresencePayload))
+            return message;
 
-        // Older nodes accept message payloads with 64 levels, and the envelope adds one.
-        var reader = new Utf8JsonReader(payload.Utf8, new JsonReaderOptions { MaxDepth = DepthMax });
-        return MapOf(JsonElement.ParseValue(ref reader));
+        object?[] arguments = [.. call.Arguments.Select(argument => argument is PresencePayload payload ? MapOf(payload) : argument)];
+        return new InvocationMessage(call.InvocationId, call.Target, arguments, call.StreamIds) { Headers = call.Headers };
     }
+
+    private static object? MapOf(PresencePayload payload) => MapOf(JsonElement.Parse(payload.Utf8, new() { MaxDepth = DepthMax }));
 
     private static object? MapOf(JsonElement json) =>
         json.ValueKind switch
