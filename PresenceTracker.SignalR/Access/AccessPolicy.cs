@@ -59,92 +59,66 @@ internal sealed class AccessPolicy(
     public async Task<ImmutableDictionary<string, Refusal>> FindUnlistableAsync(
         Requester requester,
         string[] topics,
-        CancellationToken cancellationToken
+        CancellationToken token
     )
     {
         CheckRules(requester, topic: null, key: null)?.Throw();
         var rejected = new ConcurrentDictionary<string, Refusal>();
-        var parallel = new ParallelOptions { MaxDegreeOfParallelism = ParallelChecksMax, CancellationToken = cancellationToken };
+        var parallel = new ParallelOptions { MaxDegreeOfParallelism = ParallelChecksMax, CancellationToken = token };
         await Parallel
-            .ForEachAsync(topics, parallel, async (topic, token) =>
+            .ForEachAsync(topics, parallel, async (topic, end) =>
             {
-                if (await Refusal.CatchAsync(CheckListAsync(requester, topic, token)).ConfigureAwait(false) is { } refusal)
+                if (await Refusal.CatchAsync(CheckListAsync(requester, topic, end)).ConfigureAwait(false) is { } refusal)
                     rejected[topic] = refusal;
             })
             .ConfigureAwait(false);
         return rejected.ToImmutableDictionary();
     }
 
-    public async ValueTask<Refusal?> CheckKeysAsync(
-        Requester requester,
-        IReadOnlyCollection<string> keys,
-        CancellationToken cancellationToken
-    )
+    public async ValueTask<Refusal?> CheckKeysAsync(Requester requester, IReadOnlyCollection<string> keys, CancellationToken token)
     {
         foreach (var key in keys)
             Bans.CheckNotReserved(key);
         return CheckRules(requester, topic: null, key: null)
-            ?? await AskAsync(requester, authorizer.MayWatchAsync(requester.Caller, keys, cancellationToken), cancellationToken)
-                .ConfigureAwait(false);
+            ?? await AskAsync(requester, authorizer.MayWatchAsync(requester.Caller, keys, token), token).ConfigureAwait(false);
     }
 
     /// <param name="key">The sender's key in the topic, which is known not to be banned; null if it has none.</param>
-    public async ValueTask<Refusal?> CheckSendAsync(
-        Requester requester,
-        string topic,
-        string? key,
-        string name,
-        CancellationToken cancellationToken
-    ) =>
+    public async ValueTask<Refusal?> CheckSendAsync(Requester requester, string topic, string? key, string name, CancellationToken token) =>
         CheckRules(requester, topic, key: null)
-        ?? await AskAsync(requester, authorizer.MaySendAsync(requester.Caller, topic, key, name, cancellationToken), cancellationToken)
-            .ConfigureAwait(false);
+        ?? await AskAsync(requester, authorizer.MaySendAsync(requester.Caller, topic, key, name, token), token).ConfigureAwait(false);
 
     /// <summary>Asks the authorizer whether the meta may be shown, and then calls <see cref="StampMetaAsync"/>.</summary>
     /// <exception cref="PresenceRefusedException">The authorizer rejects the meta.</exception>
-    public async ValueTask<Meta> CheckMetaAsync(
-        PresenceCaller caller,
-        string topic,
-        string key,
-        Meta meta,
-        CancellationToken cancellationToken
-    )
+    public async ValueTask<Meta> CheckMetaAsync(PresenceCaller caller, string topic, string key, Meta meta, CancellationToken token)
     {
         meta = tracker.WithJsonOptions(meta);
-        var access = await WaitAsync(authorizer.MayShowAsync(caller, topic, key, meta, cancellationToken), cancellationToken)
-            .ConfigureAwait(false);
+        var access = await WaitAsync(authorizer.MayShowAsync(caller, topic, key, meta, token), token).ConfigureAwait(false);
         access.Refusal?.Throw();
-        return await StampMetaAsync(caller, topic, key, meta, cancellationToken).ConfigureAwait(false);
+        return await StampMetaAsync(caller, topic, key, meta, token).ConfigureAwait(false);
     }
 
     /// <summary>Returns the meta with the authorizer's trusted fields added. It does not call <c>MayShowAsync</c>.</summary>
     /// <exception cref="PresenceRefusedException">The authorizer rejects the meta, or it does not have the required type.</exception>
-    public async ValueTask<Meta> StampMetaAsync(
-        PresenceCaller caller,
-        string topic,
-        string key,
-        Meta meta,
-        CancellationToken cancellationToken
-    )
+    public async ValueTask<Meta> StampMetaAsync(PresenceCaller caller, string topic, string key, Meta meta, CancellationToken token)
     {
         meta = tracker.WithJsonOptions(meta);
-        var stamped = await WaitAsync(authorizer.StampMetaAsync(caller, topic, key, meta, cancellationToken), cancellationToken)
-            .ConfigureAwait(false);
+        var stamped = await WaitAsync(authorizer.StampMetaAsync(caller, topic, key, meta, token), token).ConfigureAwait(false);
 
         // After stamping, because the type may require a field that only the authorizer sets.
         options.Value.RequiredMetas.Check(topic, stamped, tracker.JsonSerializerOptions);
         return stamped;
     }
 
-    public ValueTask<bool> IsInvisibleAsync(PresenceCaller caller, string topic, string key, CancellationToken cancellationToken) =>
-        WaitAsync(authorizer.IsInvisibleAsync(caller, topic, key, cancellationToken), cancellationToken);
+    public ValueTask<bool> IsInvisibleAsync(PresenceCaller caller, string topic, string key, CancellationToken token) =>
+        WaitAsync(authorizer.IsInvisibleAsync(caller, topic, key, token), token);
 
     /// <exception cref="PresenceRefusedException">
     /// The keys that must appear offline to the caller exceed a limit. Hiding only some of them would reveal the others.
     /// </exception>
-    public async ValueTask<HiddenKeys> GetHiddenKeysAsync(PresenceCaller caller, CancellationToken cancellationToken)
+    public async ValueTask<HiddenKeys> GetHiddenKeysAsync(PresenceCaller caller, CancellationToken token)
     {
-        var keys = await WaitAsync(authorizer.GetHiddenKeysAsync(caller, cancellationToken), cancellationToken).ConfigureAwait(false);
+        var keys = await WaitAsync(authorizer.GetHiddenKeysAsync(caller, token), token).ConfigureAwait(false);
         if (keys is null || keys.Any(key => key is null))
             throw new InvalidOperationException("GetHiddenKeysAsync returned null, or a collection that contains null.");
 
@@ -173,13 +147,13 @@ internal sealed class AccessPolicy(
         ?? (requester.IsAnonymous && !requester.HasApiKey && !options.Value.AllowAnonymous ? Anonymous : null);
 
     // An authorizer may ignore its token.
-    private ValueTask<T> WaitAsync<T>(ValueTask<T> answer, CancellationToken cancellationToken) =>
-        answer.IsCompleted ? answer : new(answer.AsTask().WaitAsync(AuthorizerTimeout, tracker.SystemClock, cancellationToken));
+    private ValueTask<T> WaitAsync<T>(ValueTask<T> answer, CancellationToken token) =>
+        answer.IsCompleted ? answer : new(answer.AsTask().WaitAsync(AuthorizerTimeout, tracker.SystemClock, token));
 
     // An anonymous caller gets Unauthenticated instead of Forbidden, so that its client knows that a token helps.
-    private async ValueTask<Refusal?> AskAsync(Requester requester, ValueTask<PresenceAccess> answer, CancellationToken cancellationToken)
+    private async ValueTask<Refusal?> AskAsync(Requester requester, ValueTask<PresenceAccess> answer, CancellationToken token)
     {
-        var refusal = (await WaitAsync(answer, cancellationToken).ConfigureAwait(false)).Refusal;
+        var refusal = (await WaitAsync(answer, token).ConfigureAwait(false)).Refusal;
         if (refusal is { Code: PresenceErrorCode.Forbidden } && requester.IsAnonymous && await CanAuthenticateAsync().ConfigureAwait(false))
             return refusal with { Code = PresenceErrorCode.Unauthenticated };
         return refusal;

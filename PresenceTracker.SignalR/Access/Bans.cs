@@ -43,11 +43,7 @@ internal static class Bans
     public static bool IsBannedEverywhere(Tracker tracker, string key) => tracker.FindBan("", key) is not null;
 
     /// <exception cref="PresenceRefusedException">The key is banned from the topic, or the topic is reserved.</exception>
-    public static void Check(Tracker tracker, string topic, string? key)
-    {
-        if (RefusalOf(tracker, topic, key) is { } refusal)
-            throw refusal.ToException();
-    }
+    public static void Check(Tracker tracker, string topic, string? key) => RefusalOf(tracker, topic, key)?.Throw();
 
     /// <exception cref="PresenceRefusedException">The key is one under which bans are stored.</exception>
     public static void CheckNotReserved(string key)

@@ -7,6 +7,8 @@ internal sealed class MessageRateLimiter(PresenceHubOptions options, TimeProvide
 {
     // Limits concurrent HTTP uploads, because each buffers a whole message before the byte limit can be applied.
     private const int UploadsMax = 32;
+    private const string CountOptions = $"{nameof(options.MessagesBurst)}, {nameof(options.MessagesPerSecond)}";
+    private const string BytesOptions = $"{nameof(options.MessageBytesBurst)}, {nameof(options.MessageBytesPerSecond)}";
 
     private readonly TokenBucket _count = new(options.MessagesBurst, options.MessagesPerSecond);
     private readonly TokenBucket _bytes = new(options.MessageBytesBurst, options.MessageBytesPerSecond);
@@ -14,32 +16,10 @@ internal sealed class MessageRateLimiter(PresenceHubOptions options, TimeProvide
     private int _uploads;
 
     /// <exception cref="LimitExceededException">The sender is over its limit.</exception>
-    public void TakeMessage()
-    {
-        if (TryTake(_count, 1))
-            return;
-
-        throw TokenBucket.Exceeded(
-            "messages",
-            options.MessagesBurst,
-            options.MessagesPerSecond,
-            $"{nameof(PresenceHubOptions.MessagesBurst)}, {nameof(PresenceHubOptions.MessagesPerSecond)}"
-        );
-    }
+    public void TakeMessage() => Take(_count, 1, "messages", CountOptions);
 
     /// <inheritdoc cref="TakeMessage"/>
-    public void TakeBytes(int bytes)
-    {
-        if (TryTake(_bytes, bytes))
-            return;
-
-        throw TokenBucket.Exceeded(
-            "message bytes",
-            options.MessageBytesBurst,
-            options.MessageBytesPerSecond,
-            $"{nameof(PresenceHubOptions.MessageBytesBurst)}, {nameof(PresenceHubOptions.MessageBytesPerSecond)}"
-        );
-    }
+    public void TakeBytes(int bytes) => Take(_bytes, bytes, "message bytes", BytesOptions);
 
     /// <summary>Counts a request whose body is being read. Call <see cref="EndUpload"/> unless it throws.</summary>
     /// <inheritdoc cref="TakeMessage"/>
@@ -58,9 +38,12 @@ internal sealed class MessageRateLimiter(PresenceHubOptions options, TimeProvide
 
     public void EndUpload() => Interlocked.Decrement(ref _uploads);
 
-    private bool TryTake(TokenBucket bucket, int count)
+    private void Take(TokenBucket bucket, int count, string limit, string optionNames)
     {
         lock (bucket)
-            return bucket.TryTake(time.GetElapsedTime(_began), count);
+        {
+            if (!bucket.TryTake(time.GetElapsedTime(_began), count))
+                throw bucket.Exceeded(limit, optionNames);
+        }
     }
 }

@@ -7,11 +7,8 @@ internal sealed class PresenceClaim
 {
     private const string UserPlaceholder = "{sub}";
 
-    private string[] _join = [];
-    private string[] _list = [];
-    private string[] _track = [];
-    private string[] _watch = [];
-    private string[] _friends = [];
+    // By the name of their member, such as "join".
+    private readonly Dictionary<string, string[]> _patterns = [];
 
     public Meta? Meta { get; private set; }
 
@@ -25,7 +22,8 @@ internal sealed class PresenceClaim
     public static PresenceClaim Invalid(string cause) => new() { Error = $"The token's presence claim is invalid. {cause}" };
 
     /// <exception cref="FormatException">A pattern is invalid.</exception>
-    public static PresenceClaim OfTopics(IEnumerable<string> patterns) => new() { _join = [.. patterns.Select(Checked)] };
+    public static PresenceClaim OfTopics(IEnumerable<string> patterns) =>
+        new() { _patterns = { ["join"] = [.. patterns.Select(Checked)] } };
 
     public static PresenceClaim Parse(string json)
     {
@@ -46,19 +44,20 @@ internal sealed class PresenceClaim
         }
     }
 
-    public bool MayJoin(string topic, string user) => Matches(_join, topic, user);
+    public bool MayJoin(string topic, string user) => Matches("join", topic, user);
 
-    public bool MayList(string topic, string user) => Matches(_list, topic, user) || MayJoin(topic, user);
+    public bool MayList(string topic, string user) => Matches("list", topic, user) || MayJoin(topic, user);
 
-    public bool MayTrack(string topic, string user) => Matches(_track, topic, user);
+    public bool MayTrack(string topic, string user) => Matches("track", topic, user);
 
-    public bool MayWatchFriendsIn(string topic, string user) => Matches(_watch, topic, user);
+    public bool MayWatchFriendsIn(string topic, string user) => Matches("watch", topic, user);
 
-    public bool MayWatch(string key, string user) => Matches(_friends, key, user);
+    public bool MayWatch(string key, string user) => Matches("friends", key, user);
 
     // The wildcard is found before the user id is inserted, so a * in the id is literal.
-    private static bool Matches(string[] patterns, string name, string user) =>
-        patterns.Any(pattern =>
+    private bool Matches(string member, string name, string user) =>
+        _patterns.TryGetValue(member, out var patterns)
+        && patterns.Any(pattern =>
             pattern.EndsWith('*')
                 ? name.StartsWith(pattern[..^1].Replace(UserPlaceholder, user, StringComparison.Ordinal), StringComparison.Ordinal)
                 : name == pattern.Replace(UserPlaceholder, user, StringComparison.Ordinal)
@@ -129,20 +128,8 @@ internal sealed class PresenceClaim
     {
         switch (member.Name)
         {
-            case "join":
-                _join = PatternsOf(member.Value);
-                break;
-            case "list":
-                _list = PatternsOf(member.Value);
-                break;
-            case "track":
-                _track = PatternsOf(member.Value);
-                break;
-            case "watch":
-                _watch = PatternsOf(member.Value);
-                break;
-            case "friends":
-                _friends = PatternsOf(member.Value);
+            case "join" or "list" or "track" or "watch" or "friends":
+                _patterns[member.Name] = PatternsOf(member.Value);
                 break;
             case "meta":
                 Meta = MetaOf(member.Value);

@@ -9,7 +9,7 @@ internal sealed class TokenBucket(int burst, double perSecond)
     private TimeSpan _filledAt;
 
     /// <summary>The error for a request that found the bucket empty.</summary>
-    public static LimitExceededException Exceeded(string limit, int burst, double perSecond, string options) =>
+    public LimitExceededException Exceeded(string limit, string options) =>
         new(limit, "one more", string.Create(CultureInfo.InvariantCulture, $"at most {burst} at once and {perSecond} per second"), options)
         {
             IsTemporary = true,

@@ -28,14 +28,9 @@ internal sealed class NodeQueries<TMessage>(Tracker tracker, string channelName,
             return answer(question);
 
         var channel = await _channel!.ConfigureAwait(false);
-        return await _requests
-            .AskAsync(
-                node,
-                (number, token) => channel.SendAsync(Write(question with { Number = number }), node, token),
-                timeout,
-                cancellationToken
-            )
-            .ConfigureAwait(false);
+        return await _requests.AskAsync(node, SendAsync, timeout, cancellationToken).ConfigureAwait(false);
+
+        Task SendAsync(ulong number, CancellationToken token) => channel.SendAsync(Write(question with { Number = number }), node, token);
     }
 
     private async Task<NodeChannel> OpenAsync()
@@ -50,22 +45,15 @@ internal sealed class NodeQueries<TMessage>(Tracker tracker, string channelName,
 
     private async Task ReadAsync(NodeChannel channel)
     {
-        try
+        await foreach (var message in channel.Messages().ConfigureAwait(false))
         {
-            await foreach (var message in channel.Messages().ConfigureAwait(false))
-            {
-                if (message.Kind != NodeMessageKind.Content || Read(message.Content) is not { } query)
-                    continue;
+            if (message.Kind != NodeMessageKind.Content || Read(message.Content) is not { } query)
+                continue;
 
-                if (query.IsAnswer)
-                    _requests.Replied(message.From, query.Number, query);
-                else
-                    tracker.Background.Observe(channelName, AnswerAsync(channel, query, message.From));
-            }
-        }
-        catch (TrackerStoppedException)
-        {
-            // The node has stopped.
+            if (query.IsAnswer)
+                _requests.Replied(message.From, query.Number, query);
+            else
+                tracker.Background.Observe(channelName, AnswerAsync(channel, query, message.From));
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Sessions;
@@ -35,7 +36,7 @@ internal sealed class SessionLimits(PresenceHubOptions options, TimeProvider tim
     }
 
     /// <summary>Takes from one of the connection's buckets, without throwing.</summary>
-    public bool TryTake(ref TokenBucket? bucket, int burst, double perSecond, int count = 1)
+    public bool TryTake([NotNull] ref TokenBucket? bucket, int burst, double perSecond, int count = 1)
     {
         lock (_gate)
             return (bucket ??= new(burst, perSecond)).TryTake(time.GetElapsedTime(_began), count);
@@ -45,6 +46,6 @@ internal sealed class SessionLimits(PresenceHubOptions options, TimeProvider tim
     {
         var (burst, perSecond) = (int.CreateSaturating((long)scale * options.CallsBurst), scale * options.CallsPerSecond);
         if (!TryTake(ref bucket, burst, perSecond, count))
-            throw TokenBucket.Exceeded(limit, burst, perSecond, CallOptions);
+            throw bucket.Exceeded(limit, CallOptions);
     }
 }
