@@ -50,10 +50,11 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
         for (var waited = TimeSpan.Zero; ; waited += RetryInterval)
         {
             await admission.EnterAsync().ConfigureAwait(false);
-            var exceeded =
-                !hasLimits ? null
-                : attempt.Call is null ? FindExceededRoomLimit(request.Topic, request.Key)
-                : FindExceededLimit(request, closed);
+            if (!hasLimits)
+                return admission;
+
+            // Without a call, the client is already in the topic, and only turns visible.
+            var exceeded = attempt.Call is null ? FindExceededRoomLimit(request.Topic, request.Key) : FindExceededLimit(request, closed);
             if (exceeded is null)
                 return admission;
 

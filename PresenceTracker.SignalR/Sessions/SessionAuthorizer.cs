@@ -8,7 +8,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
     // Shorter than the time after which our clients give up a connection that does not reply.
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>Runs the checks that the attempt's change names. An attempt without a call rechecks an existing subscription.</summary>
+    /// <summary>Runs the <see cref="Checks"/> for a change of a subscription. Without a call, the attempt is a recheck.</summary>
     /// <exception cref="PresenceException">The attempt is rejected.</exception>
     public async ValueTask<AuthorizerAnswer> AskAsync(Attempt attempt, CancellationToken token)
     {
@@ -32,6 +32,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
         if ((checks & (Checks.Meta | Checks.Visibility)) == 0)
             return answer;
 
+        // The presence stays that of the user who joined, even if a later token identifies no user.
         var (current, previous) = (session.Client.Caller, attempt.Before?.Spec.Key == spec!.Key ? attempt.Answer : AuthorizerAnswer.Empty);
         var joinedBy = current.UserId is null && previous.JoinedBy?.UserId is not null ? previous.JoinedBy : current;
         var caller = spec.IsServerTracked ? joinedBy with { IsServerTracking = true } : joinedBy;

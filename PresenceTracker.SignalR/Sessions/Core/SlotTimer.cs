@@ -18,7 +18,8 @@ internal sealed class SlotTimer(Slot slot)
     /// <param name="updates">Null if the client has not updated its meta.</param>
     public void StartIfNeeded(UpdateThrottle? updates)
     {
-        if (_isRunning || (updates?.Deferred is null ? !NeedsPoll : slot.IsPublishingDeferredUpdate))
+        var hasWork = updates?.Deferred is null ? NeedsPoll : !slot.IsPublishingDeferredUpdate;
+        if (_isRunning || !hasWork)
             return;
 
         _isRunning = true;
