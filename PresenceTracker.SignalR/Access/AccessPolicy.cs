@@ -126,18 +126,26 @@ internal sealed class AccessPolicy(
         var (countMax, bytesMax) = (options.Value.HiddenKeysMax, options.Value.ConnectionQueueBytesMax / 2);
         var hidden = HiddenKeys.Of(keys);
         if (hidden.Count > countMax)
-            throw Exceeded($"This client has {hidden.Count} hidden keys, which exceeds the limit of {countMax} (option: HiddenKeysMax).");
+        {
+            throw Exceeded(
+                $"This client has {hidden.Count} hidden keys, which exceeds the limit of {countMax} (option: HiddenKeysMax).",
+                new("hidden keys", $"{hidden.Count}", $"at most {countMax}", nameof(PresenceHubOptions.HiddenKeysMax))
+            );
+        }
+
         if (hidden.Bytes > bytesMax)
         {
             throw Exceeded(
                 $"This client's hidden keys use {hidden.Bytes} bytes, which exceeds the limit of {bytesMax} "
-                    + "(half of the option ConnectionQueueBytesMax)."
+                    + "(half of the option ConnectionQueueBytesMax).",
+                new("hidden keys", $"{hidden.Bytes} bytes", $"at most {bytesMax} bytes", nameof(PresenceHubOptions.ConnectionQueueBytesMax))
             );
         }
 
         return hidden;
 
-        static PresenceRefusedException Exceeded(string message) => new(message, PresenceErrorCode.LimitExceeded);
+        static PresenceRefusedException Exceeded(string message, LimitExceededException limit) =>
+            new(message, PresenceErrorCode.LimitExceeded) { Limit = limit };
     }
 
     /// <summary>The rules that hold regardless of the authorizer: reserved topics, bans and <c>AllowAnonymous</c>.</summary>

@@ -16,4 +16,7 @@ public sealed class PresenceRefusedException : PresenceException
     /// <param name="code">The code that the client receives. It also determines the HTTP status.</param>
     public PresenceRefusedException(string reason, PresenceErrorCode code)
         : base(reason) => Code = code;
+
+    /// <inheritdoc cref="Refusal.Limit"/>
+    internal LimitExceededException? Limit { get; init; }
 }

@@ -33,6 +33,9 @@ internal sealed record Refusal(PresenceErrorCode Code, string Message)
     /// <summary>Whether a ban in the tracker is the cause. An authorizer can use the same code for bans of its own.</summary>
     public bool IsTrackerBan { get; init; }
 
+    /// <summary>The exceeded limit, for the fields of an HTTP response; null if the cause is not a limit.</summary>
+    public LimitExceededException? Limit { get; init; }
+
     public int Status =>
         Code switch
         {
@@ -68,7 +71,7 @@ internal sealed record Refusal(PresenceErrorCode Code, string Message)
     public static Refusal Of(PresenceException failure) =>
         failure is ShardUnavailableException { IsForGood: true } down
             ? new(down.Code, $"Shard {down.Shard}{LegacyFragments.ShardDown} after repeated crashes, so use another node for this topic.")
-            : new(failure.Code, failure.Message);
+            : new(failure.Code, failure.Message) { Limit = LimitOf(failure) };
 
     /// <summary>Whether a tracker call can be retried: its shard is restarting, or it has hit a temporary limit.</summary>
     public static bool IsTemporary(Exception failure) =>
@@ -87,7 +90,7 @@ internal sealed record Refusal(PresenceErrorCode Code, string Message)
         }
     }
 
-    public PresenceRefusedException ToException() => new(Message, Code);
+    public PresenceRefusedException ToException() => new(Message, Code) { Limit = Limit };
 
     public void Throw() => throw ToException();
 
@@ -119,4 +122,7 @@ internal sealed record Refusal(PresenceErrorCode Code, string Message)
         json.WriteString("reason", Message);
         json.WriteString("code", Code.ToString());
     }
+
+    private static LimitExceededException? LimitOf(PresenceException failure) =>
+        failure as LimitExceededException ?? (failure as PresenceRefusedException)?.Limit;
 }

@@ -22,8 +22,7 @@ internal static class Problems
     public static ProblemHttpResult From(Exception failure, HttpResponse response) =>
         failure switch
         {
-            LimitExceededException limit => Refusal
-                .Of(limit)
+            PresenceException known when Refusal.Of(known) is { Limit: { } limit } refusal => refusal
                 .ToProblem(response)
                 .With("limit", limit.Limit)
                 .With("value", limit.Value)

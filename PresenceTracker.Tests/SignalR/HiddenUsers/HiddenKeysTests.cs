@@ -111,6 +111,33 @@ public sealed class HiddenKeysTests : WebServerTest
         await WatchAsync("bob");
     }
 
+    [Theory]
+    [InlineData(3, 1, "This client has 3 hidden keys", "^3$", "^at most 2$", "HiddenKeysMax")]
+    [InlineData(1, 9_000_000, "This client's hidden keys use", @"^\d+ bytes$", @"^at most \d+ bytes$", "ConnectionQueueBytesMax")]
+    public async Task An_HTTP_read_with_too_many_hidden_keys_reports_the_limit(
+        int count,
+        int length,
+        string detail,
+        string value,
+        string allowed,
+        string option
+    )
+    {
+        _authorizer.Hide([.. Enumerable.Range(0, count).Select(number => new string('k', length + number))]);
+
+        foreach (var path in (string[])[WebServer.PathOf(Room, "presences"), WebServer.PathOf(Room, "events"), "/api/keys/ann"])
+        {
+            var problem = await Problem.AssertAsync(await _app.Http.GetAsync(path), HttpStatusCode.BadRequest);
+
+            Assert.Equal(("LimitExceeded", "hidden keys", option), (Field("code"), Field("limit"), Field("option")));
+            Assert.StartsWith(detail, Field("detail"), StringComparison.Ordinal);
+            Assert.Matches(value, Field("value"));
+            Assert.Matches(allowed, Field("allowed"));
+
+            string? Field(string name) => (string?)problem[name];
+        }
+    }
+
     [Fact]
     public async Task Anonymous_monitoring_can_list_the_nodes_while_the_authorizer_throws()
     {
