@@ -11,39 +11,32 @@ namespace PresenceTracker.AkkaCluster;
 /// subscriber is notified twice: a tracker that joins is always younger, and when the oldest leaves, the next oldest publishes from that
 /// change on.
 /// </summary>
-internal sealed class NewsPublisher : ReceiveActor
+internal sealed class NewsPublisher(Tracker tracker) : UntypedActor
 {
     public const string Name = "presence-news";
 
     private readonly IActorRef _mediator = DistributedPubSub.Get(Context.System).Mediator;
-    private readonly Tracker _tracker;
 
-    public NewsPublisher(Tracker tracker)
+    // The only messages are the failures of the loops below.
+    protected override void OnReceive(object message)
     {
-        _tracker = tracker;
-        var log = Context.GetLogger().AsLogger();
-        Receive<Status.Failure>(failure =>
-        {
-            if (_tracker.HasFailed || failure.Cause is not TrackerStoppedException)
-            {
-                log.PublishingStopped(failure.Cause.Message);
-            }
-        });
+        if (message is Status.Failure { Cause: var cause } && (tracker.HasFailed || cause is not TrackerStoppedException))
+            Context.GetLogger().AsLogger().PublishingStopped(cause.Message);
     }
 
     protected override void PreStart()
     {
-        foreach (var shard in Enumerable.Range(0, _tracker.Settings.ShardCount))
+        foreach (var shard in Enumerable.Range(0, tracker.Settings.ShardCount))
         {
-            _tracker.Background.RunLoopAsync("cluster-publishing", () => PublishAsync(shard)).PipeTo(Self);
+            tracker.Background.RunLoopAsync("cluster-publishing", () => PublishAsync(shard)).PipeTo(Self);
         }
     }
 
     private async Task PublishAsync(int shard)
     {
         // Until the node is ready, it may not know of older nodes, and would wrongly choose itself as the publisher.
-        await _tracker.Ready.ConfigureAwait(false);
-        var subscription = await _tracker.SubscribeShardAsync(shard, CancellationToken.None).ConfigureAwait(false);
+        await tracker.Ready.ConfigureAwait(false);
+        var subscription = await tracker.SubscribeShardAsync(shard, CancellationToken.None).ConfigureAwait(false);
         await using var subscriptionLifetime = subscription.ConfigureAwait(false);
         subscription.TakeSnapshot();
         await foreach (var diff in subscription.Diffs().ConfigureAwait(false))
@@ -61,7 +54,7 @@ internal sealed class NewsPublisher : ReceiveActor
     private void Publish(TopicDiff diff)
     {
         var view = diff.Before;
-        foreach (var events in EventChunks.Of(diff.Events))
+        foreach (var (events, _) in EventChunks.Of(diff.Events))
         {
             // Apply each chunk separately, so that its count matches the events published so far.
             view = events.Length == diff.Events.Length ? diff.After : view.After(events)!;
@@ -73,8 +66,8 @@ internal sealed class NewsPublisher : ReceiveActor
     // One node publishes all topics. Spreading them would cause duplicates whenever a node joins, which subscribers cannot detect.
     private bool IsPublisher()
     {
-        var self = _tracker.Self;
-        var others = _tracker.Directory.Nodes.Where(node => node.State != MemberState.Down).Select(node => node.Record.Node);
+        var self = tracker.Self;
+        var others = tracker.Directory.Nodes.Where(node => node.State != MemberState.Down).Select(node => node.Record.Node);
         return ActingNode.Choose(others.Append(self)) == self;
     }
 }

@@ -33,8 +33,11 @@ internal sealed class ClientGatewayActor : ReceiveActor
         _logThrottle = new LogThrottle(tracker.SystemClock);
         _calls = new ClientCallExecutor(tracker);
         Receive<IsReady>(_ => ClusterClientReceptionist.Get(Context.System).RegisterService(Self));
-        Receive<Status.Failure>(_ => Stop());
-        Receive<HasStopped>(_ => Stop());
+        Receive<HasStopped>(_ =>
+        {
+            RedirectClients();
+            Context.Stop(Self);
+        });
         Receive<ClientEnvelope>(envelope => Handle(envelope.Message, envelope.Proof));
         Receive<Served>(served =>
         {
@@ -49,7 +52,7 @@ internal sealed class ClientGatewayActor : ReceiveActor
         });
         Receive<SessionEnded>(ended =>
         {
-            if (_sessions.TryGetValue(ended.Client, out var session) && session.Number == ended.Number)
+            if (FindSession(ended.Client, ended.Number) is not null)
             {
                 _sessions.Remove(ended.Client);
             }
@@ -62,7 +65,7 @@ internal sealed class ClientGatewayActor : ReceiveActor
 
     protected override void PreStart()
     {
-        _tracker.Ready.PipeTo(Self, success: () => new IsReady());
+        _tracker.Ready.PipeTo(Self, success: () => new IsReady(), failure: _ => new HasStopped());
         _tracker.Stopped.PipeTo(Self, success: _ => new HasStopped());
     }
 
@@ -100,13 +103,13 @@ internal sealed class ClientGatewayActor : ReceiveActor
                 Serve(calls, Sender);
                 break;
             case ClientMessage.Follow follow:
-                GetOrStartSession(follow.Session)?.Tell(follow);
+                (FindSession(Sender, follow.Session) ?? StartSession(follow.Session))?.Tell(follow);
                 break;
             case ClientMessage.Unfollow(var session, _):
-                ForwardToSession(session, message);
+                FindSession(Sender, session)?.Tell(message);
                 break;
             case ClientMessage.Heard(var session, _):
-                ForwardToSession(session, message);
+                FindSession(Sender, session)?.Tell(message);
                 break;
         }
     }
@@ -125,12 +128,6 @@ internal sealed class ClientGatewayActor : ReceiveActor
         }
     }
 
-    private void Stop()
-    {
-        RedirectClients();
-        Context.Stop(Self);
-    }
-
     private void Serve(ClientMessage.ClientCalls calls, IActorRef client)
     {
         if (_busyClients.Add(client))
@@ -141,29 +138,16 @@ internal sealed class ClientGatewayActor : ReceiveActor
         }
     }
 
-    /// <summary>Forwards a message to the sender's session. If that has ended, the client gets no response and starts a new one.</summary>
-    private void ForwardToSession(ulong number, ClientMessage message)
-    {
-        if (_sessions.TryGetValue(Sender, out var session) && session.Number == number)
-        {
-            session.Actor.Tell(message);
-        }
-    }
+    /// <returns>Null if the session has ended. The client then gets no response, and starts a new one.</returns>
+    private IActorRef? FindSession(IActorRef client, ulong number) =>
+        _sessions.TryGetValue(client, out var session) && session.Number == number ? session.Actor : null;
 
-    /// <summary>
-    /// Returns the sender's session with this number. A new number replaces the sender's previous session. Returns null if the session
-    /// limit is reached.
-    /// </summary>
-    private IActorRef? GetOrStartSession(ulong number)
+    /// <summary>Starts a session for the sender, in place of its previous one. Returns null if the session limit is reached.</summary>
+    private IActorRef? StartSession(ulong number)
     {
-        if (_sessions.TryGetValue(Sender, out var session))
+        if (_sessions.TryGetValue(Sender, out var previous))
         {
-            if (session.Number == number)
-            {
-                return session.Actor;
-            }
-
-            Context.Stop(session.Actor);
+            Context.Stop(previous.Actor);
         }
         else if (_sessions.Count == SessionsMax)
         {

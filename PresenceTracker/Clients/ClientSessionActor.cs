@@ -27,9 +27,7 @@ internal sealed class ClientSessionActor : ReceiveActor
     /// <param name="client">The receptionist's proxy actor for the client.</param>
     public ClientSessionActor(Tracker tracker, IActorRef client, ulong session)
     {
-        _tracker = tracker;
-        _client = client;
-        _session = session;
+        (_tracker, _client, _session) = (tracker, client, session);
         SetReceiveTimeout(SilenceMax);
         Receive<ReceiveTimeout>(_ => Context.Stop(Self));
         Receive<ClientMessage.Follow>(Begin);
@@ -132,22 +130,14 @@ internal sealed class ClientSessionActor : ReceiveActor
         {
             var subscription = await _tracker.SubscribeAsync(follow.Topic, cancellation).ConfigureAwait(false);
             await using var subscriptionLifetime = subscription.ConfigureAwait(false);
-            ImmutableArray<PresenceEvent>? last = null;
-            foreach (var part in EventChunks.Of(subscription.TakeSnapshot().Select(PresenceEvent.Joined)))
+            foreach (var (part, isLast) in EventChunks.Of(subscription.TakeSnapshot().Select(PresenceEvent.Joined)))
             {
-                if (last is { } previous)
-                {
-                    await SendAsync(NewsKind.PartOfState, previous).ConfigureAwait(false);
-                }
-
-                last = part;
+                await SendAsync(isLast ? NewsKind.EndOfState : NewsKind.PartOfState, part).ConfigureAwait(false);
             }
-
-            await SendAsync(NewsKind.EndOfState, last!.Value).ConfigureAwait(false);
 
             await foreach (var diff in subscription.Diffs(cancellation).ConfigureAwait(false))
             {
-                foreach (var part in EventChunks.Of(diff.Events))
+                foreach (var (part, _) in EventChunks.Of(diff.Events))
                 {
                     await SendAsync(NewsKind.Change, part).ConfigureAwait(false);
                 }

@@ -11,7 +11,7 @@ internal static class EventChunks
     private const int PartBytesMax = WireLimits.MessageBytesMax - 256;
 
     /// <returns>At least one part. A part is empty only if there are no events.</returns>
-    public static IEnumerable<ImmutableArray<PresenceEvent>> Of(IEnumerable<PresenceEvent> events)
+    public static IEnumerable<(ImmutableArray<PresenceEvent> Events, bool IsLast)> Of(IEnumerable<PresenceEvent> events)
     {
         var part = ImmutableArray.CreateBuilder<PresenceEvent>();
         var bytes = 0;
@@ -20,7 +20,7 @@ internal static class EventChunks
             var size = SizeOf(change.Presence) + (change.Previous is null ? 0 : SizeOf(change.Previous));
             if (bytes + size > PartBytesMax)
             {
-                yield return part.DrainToImmutable();
+                yield return (part.DrainToImmutable(), IsLast: false);
                 bytes = 0;
             }
 
@@ -28,7 +28,7 @@ internal static class EventChunks
             bytes += size;
         }
 
-        yield return part.DrainToImmutable();
+        yield return (part.DrainToImmutable(), IsLast: true);
     }
 
     private static int SizeOf(Presence presence) =>

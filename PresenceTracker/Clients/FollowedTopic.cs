@@ -33,40 +33,47 @@ internal sealed class FollowedTopic(string topic)
     /// <returns>Whether the events are consistent with those received before.</returns>
     public bool Apply(NewsKind kind, ImmutableArray<PresenceEvent> events)
     {
-        if (!AwaitsSnapshot)
+        switch (kind)
         {
-            return kind == NewsKind.Change && View!.After(events) is { } after && Offer(new TopicDiff(View, after, events));
+            case NewsKind.Change when !AwaitsSnapshot && View!.After(events) is { } after:
+                Offer(new TopicDiff(View, after, events));
+                return true;
+            case NewsKind.PartOfState when AwaitsSnapshot:
+                _snapshotParts.AddRange(events);
+                return true;
+            case NewsKind.EndOfState when AwaitsSnapshot:
+                _snapshotParts.AddRange(events);
+                return TryCompleteSnapshot();
+            default:
+                return false;
         }
-
-        _snapshotParts.AddRange(events);
-        return kind switch
-        {
-            NewsKind.PartOfState => true,
-            NewsKind.EndOfState => TopicView.Empty(Topic, View?.Version ?? 0).After(_snapshotParts) is { } state && Complete(state),
-            _ => false,
-        };
     }
 
-    private bool Complete(TopicView state)
+    private bool TryCompleteSnapshot()
     {
+        if (TopicView.Empty(Topic, View?.Version ?? 0).After(_snapshotParts) is not { } state)
+            return false;
+
         AwaitsSnapshot = false;
         _snapshotParts.Clear();
-        if (View is not null)
+        if (View is null)
         {
-            return Offer(TopicDiff.Between(View, state));
+            View = state;
+            Readers.ForEach(reader => reader.Begin(state));
+        }
+        else
+        {
+            Offer(TopicDiff.Between(View, state));
         }
 
-        View = state;
-        Readers.ForEach(reader => reader.Begin(state));
         return true;
     }
 
-    private bool Offer(TopicDiff diff)
+    private void Offer(TopicDiff diff)
     {
         View = diff.After;
 
         // A reader whose queue overflows subscribes again after it has drained the queue.
         Readers.RemoveAll(reader => !reader.Offer(diff));
-        return true;
     }
 }

@@ -8,46 +8,30 @@ internal sealed class KeptLeases(TimeSpan leaseDuration)
     // Renewing three times per lease duration tolerates missed renewals.
     private const int RenewalsPerLease = 3;
 
-    private const int CompactionThreshold = 1_000;
-
     // After a node is replaced, its leases reappear only at their next renewal. So even long leases are renewed this often.
     private static readonly TimeSpan RenewalIntervalMax = TimeSpan.FromMinutes(1);
 
-    private readonly Dictionary<PresenceId, KeptLease> _leases = [];
-
-    // One entry per lease. An entry is stale if the lease has been renewed or forgotten since it was queued.
-    private readonly PriorityQueue<KeptLease, TimeSpan> _renewals = new();
+    // All leases have the same renewal interval, so appending each renewed lease keeps the list in order.
+    private readonly LinkedList<KeptLease> _byRenewal = [];
+    private readonly Dictionary<PresenceId, LinkedListNode<KeptLease>> _leases = [];
 
     public IEnumerable<PresenceId> Ids => _leases.Keys;
 
     /// <summary>Records a renewal. The next one is due after a third of the duration, or after a minute if that is sooner.</summary>
     public KeptLease Keep(PresenceId id, Meta meta, TimeSpan now)
     {
+        var lease = _leases.GetValueOrDefault(id)?.Value ?? new KeptLease(id) { Meta = meta };
         var interval = leaseDuration / RenewalsPerLease;
-        var renewAt = now + (interval < RenewalIntervalMax ? interval : RenewalIntervalMax);
-        if (_leases.TryGetValue(id, out var lease))
-        {
-            (lease.Meta, lease.RenewAt) = (meta, renewAt);
-        }
-        else
-        {
-            _leases[id] = lease = new KeptLease(id) { Meta = meta, RenewAt = renewAt };
-            _renewals.Enqueue(lease, renewAt);
-        }
-
+        (lease.Meta, lease.RenewAt) = (meta, now + (interval < RenewalIntervalMax ? interval : RenewalIntervalMax));
+        Forget(id);
+        _leases[id] = _byRenewal.AddLast(lease);
         return lease;
     }
 
     public void Forget(PresenceId id)
     {
-        _leases.Remove(id);
-        if (_renewals.Count < CompactionThreshold || _renewals.Count < 2 * _leases.Count)
-            return;
-
-        // Rebuild the queue, because the entries of forgotten leases would otherwise stay until they are due.
-        _renewals.Clear();
-        foreach (var lease in _leases.Values)
-            _renewals.Enqueue(lease, lease.RenewAt);
+        if (_leases.Remove(id, out var node))
+            _byRenewal.Remove(node);
     }
 
     /// <param name="refusal">The reason for a rejection, or null if the call succeeded.</param>
@@ -74,7 +58,7 @@ internal sealed class KeptLeases(TimeSpan leaseDuration)
     /// <returns>The call that ends the lease if the cluster lists it; otherwise null.</returns>
     public LeaseCall? EndIfUnwanted(KeptLease lease)
     {
-        if (lease.Callers > 0 || lease.IsInFlight || !IsKept(lease))
+        if (lease.Callers > 0 || lease.IsInFlight || _leases.GetValueOrDefault(lease.Id)?.Value != lease)
             return null;
 
         Forget(lease.Id);
@@ -82,26 +66,8 @@ internal sealed class KeptLeases(TimeSpan leaseDuration)
     }
 
     /// <summary>The earliest due renewal, or null if none is due. It is returned until the lease is kept again or forgotten.</summary>
-    public LeaseCall? NextDue(TimeSpan now)
-    {
-        while (_renewals.TryPeek(out var lease, out var at) && at <= now)
-        {
-            if (IsKept(lease) && lease.RenewAt <= now)
-            {
-                return LeaseCall.Renewal(lease.Id, leaseDuration, lease.Meta);
-            }
-
-            _renewals.Dequeue();
-            if (IsKept(lease))
-            {
-                _renewals.Enqueue(lease, lease.RenewAt);
-            }
-        }
-
-        return null;
-    }
-
-    private bool IsKept(KeptLease lease) => _leases.GetValueOrDefault(lease.Id) == lease;
+    public LeaseCall? NextDue(TimeSpan now) =>
+        _byRenewal.First?.Value is { } lease && lease.RenewAt <= now ? LeaseCall.Renewal(lease.Id, leaseDuration, lease.Meta) : null;
 }
 
 /// <summary>One lease that a program outside the cluster keeps, from its first call until its end.</summary>

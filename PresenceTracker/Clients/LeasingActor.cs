@@ -1,5 +1,6 @@
 using Akka;
 using Akka.Event;
+using Microsoft.Extensions.Logging;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Wire;
@@ -23,7 +24,10 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
     // The gateway may itself wait 1 s for the node that holds a lease.
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(2);
 
-    private readonly SilenceWarning _silence = new(Context.GetLogger().AsLogger());
+    // Calls wait indefinitely, so an outage that lasts longer than a normal failover is logged, once.
+    private static readonly TimeSpan OutageWarningDelay = TimeSpan.FromSeconds(10);
+
+    private readonly ILogger _log = Context.GetLogger().AsLogger();
     private readonly KeptLeases _leases;
     private readonly Queue<ClientCall> _waiting = [];
     private readonly List<ClientCall> _inFlight = [];
@@ -31,6 +35,8 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
     private readonly SharedToken? _clusterToken;
     private ClientMessage.ClientCalls? _sentBatch;
     private TimeSpan _sentAt;
+    private TimeSpan? _outageStart;
+    private bool _isOutageLogged;
     private bool _isEnding;
     private ulong _lastBatchId = (ulong)Random.Shared.NextInt64();
 
@@ -46,18 +52,7 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
         });
         Receive<EndAll>(_ => EndAllLeases());
         Receive<ClientEnvelope>(envelope => OnResults((ClientMessage.ClientResults)envelope.Message));
-        Receive<Tick>(_ =>
-        {
-            if (_sentBatch is null)
-            {
-                SendNextBatch();
-            }
-            else if (Now() - _sentAt > ReplyTimeout)
-            {
-                Send(_sentBatch);
-                _silence.Unanswered(Now());
-            }
-        });
+        Receive<Tick>(_ => OnTick());
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -65,6 +60,24 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
     protected override void PreStart() => Timers.StartPeriodicTimer(nameof(Tick), new Tick(), TickInterval);
 
     private static TimeSpan Now() => Context.System.Scheduler.MonotonicClock;
+
+    private void OnTick()
+    {
+        if (_sentBatch is null)
+        {
+            SendNextBatch();
+        }
+        else if (Now() - _sentAt > ReplyTimeout)
+        {
+            Send(_sentBatch);
+            _outageStart ??= Now();
+            if (!_isOutageLogged && Now() - _outageStart > OutageWarningDelay)
+            {
+                _isOutageLogged = true;
+                _log.GatewaySilent();
+            }
+        }
+    }
 
     private void OnCall(ClientCall call)
     {
@@ -168,7 +181,7 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
 
     private void OnResults(ClientMessage.ClientResults results)
     {
-        _silence.Answered();
+        (_outageStart, _isOutageLogged) = (null, false);
 
         // A duplicate response to a batch that was resent.
         if (results.Token != _sentBatch?.Token)
@@ -181,8 +194,7 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
             // Log the first rejection, because no caller awaits a renewal. Renewals continue, so a banned key returns after the ban.
             if (result.Refusal is not null && call.Lease is { Accepted: not null, Refusal: null } lease)
             {
-                var failure = LogText.Escape($"{lease.Id.Key} in {lease.Id.Topic}: {result.Refusal}");
-                Context.GetLogger().AsLogger().LeaseRenewalRejected(failure);
+                _log.LeaseRenewalRejected(LogText.Escape($"{lease.Id.Key} in {lease.Id.Topic}: {result.Refusal}"));
             }
 
             _leases.RecordResponse(call, result.Refusal);

@@ -11,20 +11,14 @@ internal sealed class ForwardingActor : ReceiveActor
     internal const int Window = 64;
 
     private readonly CancellationTokenSource _stopping = new();
-    private readonly Tracker _tracker;
-    private readonly IActorRef _subscriber;
-    private readonly TrackerMessage _request;
     private int _inFlight;
 
     /// <param name="request">The subscriber's Subscribe or SubscribeMessages request.</param>
     public ForwardingActor(Tracker tracker, IActorRef subscriber, TrackerMessage request)
     {
-        _tracker = tracker;
-        _subscriber = subscriber;
-        _request = request;
         Receive<Next>(next =>
         {
-            _subscriber.Tell(next.Item, Context.Parent);
+            subscriber.Tell(next.Item, Context.Parent);
             if (++_inFlight < Window)
             {
                 next.Forwarded.SetResult();
@@ -33,43 +27,37 @@ internal sealed class ForwardingActor : ReceiveActor
 
             // Every actor replies to Identify automatically, in mailbox order, so the reply acknowledges the window.
             _inFlight = 0;
-            _subscriber.Tell(new Identify(next), Self);
+            subscriber.Tell(new Identify(next), Self);
         });
         Receive<ActorIdentity>(answer => ((Next)answer.MessageId).Forwarded.SetResult());
         Receive<Status.Failure>(failure =>
         {
-            Context.Parent.Tell(new GatewayActor.Failed(_subscriber, _request, failure));
+            Context.Parent.Tell(new GatewayActor.Failed(subscriber, request, failure));
             Context.Stop(Self);
         });
         Receive<Terminated>(_ => Context.Stop(Self));
-    }
-
-    protected override void PreStart()
-    {
-        Context.Watch(_subscriber);
-        ForwardAsync(Self, _stopping.Token).PipeTo(Self);
+        Context.Watch(subscriber);
+        ForwardAsync(tracker, request, Self, _stopping.Token).PipeTo(Self);
     }
 
     protected override void PostStop() => _stopping.Cancel();
 
     /// <summary>Reads the subscription, and waits until each item has been forwarded before it reads the next.</summary>
-    private async Task ForwardAsync(IActorRef self, CancellationToken cancellationToken)
+    private static async Task ForwardAsync(Tracker tracker, TrackerMessage request, IActorRef self, CancellationToken cancellationToken)
     {
         try
         {
-            if (_request is TrackerMessage.SubscribeMessages(var topic))
+            if (request is TrackerMessage.SubscribeMessages(var topic))
             {
-                var messages = await _tracker.SubscribeMessagesAsync(topic, cancellationToken).ConfigureAwait(false);
+                var messages = await tracker.SubscribeMessagesAsync(topic, cancellationToken).ConfigureAwait(false);
                 await using var lifetime = messages.ConfigureAwait(false);
-                await SendAsync(_request).ConfigureAwait(false);
+                await SendAsync(request).ConfigureAwait(false);
                 await foreach (var message in messages.Messages(cancellationToken).ConfigureAwait(false))
                     await SendAsync(message).ConfigureAwait(false);
             }
-            else
+            else if (request is TrackerMessage.Subscribe subscribe)
             {
-                var changes = await _tracker
-                    .SubscribeAsync(((TrackerMessage.Subscribe)_request).Topic, cancellationToken)
-                    .ConfigureAwait(false);
+                var changes = await tracker.SubscribeAsync(subscribe.Topic, cancellationToken).ConfigureAwait(false);
                 await using var lifetime = changes.ConfigureAwait(false);
                 await SendAsync(changes.TakeSnapshot()).ConfigureAwait(false);
                 await foreach (var diff in changes.Diffs(cancellationToken).ConfigureAwait(false))

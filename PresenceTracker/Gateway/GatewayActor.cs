@@ -47,13 +47,7 @@ internal sealed class GatewayActor : ReceiveActor
 
     private void Subscribe(TrackerMessage request)
     {
-        PresenceException? error = Sender switch
-        {
-            IActorRefScope { IsLocal: false } => new RemoteOwnerException(Sender),
-            MinimalActorRef => new UnwatchableActorException(Sender),
-            _ => null,
-        };
-        if (error is not null)
+        if (Owner.WhyUnwatchable(Sender) is { } error)
         {
             Sender.Tell(new Status.Failure(error));
             return;

@@ -27,12 +27,7 @@ public abstract record Owner
     public static Owner Actor(IActorRef actor)
     {
         ArgumentNullException.ThrowIfNull(actor);
-        if (actor is IActorRefScope { IsLocal: false })
-        {
-            throw new RemoteOwnerException(actor);
-        }
-
-        return actor is MinimalActorRef ? throw new UnwatchableActorException(actor) : new ActorOwner(actor);
+        return WhyUnwatchable(actor) is { } error ? throw error : new ActorOwner(actor);
     }
 
     /// <summary>
@@ -75,12 +70,8 @@ public abstract record Owner
         ArgumentNullException.ThrowIfNull(name);
         if (duration < LeaseOwner.DurationMin || duration > LeaseOwner.DurationMax)
         {
-            throw new LimitExceededException(
-                "lease",
-                duration.ToString("c", CultureInfo.InvariantCulture),
-                $"{LeaseOwner.DurationMin:c} to {LeaseOwner.DurationMax:c}",
-                option: nameof(duration)
-            );
+            var allowed = $"{LeaseOwner.DurationMin:c} to {LeaseOwner.DurationMax:c}";
+            throw new LimitExceededException("lease", $"{duration:c}", allowed, nameof(duration));
         }
 
         return new LeaseOwner(duration, name);
@@ -104,6 +95,15 @@ public abstract record Owner
                 option: nameof(duration)
             );
     }
+
+    /// <returns>Null if the tracker can watch the actor.</returns>
+    internal static PresenceException? WhyUnwatchable(IActorRef actor) =>
+        actor switch
+        {
+            IActorRefScope { IsLocal: false } => new RemoteOwnerException(actor),
+            MinimalActorRef => new UnwatchableActorException(actor),
+            _ => null,
+        };
 
     internal sealed record ActorOwner(IActorRef Ref) : Owner
     {

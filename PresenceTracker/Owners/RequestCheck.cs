@@ -1,4 +1,3 @@
-using System.Globalization;
 using PresenceTracker.Configuration;
 
 namespace PresenceTracker.Owners;
@@ -38,7 +37,7 @@ internal sealed class RequestCheck(PresenceSettings settings)
         {
             throw new LimitExceededException(
                 "leave-grace",
-                grace.ToString("c", CultureInfo.InvariantCulture),
+                $"{grace:c}",
                 $"00:00:00 to {WireLimits.LeaveGraceMax:c}",
                 "presence.leave-grace"
             );
