@@ -14,7 +14,7 @@ internal sealed class LeaseDeadlines
         Remove(owned);
         if (!_byTime.TryGetValue(at, out var deadline))
         {
-            _byTime[at] = deadline = new LeaseDeadline(at);
+            _byTime[at] = deadline = new LeaseDeadline(at, Leases: new(capacity: 1));
             if (!(Next <= at))
                 Next = at;
         }
@@ -62,22 +62,10 @@ internal sealed class LeaseDeadlines
     private void Remove(LeaseDeadline deadline)
     {
         _byTime.Remove(deadline.At);
-        if (Next != deadline.At)
-            return;
-
-        Next = null;
-        foreach (var at in _byTime.Keys)
-        {
-            Next = at;
-            break;
-        }
+        if (Next == deadline.At)
+            Next = _byTime.Count == 0 ? null : _byTime.Keys.First();
     }
 }
 
 /// <summary>Leases that expire at the same time.</summary>
-internal sealed class LeaseDeadline(MonotonicTime at)
-{
-    public MonotonicTime At { get; } = at;
-
-    public List<OwnedPresence> Leases { get; } = new(1);
-}
+internal sealed record LeaseDeadline(MonotonicTime At, List<OwnedPresence> Leases);

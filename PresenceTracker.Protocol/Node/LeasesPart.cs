@@ -155,7 +155,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
 
         void SendNext(NodeId holder, Queue<ImmutableArray<LeaseCall>> messages, Queue<int> indexes)
         {
-            if (forwarded.IsAwaited && messages.TryDequeue(out var calls))
+            if (forwarded.IsAwaited() && messages.TryDequeue(out var calls))
             {
                 Ask(holder, calls, step.HolderCall, OnResponse, context);
             }
@@ -250,7 +250,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
     }
 
     /// <summary>One shard's share of the operations of a request.</summary>
-    private sealed class PartialRequest(IncomingRequest request, ImmutableArray<int> indexes)
+    private sealed class PartialRequest(IncomingRequest request, int[] indexes)
         : ShardRequest([.. indexes.Select(index => request.Operations[index])], mayBeRejected: true)
     {
         public override void Complete(ImmutableArray<WriteResult> results, IPartContext context) =>
@@ -263,31 +263,17 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
         }
     }
 
-    private sealed record ShardResult(
-        IncomingRequest Request,
-        ImmutableArray<int> Indexes,
-        ImmutableArray<WriteResult> Results,
-        RequestFault? Fault
-    );
+    private sealed record ShardResult(IncomingRequest Request, int[] Indexes, ImmutableArray<WriteResult> Results, RequestFault? Fault);
 }
 
 /// <summary>
 /// A step of a caller's request. <see cref="LeasesPart"/> fills in the responses, then completes or rejects the step once, while it
 /// handles a message.
 /// </summary>
+/// <param name="IsAwaited">Whether the caller is still waiting. If not, the remaining calls are not sent.</param>
+/// <param name="Reject">Gets the limit on requests that wait for other nodes, if some calls were not sent because of it.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class ForwardedStep(WriteStep.AtHolders step)
-{
-    public WriteStep.AtHolders Step { get; } = step;
-
-    /// <summary>Whether the caller is still waiting. If not, the remaining calls are not sent.</summary>
-    public virtual bool IsAwaited => true;
-
-    public abstract void Complete();
-
-    /// <summary>Reports that some calls were not sent, because too many requests already wait for other nodes.</summary>
-    public abstract void Reject(int waitingMax);
-}
+public sealed record ForwardedStep(WriteStep.AtHolders Step, Func<bool> IsAwaited, Action Complete, Action<int> Reject);
 
 /// <summary>A request for <paramref name="Count"/> local presences gets no response, because a shard has failed.</summary>
 /// <param name="From">The node that made the request; this node if the caller is local.</param>

@@ -55,7 +55,11 @@ public sealed class OverlayPart(
                 context.Schedule(new TopologyInput.TimerFired(timer), after);
                 break;
             case TopologyEffect.Deliver deliver:
-                Deliver(deliver, context);
+                var payload = decode(deliver);
+                if (payload is ReplicaChanges changes)
+                    context.Tell(Part.Heartbeat, new GossipInput.BroadcastReceived(deliver.Via, changes));
+                else if (payload is not null)
+                    context.Tell(Part.Monitor, payload);
                 break;
             case TopologyEffect.NeighborsChanged(var neighbors):
                 context.Tell(Part.Heartbeat, new GossipInput.NeighborsChanged(neighbors));
@@ -64,19 +68,6 @@ public sealed class OverlayPart(
                 break;
             default:
                 context.Execute(effect);
-                break;
-        }
-    }
-
-    private void Deliver(TopologyEffect.Deliver deliver, IPartContext context)
-    {
-        switch (decode(deliver))
-        {
-            case ReplicaChanges changes:
-                context.Tell(Part.Heartbeat, new GossipInput.BroadcastReceived(deliver.Via, changes));
-                break;
-            case { } announcement:
-                context.Tell(Part.Monitor, announcement);
                 break;
         }
     }

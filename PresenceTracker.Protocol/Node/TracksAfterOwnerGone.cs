@@ -6,7 +6,6 @@ namespace PresenceTracker.Protocol.Node;
 /// When an owner is gone, the shard asks <see cref="OwnersPart"/> for the owner's presences. Until the response arrives, callers may
 /// track more presences for the same owner. This class remembers those presences, so that the response does not end them.
 /// </summary>
-/// <remarks>An epoch is one run of a shard. A shard that crashes restarts in the next epoch.</remarks>
 internal sealed class TracksAfterOwnerGone
 {
     private readonly LookupTable<string, List<(OwnerGone Notice, LookupTable<PresenceId, bool> Ids)>> _byOwner = new();

@@ -28,9 +28,8 @@ public sealed class WriteSteps(NodeDirectory directory, Func<string, string, IEn
             yield return renewals;
 
             // A holder of release 0.3 or earlier ends a lease that is to become invisible, and answers Untracked.
-            renewals.ForEachAnswer(
-                (index, answer) => results[index] = answer?.Status is TrackStatus.NotTracked or TrackStatus.Untracked ? null : answer
-            );
+            foreach (var (call, answer) in renewals.Calls.Zip(renewals.Answers))
+                results[call.Index] = answer?.Status is TrackStatus.NotTracked or TrackStatus.Untracked ? null : answer;
             operations = takeovers;
         }
 
@@ -49,7 +48,8 @@ public sealed class WriteSteps(NodeDirectory directory, Func<string, string, IEn
         if (WriteStep.AtHolders.Of(RemoteEndsAndUpdatesOf(operations, results)) is { } remote)
         {
             yield return remote;
-            remote.ForEachAnswer((index, answer) => results[index] = Combine(results[index]!.Value, answer));
+            foreach (var (call, answer) in remote.Calls.Zip(remote.Answers))
+                results[call.Index] = Combine(results[call.Index]!.Value, answer);
         }
     }
 
@@ -64,7 +64,7 @@ public sealed class WriteSteps(NodeDirectory directory, Func<string, string, IEn
             yield break;
 
         yield return atHolders;
-        atHolders.ForEachAnswer((index, answer) => results[index] = answer);
+        atHolders.Answers.CopyTo(results, 0);
         if (holderCall.Action == HolderAction.Refresh)
             yield break;
 
@@ -174,42 +174,30 @@ public sealed class WriteSteps(NodeDirectory directory, Func<string, string, IEn
 
 /// <summary>A step of <see cref="WriteSteps"/>.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class WriteStep
+public abstract record WriteStep
 {
     private WriteStep() { }
 
     /// <summary>A step that the shards of this node execute.</summary>
-    public sealed class Local(IReadOnlyList<WriteOperation> operations) : WriteStep
+    public sealed record Local(IReadOnlyList<WriteOperation> Operations) : WriteStep
     {
-        public IReadOnlyList<WriteOperation> Operations { get; } = operations;
-
         /// <summary>The results, in the order of the operations.</summary>
         public IReadOnlyList<TrackResult> Results { get; set; } = [];
     }
 
     /// <summary>A step that <see cref="LeasesPart"/> forwards to the nodes that hold the presences.</summary>
-    public sealed class AtHolders(ImmutableArray<(int Index, NodeId Holder, LeaseCall Call)> calls, HolderCall? holderCall = null)
+    /// <param name="Calls">At least one call. Each has the index of the caller's operation.</param>
+    /// <param name="HolderCall">An action to apply to the presences, regardless of their owner; null to execute the calls instead.</param>
+    public sealed record AtHolders(ImmutableArray<(int Index, NodeId Holder, LeaseCall Call)> Calls, HolderCall? HolderCall = null)
         : WriteStep
     {
-        /// <summary>At least one call. Each has the index of the caller's operation.</summary>
-        public ImmutableArray<(int Index, NodeId Holder, LeaseCall Call)> Calls { get; } = calls;
-
-        /// <summary>An action to apply to the presences, regardless of their owner; null to execute the calls instead.</summary>
-        public HolderCall? HolderCall { get; } = holderCall;
-
         /// <summary>
         /// The responses, in the order of the calls. A response is null if the holder has not answered; the holder may still execute the
         /// call.
         /// </summary>
-        public TrackResult?[] Answers { get; } = new TrackResult?[calls.Length];
+        public TrackResult?[] Answers { get; } = new TrackResult?[Calls.Length];
 
         internal static AtHolders? Of(IEnumerable<(int Index, NodeId Holder, LeaseCall Call)> calls, HolderCall? holderCall = null) =>
             calls.ToImmutableArray() is { IsEmpty: false } all ? new AtHolders(all, holderCall) : null;
-
-        internal void ForEachAnswer(Action<int, TrackResult?> action)
-        {
-            for (var i = 0; i < Answers.Length; i++)
-                action(Calls[i].Index, Answers[i]);
-        }
     }
 }

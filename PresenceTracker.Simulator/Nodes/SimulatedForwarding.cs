@@ -48,7 +48,7 @@ internal sealed class SimulatedForwarding(SimulatedNode node)
                 });
                 break;
             case WriteStep.AtHolders there:
-                node.Tell(Part.Leases, new Forwarded(node, there, () => Run(steps, completed)));
+                node.Tell(Part.Leases, Forward(there, () => Run(steps, completed)));
                 break;
         }
     }
@@ -73,11 +73,11 @@ internal sealed class SimulatedForwarding(SimulatedNode node)
     }
 
     /// <param name="completed">Called on the caller's thread, like the callbacks of the other requests.</param>
-    private sealed class Forwarded(SimulatedNode node, WriteStep.AtHolders step, Action completed) : ForwardedStep(step)
-    {
-        public override void Complete() => node.Call(completed);
-
-        public override void Reject(int waitingMax) =>
-            throw new InvalidOperationException($"{node} has more than {waitingMax} requests in flight");
-    }
+    private ForwardedStep Forward(WriteStep.AtHolders step, Action completed) =>
+        new(
+            step,
+            IsAwaited: () => true,
+            Complete: () => node.Call(completed),
+            Reject: waitingMax => throw new InvalidOperationException($"{node} has more than {waitingMax} requests in flight")
+        );
 }

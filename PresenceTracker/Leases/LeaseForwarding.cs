@@ -72,20 +72,15 @@ internal sealed class LeaseForwarding(NodeRuntime runtime, ShardCalls shards)
     private async Task AskAsync(WriteStep.AtHolders step, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        var forwarded = new Forwarded(step, cancellationToken);
-        using var end = runtime.WhenStopped(fault => forwarded.Answered.TrySetException(fault));
+        var answer = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var forwarded = new ForwardedStep(
+            step,
+            IsAwaited: () => !cancellationToken.IsCancellationRequested,
+            Complete: () => answer.TrySetResult(),
+            Reject: waitingMax => answer.TrySetException(TooManyPendingRequests(waitingMax))
+        );
+        using var stopRegistration = runtime.WhenStopped(fault => answer.TrySetException(fault));
         runtime[Part.Leases].Tell(forwarded, ActorRefs.NoSender);
-        await forwarded.Answered.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
-    }
-
-    private sealed class Forwarded(WriteStep.AtHolders step, CancellationToken cancellationToken) : ForwardedStep(step)
-    {
-        public override bool IsAwaited => !cancellationToken.IsCancellationRequested;
-
-        public TaskCompletionSource Answered { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-        public override void Complete() => Answered.TrySetResult();
-
-        public override void Reject(int waitingMax) => Answered.TrySetException(TooManyPendingRequests(waitingMax));
+        await answer.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 }

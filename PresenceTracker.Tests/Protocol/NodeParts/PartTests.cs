@@ -78,17 +78,18 @@ public sealed class PartTests : IPartContext
     public void Remaining_lease_calls_are_not_sent_after_the_caller_gives_up()
     {
         _leases.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, [])), this);
-        var calls = new Calls(count: 5);
-        _leases.Receive(calls, this);
+        var (isAwaited, isComplete) = (true, false);
+        var step = new WriteStep.AtHolders([.. Enumerable.Repeat((0, Peer, LeaseCall.End(Lease)), 5)]);
+        _leases.Receive(new ForwardedStep(step, () => isAwaited, () => isComplete = true, _ => Assert.Fail("It was rejected.")), this);
         ReceiveResponse();
         Assert.Equal(2, Sent<LeaseMessage.LeaseRequest>().Count);
 
-        calls.HasGivenUp = true;
+        isAwaited = false;
         ReceiveResponse();
 
         Assert.Equal(2, Sent<LeaseMessage.LeaseRequest>().Count);
-        Assert.True(calls.IsComplete);
-        Assert.Equal(2, calls.Step.Answers.Count(result => result is not null));
+        Assert.True(isComplete);
+        Assert.Equal(2, step.Answers.Count(result => result is not null));
     }
 
     [Fact]
@@ -228,18 +229,4 @@ public sealed class PartTests : IPartContext
         Receive(new LeaseMessage.LeaseAnswer(Sent<LeaseMessage.LeaseRequest>()[^1].Token, [new(TrackStatus.Untracked, null)], default));
 
     private void Receive(LeaseMessage message) => _leases.Receive(new LeaseInput.MessageReceived(Peer, message), this);
-
-    private sealed class Calls(int count)
-        : ForwardedStep(new WriteStep.AtHolders([.. Enumerable.Repeat((0, Peer, LeaseCall.End(Lease)), count)]))
-    {
-        public bool HasGivenUp { get; set; }
-
-        public bool IsComplete { get; private set; }
-
-        public override bool IsAwaited => !HasGivenUp;
-
-        public override void Complete() => IsComplete = true;
-
-        public override void Reject(int waitingMax) => Assert.Fail("The step was rejected.");
-    }
 }
