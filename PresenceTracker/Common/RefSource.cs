@@ -12,9 +12,12 @@ namespace PresenceTracker;
 internal sealed class RefSource(ulong processId)
 {
     public const int Length = 16;
-    public const ulong NumberMax = (1UL << (8 * HalfBytes)) - 1;
+    public const ulong NumberMax = (1UL << HalfBits) - 1;
 
-    private const int HalfBytes = 6;
+    // The two halves are the low 12 bytes of a big-endian UInt128.
+    private const int HalfBits = 48;
+    private const int RefBytes = 12;
+    private const int UInt128Bytes = 16;
 
     private long _counter;
 
@@ -27,31 +30,20 @@ internal sealed class RefSource(ulong processId)
 
     public static void Write(ulong processId, ulong number, Span<byte> destination)
     {
-        Span<byte> bytes = stackalloc byte[2 * HalfBytes];
-        WriteHalf(processId, bytes);
-        WriteHalf(number, bytes[HalfBytes..]);
-        Base64Url.EncodeToUtf8(bytes, destination);
+        Span<byte> bytes = stackalloc byte[UInt128Bytes];
+        BinaryPrimitives.WriteUInt128BigEndian(bytes, ((UInt128)processId << HalfBits) | (number & NumberMax));
+        Base64Url.EncodeToUtf8(bytes[^RefBytes..], destination);
     }
 
     /// <summary>Returns the counter value in a ref, or null if the process did not generate that ref.</summary>
     public static ulong? NumberOf(ReadOnlySpan<byte> refUtf8, ulong processId)
     {
-        Span<byte> bytes = stackalloc byte[2 * HalfBytes];
-        Span<byte> half = stackalloc byte[HalfBytes];
-        WriteHalf(processId, half);
-        return
+        Span<byte> bytes = stackalloc byte[UInt128Bytes];
+        var isRef =
             refUtf8.Length == Length
-            && Base64Url.DecodeFromUtf8(refUtf8, bytes, out _, out var written) == OperationStatus.Done
-            && written == bytes.Length
-            && bytes.StartsWith(half)
-            ? BinaryPrimitives.ReadUInt64BigEndian(bytes[^sizeof(ulong)..]) & NumberMax
-            : null;
-    }
-
-    private static void WriteHalf(ulong number, Span<byte> half)
-    {
-        Span<byte> bytes = stackalloc byte[sizeof(ulong)];
-        BinaryPrimitives.WriteUInt64BigEndian(bytes, number);
-        bytes[^HalfBytes..].CopyTo(half);
+            && Base64Url.DecodeFromUtf8(refUtf8, bytes[^RefBytes..], out _, out var written) == OperationStatus.Done
+            && written == RefBytes;
+        var halves = BinaryPrimitives.ReadUInt128BigEndian(bytes);
+        return isRef && (halves >> HalfBits) == (processId & NumberMax) ? (ulong)halves & NumberMax : null;
     }
 }
