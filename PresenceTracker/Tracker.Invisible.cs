@@ -43,11 +43,7 @@ public sealed partial class Tracker
     /// <remarks>A lease is changed and renewed on whichever node holds it. Other presences can only be changed on their own node.</remarks>
     /// <returns><see cref="TrackStatus.Updated"/>, <see cref="TrackStatus.Unchanged"/> or <see cref="TrackStatus.NotTracked"/>.</returns>
     /// <exception cref="ArgumentException">The owner is a lease from <see cref="Owner.Of"/>, whose duration is unknown.</exception>
-    /// <exception cref="LimitExceededException">
-    /// The topic, key or owner is too long, or too many calls are waiting for other nodes or for a restarting shard.
-    /// </exception>
-    /// <exception cref="ShardUnavailableException">The topic's shard crashed during the call, or is permanently down.</exception>
-    /// <exception cref="TrackerStoppedException">The tracker has stopped.</exception>
+    /// <inheritdoc cref="UntrackAsync(string, string, Owner, CancellationToken)" path="/exception"/>
     public async Task<TrackResult> SetInvisibleAsync(
         string topic,
         string key,

@@ -149,12 +149,7 @@ public sealed partial class Tracker
         ArgumentNullException.ThrowIfNull(reason);
         if (Encoding.UTF8.GetByteCount(reason) is > WireLimits.RemovalTextBytesMax and var bytes)
         {
-            throw new LimitExceededException(
-                "reason",
-                $"{bytes} bytes",
-                $"at most {WireLimits.RemovalTextBytesMax} bytes",
-                option: nameof(reason)
-            );
+            throw new LimitExceededException("reason", $"{bytes} bytes", $"at most {WireLimits.RemovalTextBytesMax} bytes", nameof(reason));
         }
     }
 }

@@ -132,36 +132,17 @@ public sealed partial class Tracker
         Owner owner,
         Meta meta,
         CancellationToken cancellationToken = default
-    )
-    {
-        var id = _check.Id(topic, key, owner);
-        Settings.CheckMeta(meta);
-        var update = _shards.UpdateOf(id, meta, expectedRef: null, (owner as Owner.LeaseOwner)?.Duration ?? TimeSpan.Zero);
-        return await WriteAsync(owner, update, cancellationToken).ConfigureAwait(false);
-    }
+    ) => await WriteAsync(owner, UpdateOf(topic, key, owner, meta), cancellationToken).ConfigureAwait(false);
 
     /// <inheritdoc cref="UpdateAsync(string, string, Owner, Meta, CancellationToken)"/>
     /// <exception cref="InvalidMetaException">The value does not serialize to a JSON object that is a valid meta.</exception>
-    public Task<TrackResult> UpdateAsync<TMeta>(
+    public async Task<TrackResult> UpdateAsync<TMeta>(
         string topic,
         string key,
         Owner owner,
         TMeta meta,
         CancellationToken cancellationToken = default
-    )
-    {
-        Meta serialized;
-        try
-        {
-            serialized = CreateMeta(meta);
-        }
-        catch (InvalidMetaException invalid)
-        {
-            return Task.FromException<TrackResult>(invalid);
-        }
-
-        return UpdateAsync(topic, key, owner, serialized, cancellationToken);
-    }
+    ) => await WriteAsync(owner, UpdateOf(topic, key, owner, CreateMeta(meta)), cancellationToken).ConfigureAwait(false);
 
     /// <summary>
     /// Updates a presence on this node by applying a function to its current meta. If the presence changes concurrently, the function is
@@ -197,7 +178,8 @@ public sealed partial class Tracker
 
             var meta = update(presence.Meta);
             Settings.CheckMeta(meta);
-            var result = await _shards.WriteAsync(_shards.UpdateOf(id, meta, presence.Ref), cancellationToken).ConfigureAwait(false);
+            var change = new WriteOperation.Update(id, _runtime.Refs.Next(), meta, presence.Ref);
+            var result = await _shards.WriteAsync(change, cancellationToken).ConfigureAwait(false);
             if (result.Status != TrackStatus.Conflict)
             {
                 return result;
@@ -256,13 +238,11 @@ public sealed partial class Tracker
     public async Task<IReadOnlyList<TrackResult>> UntrackManyAsync(
         IReadOnlyCollection<(string Topic, string Key, Owner Owner)> presences,
         CancellationToken cancellationToken = default
-    ) =>
-        await _leases
-            .WriteAsync(
-                [.. presences.Select(presence => WriteOperation.EndOf(_check.Id(presence.Topic, presence.Key, presence.Owner)))],
-                cancellationToken
-            )
-            .ConfigureAwait(false);
+    )
+    {
+        var ends = presences.Select(presence => WriteOperation.EndOf(_check.Id(presence.Topic, presence.Key, presence.Owner)));
+        return await _leases.WriteAsync([.. ends], cancellationToken).ConfigureAwait(false);
+    }
 
     /// <summary>
     /// Reports that a connection was lost. Its presences stay listed for their leave grace, which gives the user time to reconnect, and are
@@ -310,7 +290,7 @@ public sealed partial class Tracker
         // before they see it rejoin on another node.
         return HostShutdown is { Started.IsCancellationRequested: true }
             ? Task.CompletedTask
-            : _shards.ConnectionLostAsync(connectionId, silence, cancellationToken, IsDraining ? UntilNodeLeaves : TimeSpan.Zero);
+            : _shards.ConnectionLostAsync(connectionId, silence, IsDraining ? UntilNodeLeaves : TimeSpan.Zero, cancellationToken);
     }
 
     private Task<TrackResult> TrackAsync<TMeta>(
@@ -344,6 +324,13 @@ public sealed partial class Tracker
         var activity = PresenceActivities.Begin("presence.track", topic);
         var tracked = WriteAsync(owner, track, cancellationToken);
         return activity is null ? tracked : PresenceActivities.EndAsync(activity, tracked);
+    }
+
+    private WriteOperation.Update UpdateOf(string topic, string key, Owner owner, Meta meta)
+    {
+        var id = _check.Id(topic, key, owner);
+        Settings.CheckMeta(meta);
+        return new(id, _runtime.Refs.Next(), meta, ExpectedRef: null, (owner as Owner.LeaseOwner)?.Duration ?? TimeSpan.Zero);
     }
 
     /// <summary>Routes a write. A lease may be held by another node; all other owners are local.</summary>

@@ -140,8 +140,8 @@ public sealed partial class Tracker
     public async Task<Subscription> SubscribeAsync(string topic, CancellationToken cancellationToken = default)
     {
         Settings.CheckTopic(topic);
-        var shard = await _shards.GetShardAsync(topic, cancellationToken).ConfigureAwait(false);
-        var subscription = new Subscription(topic, _runtime.Subscriptions, shard);
+        var shards = await _shards.GetShardsAsync(cancellationToken).ConfigureAwait(false);
+        var subscription = new Subscription(topic, _runtime.Subscriptions, shards[_runtime.ShardOf(topic)]);
         await subscription.BeginAsync(cancellationToken).ConfigureAwait(false);
         return subscription;
     }

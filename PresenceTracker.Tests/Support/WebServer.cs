@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.TestHost;
 using Microsoft.Extensions.Logging;
-using PresenceTracker.Actors;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.Tests.Library.Actors;
 using PresenceTracker.Transport;
@@ -42,7 +41,7 @@ internal abstract class WebServer : IAsyncDisposable
 
     /// <summary>Restores the product's timeout for forwarded calls, for a test in which another node may not answer.</summary>
     public static void UseDefaultForwardingTimeout(IServiceCollection services) =>
-        services.Configure<PresenceTrackerOptions>(options => options.ForwardingTimeout = LeaseActor.Options.AnswerWait);
+        services.Configure<PresenceTrackerOptions>(options => options.ForwardingTimeout = new LeaseOptions().AnswerWait);
 
     public async Task<JsonObject> GetAsync(string path) => (await Http.GetFromJsonAsync<JsonObject>(path))!;
 

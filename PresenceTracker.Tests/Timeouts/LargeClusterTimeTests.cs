@@ -7,7 +7,7 @@ namespace PresenceTracker.Tests.Timeouts;
 public sealed class LargeClusterTimeTests
 {
     private static readonly PresenceSettings Defaults = PresenceSettings.From(ConfigurationFactory.Empty);
-    private static readonly SwimOptions Swim = NodeOptions.From(Defaults, discoveries: [], seed: 0, dispatcher: "").Membership.Swim;
+    private static readonly SwimOptions Swim = ReplicaMonitorActor.OptionsOf(Defaults).Swim;
 
     [Theory]
     [InlineData(false, 15)]

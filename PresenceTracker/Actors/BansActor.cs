@@ -4,10 +4,8 @@ using PresenceTracker.Protocol.Node;
 namespace PresenceTracker.Actors;
 
 /// <summary>Replicates the ban table, and publishes it for readers. The decisions are in <see cref="BansPart"/>.</summary>
-internal sealed class BansActor(NodeRuntime runtime) : TableActor(runtime, Part.Bans, Name)
+internal sealed class BansActor(NodeRuntime runtime) : TableActor(runtime, Part.Bans)
 {
-    public const string Name = "bans";
-
     private readonly BansPart _part = new(
         new BanOptions { BytesMax = runtime.Settings.BansBytesMax, HasStore = runtime.Store is not null },
         runtime.StartedAs,

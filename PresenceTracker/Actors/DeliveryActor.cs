@@ -10,10 +10,8 @@ namespace PresenceTracker.Messages;
 /// Delivers application messages between nodes. The decisions are in <see cref="DeliveryPart"/>. This actor is separate from the
 /// presence actors, so that they never wait for message traffic.
 /// </summary>
-internal sealed class DeliveryActor(NodeRuntime runtime) : PeerActor(runtime, Part.Delivery, Name)
+internal sealed class DeliveryActor(NodeRuntime runtime) : PeerActor(runtime, Part.Delivery)
 {
-    public const string Name = "messages";
-
     private readonly MessageExchange _exchange = runtime.Messages;
     private readonly DeliveryPart _part = new(MessageExchange.Options, runtime.StartedAs);
     private readonly Dictionary<ulong, TaskCompletionSource<ImmutableArray<NodeId>>> _callers = [];
@@ -46,9 +44,9 @@ internal sealed class DeliveryActor(NodeRuntime runtime) : PeerActor(runtime, Pa
                 _gate?.OnMemberUp(member.Node);
                 Handle(message);
                 break;
-            case DeliveryCommand.Synced when _gate is not null:
-                _gate.IsSynced = true;
-                if (!_gate.CanOpen)
+            case DeliveryCommand.Synced:
+                _gate?.IsSynced = true;
+                if (_gate is { CanOpen: false })
                     Schedule(new DeliveryCommand.MembersOverdue(), JoinGate.MembersTimeout);
                 break;
             case DeliveryCommand.MembersOverdue:
@@ -79,9 +77,6 @@ internal sealed class DeliveryActor(NodeRuntime runtime) : PeerActor(runtime, Pa
             case DeliveryCommand.Opened opened:
                 foreach (var peer in _part.Reachable)
                     opened.Channel.Offer(new NodeMessage(peer, NodeMessageKind.Reachable));
-                break;
-            case DeliveryCommand.Synced:
-                // The gate is open already.
                 break;
             default:
                 if (ValidateMessageType(message))

@@ -92,7 +92,9 @@ internal sealed class DiffPublisher : ReceiveActor
         {
             if (_byTopic.TryGetValue(diff.Topic, out var subscriptions))
             {
-                Publish(diff, subscriptions);
+                // Iterates backwards, because a lagging subscription is removed from the list.
+                for (var i = subscriptions.Count - 1; i >= 0; i--)
+                    Offer(subscriptions[i], diff);
             }
         }
 
@@ -117,13 +119,6 @@ internal sealed class DiffPublisher : ReceiveActor
             Offer(subscription, diff);
     }
 
-    private void Publish(TopicDiff diff, List<Subscription> subscriptions)
-    {
-        // Iterates backwards, because a lagging subscription is removed from the list.
-        for (var i = subscriptions.Count - 1; i >= 0; i--)
-            Offer(subscriptions[i], diff);
-    }
-
     private void Offer<TState, TDiff>(Subscriptions.Subscription<TState, TDiff> subscription, TDiff diff)
         where TState : class
         where TDiff : class
@@ -138,7 +133,7 @@ internal sealed class DiffPublisher : ReceiveActor
     private void Fail(ShardStaysDown down)
     {
         _failedShard = down.Shard;
-        var ofTopics = _byTopic.Where(topic => StableHash.ShardOf(topic.Key, _runtime.Settings.ShardCount) == down.Shard);
+        var ofTopics = _byTopic.Where(topic => _runtime.ShardOf(topic.Key) == down.Shard);
         ISubscription[] affected =
         [
             .. ofTopics.SelectMany(topic => topic.Value),

@@ -1,3 +1,4 @@
+using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Protocol.Collections;
 using PresenceTracker.Protocol.Gossip;
@@ -10,12 +11,9 @@ namespace PresenceTracker.Actors;
 /// Pushes this node's presence changes to its peers, and exchanges digests (hashes of the state) with random peers to repair lost changes.
 /// The decisions are in <see cref="GossipCore"/>; this actor adds the network and the metrics.
 /// </summary>
-internal sealed class HeartbeatActor(NodeRuntime runtime, NodeId self, GossipOptions options, ulong seed)
-    : PeerActor(runtime, Part.Heartbeat, Name)
+internal sealed class HeartbeatActor(NodeRuntime runtime, NodeId self) : PeerActor(runtime, Part.Heartbeat)
 {
-    public const string Name = "heartbeat";
-
-    private readonly HeartbeatPart _part = new(options, self, new Prng(seed));
+    private readonly HeartbeatPart _part = new(OptionsOf(runtime.Settings), self, new Prng(runtime.RandomSeed));
     private readonly KnownSenders _senders = PresenceSerializer.Of((ExtendedActorSystem)Context.System).Senders;
 
     protected override void OnReceive(object message)
@@ -64,4 +62,13 @@ internal sealed class HeartbeatActor(NodeRuntime runtime, NodeId self, GossipOpt
                 break;
         }
     }
+
+    private static GossipOptions OptionsOf(PresenceSettings settings) =>
+        new()
+        {
+            ShardCount = settings.ShardCount,
+            PushEnabled = settings.PushEnabled,
+            RoundInterval = settings.GossipInterval,
+            FanOut = settings.GossipFanOut,
+        };
 }

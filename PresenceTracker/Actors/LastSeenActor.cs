@@ -6,10 +6,8 @@ using PresenceTracker.Protocol.Node;
 namespace PresenceTracker.Reading;
 
 /// <summary>Replicates the times at which users were last online. The decisions are in <c>LastSeenPart</c>.</summary>
-internal sealed class LastSeenActor(NodeRuntime runtime) : TableActor(runtime, Part.LastSeen, Name)
+internal sealed class LastSeenActor(NodeRuntime runtime) : TableActor(runtime, Part.LastSeen)
 {
-    public const string Name = "last-seen";
-
     public override void Execute(object effect)
     {
         switch (effect)

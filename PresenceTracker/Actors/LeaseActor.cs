@@ -9,22 +9,9 @@ namespace PresenceTracker.Actors;
 /// Forwards lease requests, kicks and refreshes to the node that holds the presence (its holder), and serves such requests from other
 /// nodes. The decisions are in <see cref="LeasesPart"/>.
 /// </summary>
-internal sealed class LeaseActor(NodeRuntime runtime) : PeerActor(runtime, Part.Leases, Name)
+internal sealed class LeaseActor(NodeRuntime runtime) : PeerActor(runtime, Part.Leases)
 {
-    public const string Name = "leases";
-
-    private readonly LeasesPart _part = new(
-        Options with
-        {
-            AnswerWait = runtime.ForwardingTimeout,
-        },
-        runtime.StartedAs,
-        runtime.Settings.ShardCount,
-        runtime.Refs.Next
-    );
-
-    /// <summary>The defaults. A node can have its own <see cref="NodeRuntime.ForwardingTimeout"/>.</summary>
-    public static LeaseOptions Options { get; } = new();
+    private readonly LeasesPart _part = new(runtime.LeaseOptions, runtime.StartedAs, runtime.Settings.ShardCount, runtime.Refs.Next);
 
     protected override void OnReceive(object message)
     {

@@ -44,17 +44,12 @@ internal sealed class LoginsActor(NodeRuntime runtime) : PartActor(runtime, Part
             if (message is LoginInput.KeyChanged(var key))
             {
                 _channel ??= OpenChannel();
-                WatchOwners(key);
+                foreach (var actor in Runtime.Logins.Find(key).Select(login => login.Actor).OfType<IActorRef>())
+                    Watch(actor);
             }
 
             _part.Receive(message, this);
         }
-    }
-
-    private void WatchOwners(string key)
-    {
-        foreach (var actor in Runtime.Logins.Find(key).Select(login => login.Actor).OfType<IActorRef>())
-            Watch(actor);
     }
 
     private NodeChannel OpenChannel()

@@ -2,6 +2,7 @@ using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Logins;
 using PresenceTracker.Messages;
+using PresenceTracker.Protocol.Leases;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Reading;
 using PresenceTracker.Storage;
@@ -100,8 +101,10 @@ internal sealed class NodeRuntime : INodeContext
 
     public PeerPorts Ports { get; init; }
 
-    /// <inheritdoc cref="PresenceTrackerOptions.ForwardingTimeout"/>
-    public TimeSpan ForwardingTimeout { get; init; } = LeaseActor.Options.AnswerWait;
+    public LeaseOptions LeaseOptions { get; init; } = new();
+
+    /// <summary>The seed for the random numbers of the protocol's state machines.</summary>
+    public ulong RandomSeed { get; init; }
 
     public Quarantines Quarantines { get; } = new();
 
@@ -149,9 +152,11 @@ internal sealed class NodeRuntime : INodeContext
     /// <summary>Whether the node stopped without being asked to. Final once <see cref="Stopped"/> has completed.</summary>
     public bool HasFailed { get; private set; }
 
-    public ShardViewPair ViewPairOf(string topic) => ViewPairs[StableHash.ShardOf(topic, Settings.ShardCount)];
+    public int ShardOf(string topic) => StableHash.ShardOf(topic, Settings.ShardCount);
 
-    public ShardView ViewOf(string topic) => Views[StableHash.ShardOf(topic, Settings.ShardCount)];
+    public ShardViewPair ViewPairOf(string topic) => ViewPairs[ShardOf(topic)];
+
+    public ShardView ViewOf(string topic) => Views[ShardOf(topic)];
 
     /// <summary>Records a membership decision after <see cref="Directory"/> has applied it. Only the supervisor calls this.</summary>
     public void Apply(MembershipEffect effect)
@@ -159,10 +164,7 @@ internal sealed class NodeRuntime : INodeContext
         Quarantines.Apply(effect);
         switch (effect)
         {
-            case MembershipEffect.NodeUp(var record):
-                Traffic.Add(record.Node.Address);
-                break;
-            case MembershipEffect.NodeReturned(var record):
+            case MembershipEffect.NodeLive(var record):
                 Traffic.Add(record.Node.Address);
                 break;
             case MembershipEffect.NodeRemoved(var node, _) when !Directory.Knows(node.Address):
@@ -180,17 +182,13 @@ internal sealed class NodeRuntime : INodeContext
             _readyPrerequisites.Add(prerequisite);
     }
 
-    public void BecameSynced()
+    /// <summary>Completes <see cref="Synced"/> at once, and <see cref="Ready"/> after the tasks that delay it.</summary>
+    public async Task BecomeReadyAsync()
     {
         _synced.TrySetResult();
         Task prerequisites;
         lock (_readyPrerequisites)
             prerequisites = Task.WhenAll(_readyPrerequisites);
-        _ = BecomeReadyAsync(prerequisites);
-    }
-
-    private async Task BecomeReadyAsync(Task prerequisites)
-    {
         await prerequisites.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (_ready.TrySetResult())
             PresenceActivities.CaughtUp(_createdAt, Directory.Self.Address);
@@ -211,7 +209,7 @@ internal sealed class NodeRuntime : INodeContext
         if (_stopped.Task.IsCompleted)
             return _createException!();
 
-        var shard = StableHash.ShardOf(topic, Settings.ShardCount);
+        var shard = ShardOf(topic);
         return Volatile.Read(ref _shardsDown).Contains(shard) ? new ShardUnavailableException(shard, cause: null) : null;
     }
 

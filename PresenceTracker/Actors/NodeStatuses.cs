@@ -1,4 +1,3 @@
-using PresenceTracker.Reading;
 using PresenceTracker.Wire;
 
 namespace PresenceTracker.Actors;
@@ -21,14 +20,15 @@ internal static class NodeStatuses
     /// <summary>Returns the status of every known node, starting with this one. O(nodes × shards).</summary>
     public static IReadOnlyList<NodeStatus> Of(NodeRuntime runtime)
     {
-        var contexts = ContextsByNode(runtime.Views);
+        // A node can have several contexts in a shard: a restarted shard counts as a new replica, and the old one remains for a while.
+        var contexts = runtime.Views.Select(view => view.Contexts.ToLookup(context => context.Key.Node, context => context.Value)).ToList();
         var lags = runtime.Gossip.Peers.ToDictionary(peer => peer.Peer, peer => peer.Lag);
         var self = runtime.Directory.Self;
         var quarantined = runtime.Quarantines.Processes;
         return
         [
             StatusOf(self, NodeState.Up, isSelf: true),
-            .. runtime.Directory.Nodes.Select(node => StatusOf(node.Record.Node, StateOf(node.State), isSelf: false)),
+            .. runtime.Directory.Nodes.Select(node => StatusOf(node.Record.Node, (NodeState)node.State, isSelf: false)),
         ];
 
         NodeStatus StatusOf(NodeId node, NodeState state, bool isSelf)
@@ -38,7 +38,7 @@ internal static class NodeStatuses
                 node,
                 isSelf,
                 state,
-                ImmutableArray.Create(contexts.GetValueOrDefault(node) ?? new ulong[runtime.Views.Length]),
+                [.. contexts.Select(ofShard => ofShard[node].DefaultIfEmpty().Max())],
                 lags.GetValueOrDefault(node),
                 runtime.Views.Sum(view => (long)view.PresencesOf(node.Address)),
                 traffic.Sent,
@@ -53,36 +53,5 @@ internal static class NodeStatuses
                     : traffic.MemoryMib * BytesPerMib,
             };
         }
-    }
-
-    private static NodeState StateOf(MemberState state) =>
-        state switch
-        {
-            MemberState.Up => NodeState.Up,
-            MemberState.Suspect => NodeState.Suspect,
-            MemberState.Down => NodeState.Down,
-            _ => throw new InvalidOperationException(
-                $"Internal error: a listed node is in the state {state}. Expected Up, Suspect or Down."
-            ),
-        };
-
-    private static Dictionary<NodeId, ulong[]> ContextsByNode(IReadOnlyList<ShardView> views)
-    {
-        var contexts = new Dictionary<NodeId, ulong[]>();
-        for (var shard = 0; shard < views.Count; shard++)
-        {
-            foreach (var (replica, applied) in views[shard].Contexts)
-            {
-                if (!contexts.TryGetValue(replica.Node, out var byShard))
-                {
-                    contexts[replica.Node] = byShard = new ulong[views.Count];
-                }
-
-                // After a shard restarts, it counts as a new replica, and the old replica's context remains for a while.
-                byShard[shard] = Math.Max(byShard[shard], applied);
-            }
-        }
-
-        return contexts;
     }
 }

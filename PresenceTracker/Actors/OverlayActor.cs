@@ -12,12 +12,14 @@ namespace PresenceTracker.Actors;
 /// </summary>
 internal sealed class OverlayActor : PeerActor
 {
-    public const string Name = "overlay";
-
     private readonly OverlayPart _part;
 
-    public OverlayActor(NodeRuntime runtime, NodeId self, TopologyOptions options, ulong seed)
-        : base(runtime, Part.Overlay, Name) => _part = new OverlayPart(options, self, new Prng(seed), Encode, Decode);
+    public OverlayActor(NodeRuntime runtime, NodeId self)
+        : base(runtime, Part.Overlay)
+    {
+        var options = new TopologyOptions { FullMeshLimit = runtime.Settings.FullMeshLimit };
+        _part = new OverlayPart(options, self, new Prng(runtime.RandomSeed), Encode, Decode);
+    }
 
     protected override void OnReceive(object message)
     {

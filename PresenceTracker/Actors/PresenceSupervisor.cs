@@ -1,6 +1,7 @@
 using System.Linq.Expressions;
 using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
+using PresenceTracker.Discovery;
 using PresenceTracker.Messages;
 using PresenceTracker.Protocol.Gossip;
 using PresenceTracker.Protocol.Node;
@@ -14,25 +15,26 @@ namespace PresenceTracker.Actors;
 /// Starts the actors of a node, routes membership changes to them through <see cref="CoordinatorPart"/>, and restarts a crashed shard.
 /// A crash of any other actor stops the node with an error, because that actor's state cannot be rebuilt.
 /// </summary>
-internal sealed class PresenceSupervisor(NodeRuntime runtime, NodeOptions options) : PartActor(runtime, Part.Coordinator)
+internal sealed class PresenceSupervisor(NodeRuntime runtime, ImmutableArray<IDiscovery> discoveries) : PartActor(runtime, Part.Coordinator)
 {
     private readonly CoordinatorPart _part = new(runtime.Directory, runtime.Settings.ShardCount);
     private readonly MembershipLog _membershipLog = new(Context.System);
     private IActorRef[] _shards = [];
     private Func<TrackerStoppedException>? _createStopException;
 
+    // Other nodes address the actors by their names, so the names are part of the wire contract.
     protected override void PreStart()
     {
         Runtime[Part.Coordinator] = Self;
         Runtime[Part.Owners] = Start(() => new OwnerWatchActor(Runtime), "owner-watch");
         Runtime[Part.Publisher] = Start(() => new DiffPublisher(Runtime), "diff-publisher");
-        Runtime[Part.Leases] = Start(() => new LeaseActor(Runtime), LeaseActor.Name);
+        Runtime[Part.Leases] = Start(() => new LeaseActor(Runtime), "leases");
         var messageDispatcher = PresenceConfig.MessageDispatcher(Context.System.Settings.Config);
-        Runtime[Part.Delivery] = Start(() => new DeliveryActor(Runtime), DeliveryActor.Name, messageDispatcher);
-        Runtime[Part.Bans] = Start(() => new BansActor(Runtime), BansActor.Name);
-        Runtime[Part.LastSeen] = Start(() => new LastSeenActor(Runtime), LastSeenActor.Name);
+        Runtime[Part.Delivery] = Start(() => new DeliveryActor(Runtime), "messages", messageDispatcher);
+        Runtime[Part.Bans] = Start(() => new BansActor(Runtime), "bans");
+        Runtime[Part.LastSeen] = Start(() => new LastSeenActor(Runtime), "last-seen");
         Runtime[Part.Logins] = Start(() => new LoginsActor(Runtime), "logins");
-        Runtime[Part.Monitor] = Start(() => new ReplicaMonitorActor(Runtime, options), ReplicaMonitorActor.Name);
+        Runtime[Part.Monitor] = Start(() => new ReplicaMonitorActor(Runtime, discoveries), ReplicaMonitorActor.Name);
         Start(() => new LegacyPathActor(), LegacyPathActor.Name);
         Runtime.ActorsStarted.TrySetResult();
     }
@@ -80,8 +82,11 @@ internal sealed class PresenceSupervisor(NodeRuntime runtime, NodeOptions option
     {
         switch (effect)
         {
-            case CoordinatorEffect.StartParts start:
-                StartParts(start);
+            case CoordinatorEffect.StartParts(var self, var shards):
+                Runtime[Part.Heartbeat] = Start(() => new HeartbeatActor(Runtime, self), "heartbeat");
+                Runtime[Part.Overlay] = Start(() => new OverlayActor(Runtime, self), "overlay");
+                _shards = [.. shards.Select(shard => Start(ShardActor.PropsOf(Runtime, shard), $"shard-{shard.Shard}"))];
+                Runtime.ShardsStarted(_shards);
                 break;
             case CoordinatorEffect.RestartShard(var shard, var cause):
                 ((IInternalActorRef)_shards[shard]).Restart(cause);
@@ -92,9 +97,13 @@ internal sealed class PresenceSupervisor(NodeRuntime runtime, NodeOptions option
                 Tell(Part.Publisher, new PublisherMessages.ShardStaysDown(shard));
                 break;
             case GossipEffect.BecameSynced synced:
-                LogReady(synced.Alone);
+                // This is the only warning about discovered nodes that do not answer. Alone is false for a node that expects no peers.
+                if (synced.Alone)
+                    Log.NodeReadyAlone(Runtime.Directory.Self.Address);
+                else
+                    Log.NodeReady(Runtime.Directory.Self.Address);
                 Tell(Part.Delivery, new DeliveryCommand.Synced());
-                Runtime.BecameSynced();
+                _ = Runtime.BecomeReadyAsync();
                 break;
             case CoordinatorMessage.LeaveSent:
                 Context.Stop(Self);
@@ -105,37 +114,13 @@ internal sealed class PresenceSupervisor(NodeRuntime runtime, NodeOptions option
             case MembershipEffect change:
                 _membershipLog.Write(change);
                 Runtime.Apply(change);
-                if (change is MembershipEffect.IncarnationRaised(_, var self))
-                    Log.IncarnationRaised(self.Address, self);
+                if (change is MembershipEffect.IncarnationRaised(_, var raised))
+                    Log.IncarnationRaised(raised.Address, raised);
                 break;
             default:
                 base.Execute(effect);
                 break;
         }
-    }
-
-    // This is the only warning about discovered nodes that do not answer. A node that expects no peers gets no warning, because isAlone is
-    // false for it.
-    private void LogReady(bool isAlone)
-    {
-        var self = Runtime.Directory.Self.Address;
-        if (isAlone)
-        {
-            Log.NodeReadyAlone(self);
-        }
-        else
-        {
-            Log.NodeReady(self);
-        }
-    }
-
-    private void StartParts(CoordinatorEffect.StartParts start)
-    {
-        var self = start.Self;
-        Runtime[Part.Heartbeat] = Start(() => new HeartbeatActor(Runtime, self, options.Gossip, options.Seed), HeartbeatActor.Name);
-        Runtime[Part.Overlay] = Start(() => new OverlayActor(Runtime, self, options.Topology, options.Seed), OverlayActor.Name);
-        _shards = [.. start.Shards.Select(shard => Start(ShardActor.PropsOf(Runtime, shard), $"shard-{shard.Shard}"))];
-        Runtime.ShardsStarted(_shards);
     }
 
     private static Func<TrackerStoppedException> ExceptionFor(StopCause cause) =>
@@ -164,11 +149,11 @@ internal sealed class PresenceSupervisor(NodeRuntime runtime, NodeOptions option
         Log.TrackerStopping(_createStopException().Reason);
     }
 
-    private IActorRef Start<TActor>(Expression<Func<TActor>> create, string name, string? dispatcher = null)
+    private static IActorRef Start<TActor>(Expression<Func<TActor>> create, string name, string dispatcher = PresenceConfig.Dispatcher)
         where TActor : ActorBase => Start(Props.Create(create), name, dispatcher);
 
-    private IActorRef Start(Props props, string name, string? dispatcher = null) =>
-        Context.Watch(Context.ActorOf(props.WithDeploy(Deploy.Local).WithDispatcher(dispatcher ?? options.Dispatcher), name));
+    private static IActorRef Start(Props props, string name, string dispatcher = PresenceConfig.Dispatcher) =>
+        Context.Watch(Context.ActorOf(props.WithDeploy(Deploy.Local).WithDispatcher(dispatcher), name));
 
     /// <summary>The node is about to leave although no shutdown was requested.</summary>
     public sealed record Failing(string Reason);

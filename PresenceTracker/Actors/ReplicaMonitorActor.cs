@@ -32,25 +32,50 @@ internal sealed class ReplicaMonitorActor : PartActor
     private readonly MonitorPart _part;
     private readonly SeedAliases _seeds;
     private readonly SilentPeers _silentPeers;
-    private readonly NodeOptions _options;
+    private readonly ImmutableArray<IDiscovery> _discoveries;
+    private readonly int _addressesMax;
     private readonly SeedResolver _seedResolver;
     private Discovered _discovered;
     private readonly MembershipLog _membershipLog = new(Context.System);
 
+    /// <param name="discoveries">The configured discovery methods, which find nodes in addition to the seeds.</param>
     /// <param name="resolve">Resolves a seed's host name to its addresses; null to use DNS.</param>
-    public ReplicaMonitorActor(NodeRuntime runtime, NodeOptions options, Func<string, Task<IPAddress[]>>? resolve = null)
+    public ReplicaMonitorActor(NodeRuntime runtime, ImmutableArray<IDiscovery> discoveries, Func<string, Task<IPAddress[]>>? resolve = null)
         : base(runtime, Part.Monitor)
     {
         var (system, self) = ((ExtendedActorSystem)Context.System, runtime.StartedAs.Address);
-        _options = options;
+        var options = OptionsOf(runtime.Settings, hasDiscovery: !discoveries.IsEmpty);
+        (_discoveries, _addressesMax) = (discoveries, options.AddressesMax);
         _trackerProbe = runtime.Settings.IsInAkkaCluster ? new TrackerProbe(Self) : null;
         _peers = new RemotePeers(system, runtime.Ports, runtime.LegacyNodes, Name, _trackerProbe);
-        _part = new MonitorPart(options.Membership, runtime.StartedAs, new Prng(options.Seed));
-        _seeds = new SeedAliases(options.Membership.Seeds, self, options.Membership.AddressesMax);
+        _part = new MonitorPart(options, runtime.StartedAs, new Prng(runtime.RandomSeed));
+        _seeds = new SeedAliases(options.Seeds, self, _addressesMax);
         _seedResolver = new SeedResolver(_seeds, resolve ?? Dns.GetHostAddressesAsync, Log, self, runtime.Ports.Resolver.Family);
-        _silentPeers = new SilentPeers(self, options.Membership.AddressesMax);
-        _discovered = new Discovered([], options.Membership.AwaitsMoreSeeds);
+        _silentPeers = new SilentPeers(self, _addressesMax);
+        _discovered = new Discovered([], options.AwaitsMoreSeeds);
     }
+
+    public static MembershipOptions OptionsOf(PresenceSettings settings, bool hasDiscovery = false) =>
+        new()
+        {
+            ClusterName = settings.ClusterName,
+            ShardCount = settings.ShardCount,
+            Seeds = settings.Seeds,
+            AwaitsMoreSeeds = hasDiscovery || settings.IsInAkkaCluster,
+            UsesAkkaCluster = settings.IsInAkkaCluster,
+            Token = settings.Token,
+            Swim = new SwimOptions
+            {
+                ProtocolPeriod = settings.ProtocolPeriod,
+                ProbeTimeout = settings.ProbeTimeout,
+                IndirectProbes = settings.IndirectProbes,
+                SuspicionAlpha = settings.SuspicionAlpha,
+                SuspicionBeta = settings.SuspicionBeta,
+                TransmitMultiplier = settings.TransmitMultiplier,
+                LocalHealthMax = settings.LocalHealthMax,
+            },
+            RemovedAfter = settings.RemovedAfter,
+        };
 
     protected override void PreStart()
     {
@@ -74,9 +99,9 @@ internal sealed class ReplicaMonitorActor : PartActor
         if (settings is { IsInAkkaCluster: true, ClusterRole: { } role })
             StartChild(Props.Create(() => new ClusterPeersActor(self, role)), ClusterPeersActor.Name);
 
-        if (!_options.Discoveries.IsEmpty)
+        if (!_discoveries.IsEmpty)
         {
-            var discovery = new DiscoveryOptions(_options.Discoveries, settings.DiscoveryInterval, self, _options.Membership.AddressesMax);
+            var discovery = new DiscoveryOptions(_discoveries, settings.DiscoveryInterval, self, _addressesMax);
             StartChild(Props.Create(() => new DiscoveryActor(Runtime.Metrics, discovery)), DiscoveryActor.Name);
         }
     }
@@ -163,7 +188,7 @@ internal sealed class ReplicaMonitorActor : PartActor
                 }
 
                 break;
-            case MembershipEffect.NodeUp or MembershipEffect.NodeReturned or MembershipEffect.NodeDown or MembershipEffect.NodeRemoved:
+            case MembershipEffect.NodeLive or MembershipEffect.NodeDown or MembershipEffect.NodeRemoved:
                 RefreshMembers();
                 break;
         }
@@ -193,8 +218,8 @@ internal sealed class ReplicaMonitorActor : PartActor
         }
     }
 
-    private void StartChild(Props props, string name) =>
-        Context.ActorOf(props.WithDeploy(Deploy.Local).WithDispatcher(_options.Dispatcher), name);
+    private static void StartChild(Props props, string name) =>
+        Context.ActorOf(props.WithDeploy(Deploy.Local).WithDispatcher(PresenceConfig.Dispatcher), name);
 
     private void Handle(MembershipInput input) => _part.Receive(input, this);
 
@@ -217,10 +242,7 @@ internal sealed class ReplicaMonitorActor : PartActor
     }
 
     private MembershipInput.SeedsChanged CurrentSeeds() =>
-        new(
-            [.. _seeds.All.Union(_discovered.Addresses, StringComparer.Ordinal).Take(_options.Membership.AddressesMax)],
-            _discovered.AwaitsMore
-        );
+        new([.. _seeds.All.Union(_discovered.Addresses, StringComparer.Ordinal).Take(_addressesMax)], _discovered.AwaitsMore);
 
     private void RefreshMembers()
     {

@@ -31,14 +31,17 @@ internal sealed class ShardCalls(NodeRuntime runtime)
         };
     }
 
-    public WriteOperation UpdateOf(PresenceId id, Meta meta, string? expectedRef = null, TimeSpan lease = default) =>
-        new WriteOperation.Update(id, runtime.Refs.Next(), meta, expectedRef, lease);
-
     // Not async, so that the caller awaits the shard's answer directly. Only the first calls of a node have to wait for the shards.
-    public Task<TrackResult> WriteAsync(WriteOperation operation, CancellationToken cancellationToken) =>
-        cancellationToken.IsCancellationRequested ? Task.FromCanceled<TrackResult>(cancellationToken)
-        : runtime.Shards.IsCompletedSuccessfully ? WriteAsync(operation, runtime.Shards.Result, cancellationToken)
-        : WriteWhenStartedAsync(operation, cancellationToken);
+    public Task<TrackResult> WriteAsync(WriteOperation operation, CancellationToken cancellationToken)
+    {
+        if (cancellationToken.IsCancellationRequested)
+            return Task.FromCanceled<TrackResult>(cancellationToken);
+        if (!runtime.Shards.IsCompletedSuccessfully)
+            return WriteWhenStartedAsync(operation, cancellationToken);
+
+        var call = new ShardCall<TrackResult>([operation], results => results[0].Result);
+        return call.AskAsync(runtime.Shards.Result[runtime.ShardOf(operation.Id.Topic)], runtime).WaitAsync(cancellationToken);
+    }
 
     /// <summary>Sends each shard the operations for its topics, in batches.</summary>
     /// <returns>The results in the order of the operations. If several shards fail, the caller gets the lowest shard's error.</returns>
@@ -48,7 +51,7 @@ internal sealed class ShardCalls(NodeRuntime runtime)
         var indexesByShard = new List<int>?[shards.Count];
         for (var index = 0; index < operations.Count; index++)
         {
-            (indexesByShard[StableHash.ShardOf(operations[index].Id.Topic, shards.Count)] ??= []).Add(index);
+            (indexesByShard[runtime.ShardOf(operations[index].Id.Topic)] ??= []).Add(index);
         }
 
         // The token is not checked between the sends, so a call that is cancelled midway still reaches all its shards.
@@ -84,12 +87,7 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     }
 
     /// <summary>Completes when the leave grace of each of the connection's presences has started. Those without one have ended.</summary>
-    public async Task ConnectionLostAsync(
-        string connectionId,
-        TimeSpan silence,
-        CancellationToken cancellationToken,
-        TimeSpan extraGrace = default
-    )
+    public async Task ConnectionLostAsync(string connectionId, TimeSpan silence, TimeSpan extraGrace, CancellationToken cancellationToken)
     {
         // Until the shards have started, no track call can have completed, so there is nothing to remove.
         if (!runtime.Shards.IsCompleted)
@@ -101,9 +99,6 @@ internal sealed class ShardCalls(NodeRuntime runtime)
         // Otherwise the result of a cancelled call would depend on whether the shards replied before the wait began.
         cancellationToken.ThrowIfCancellationRequested();
     }
-
-    public async ValueTask<IActorRef> GetShardAsync(string topic, CancellationToken cancellationToken) =>
-        ShardOf(topic, await GetShardsAsync(cancellationToken).ConfigureAwait(false));
 
     public async ValueTask<IReadOnlyList<IActorRef>> GetShardsAsync(CancellationToken cancellationToken)
     {
@@ -135,13 +130,6 @@ internal sealed class ShardCalls(NodeRuntime runtime)
         return (await Task.WhenAll(counts.Select(count => count.Task)).WaitAsync(cancellationToken).ConfigureAwait(false)).Sum();
     }
 
-    private static IActorRef ShardOf(string topic, IReadOnlyList<IActorRef> shards) => shards[StableHash.ShardOf(topic, shards.Count)];
-
     private async Task<TrackResult> WriteWhenStartedAsync(WriteOperation operation, CancellationToken cancellationToken) =>
-        await WriteAsync(operation, await GetShardsAsync(cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
-
-    private Task<TrackResult> WriteAsync(WriteOperation operation, IReadOnlyList<IActorRef> shards, CancellationToken cancellationToken) =>
-        new ShardCall<TrackResult>([operation], results => results[0].Result)
-            .AskAsync(ShardOf(operation.Id.Topic, shards), runtime)
-            .WaitAsync(cancellationToken);
+        (await WriteAsync([operation], cancellationToken).ConfigureAwait(false))[0];
 }

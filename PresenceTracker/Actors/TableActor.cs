@@ -5,7 +5,7 @@ using PresenceTracker.Wire;
 namespace PresenceTracker.Actors;
 
 /// <summary>The base of the actors that replicate a table to other nodes: the bans, or the last-seen times.</summary>
-internal abstract class TableActor(NodeRuntime runtime, Part part, string name) : PeerActor(runtime, part, name)
+internal abstract class TableActor(NodeRuntime runtime, Part part) : PeerActor(runtime, part)
 {
     public override void Execute(object effect)
     {

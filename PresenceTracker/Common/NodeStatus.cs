@@ -45,13 +45,13 @@ public sealed record NodeStatus(
 public enum NodeState
 {
     /// <summary>The node is reachable. Its presences are listed.</summary>
-    Up,
+    Up = MemberState.Up,
 
     /// <summary>The node has missed a probe and may have failed. Its presences are still listed.</summary>
-    Suspect,
+    Suspect = MemberState.Suspect,
 
     /// <summary>The node has been unreachable for too long. Its presences are hidden, but kept in case it returns.</summary>
-    Down,
+    Down = MemberState.Down,
 }
 
 /// <summary>The traffic in one direction between this node and another, since that node was last added to the member list.</summary>

@@ -1,4 +1,3 @@
-using Akka.Actor.Setup;
 using Akka.Dispatch;
 using Akka.Event;
 using Microsoft.Extensions.Logging;
@@ -23,12 +22,12 @@ internal sealed class HostLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
 
     public HostLogger()
     {
-        var setup = Context.System.Settings.Setup.Get<LoggerFactorySetup>().Value;
+        var setup = Context.System.Settings.Setup.Get<PresenceNode.SystemSetup>().Value;
         Receive<InitializeLogger>(_ => Sender.Tell(new LoggerInitialized()));
         Receive<LogEvent>(log => Write(setup, log));
     }
 
-    private void Write(LoggerFactorySetup setup, LogEvent log)
+    private void Write(PresenceNode.SystemSetup setup, LogEvent log)
     {
         try
         {
@@ -42,7 +41,7 @@ internal sealed class HostLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
             if (!setup.HasStarted && (isRemotingError || log.LogClass == typeof(CoordinatedShutdown)))
                 level = LogLevel.Debug;
 
-            var logger = setup.Factory.CreateLogger(category);
+            var logger = setup.Loggers!.CreateLogger(category);
 #pragma warning disable CA1848 // The event id differs with each entry.
             logger.Log(level, AkkaLogger.EventIdOf(log), log.Cause, "{Source}: {Message}", log.LogSource, log.Message);
 #pragma warning restore CA1848
@@ -85,15 +84,6 @@ internal sealed class HostLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
         log.Message is LogMessage message
         && message.Format.StartsWith("Dropping message [{0}] for non-local recipient", StringComparison.Ordinal)
         && $"{message}".Contains($"/{ActorPaths.RootName}/{Actors.ReplicaMonitorActor.Name}", StringComparison.Ordinal);
-}
-
-/// <summary>Passes the host's logger factory to <see cref="HostLogger"/>, which Akka.NET creates by its type name.</summary>
-internal sealed class LoggerFactorySetup(ILoggerFactory factory) : Setup
-{
-    /// <summary>Whether the actor system was created. It stays false if the start fails.</summary>
-    public volatile bool HasStarted;
-
-    public ILoggerFactory Factory { get; } = factory;
 }
 
 /// <summary>

@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Configuration;
 using PresenceTracker.Hosting;
+using PresenceTracker.Protocol.Leases;
 
 namespace PresenceTracker;
 
@@ -19,12 +20,8 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
 {
     private const string HeapArenasVariable = "io.netty.allocator.numHeapArenas";
 
-    private PresenceNode(ActorSystem system, Tracker tracker, bool hasOwnSystem)
-    {
-        System = system;
-        Tracker = tracker;
-        HasOwnSystem = hasOwnSystem;
-    }
+    private PresenceNode(ActorSystem system, bool hasOwnSystem) =>
+        (System, Tracker, HasOwnSystem) = (system, PresenceTrackerExtension.For(system).Tracker, hasOwnSystem);
 
     /// <summary>The tracker of this node.</summary>
     public Tracker Tracker { get; }
@@ -113,10 +110,10 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
         var system = StartActorSystem(options, configuration, loggers);
         try
         {
-            var tracker = PresenceTrackerExtension.For(system).Tracker;
+            var node = new PresenceNode(system, hasOwnSystem: true);
             if (configuration.Tls is { } tls)
-                tracker.Background.Observe("certificate-expiry", tls.WarnBeforeExpiryAsync(system, tracker.Stopped));
-            return new PresenceNode(system, tracker, hasOwnSystem: true);
+                node.Tracker.Background.Observe("certificate-expiry", tls.WarnBeforeExpiryAsync(system, node.Tracker.Stopped));
+            return node;
         }
         catch
         {
@@ -127,7 +124,7 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
     }
 
     /// <summary>Wraps the tracker in an application's actor system. Disposing the node leaves that system running.</summary>
-    internal static PresenceNode In(ActorSystem system) => new(system, PresenceTrackerExtension.For(system).Tracker, hasOwnSystem: false);
+    internal static PresenceNode In(ActorSystem system) => new(system, hasOwnSystem: false);
 
     internal static ActorSystem StartActorSystem(PresenceTrackerOptions options, NodeConfiguration configuration, ILoggerFactory? loggers)
     {
@@ -136,9 +133,9 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
         {
             var system = (options.TimeProvider ?? options.SystemClock) is { } clock
                 ? TimeProviderScheduler.CreateSystem(clock, scheduler =>
-                    Create(scheduler.WithFallback(config), options, configuration, loggers)
+                    Create(options, configuration with { Config = scheduler.WithFallback(config) }, loggers)
                 )
-                : Create(config, options, configuration, loggers);
+                : Create(options, configuration, loggers);
             ProcessEnd.ExitAfterSignal(system);
             return system;
         }
@@ -158,12 +155,7 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
         }
     }
 
-    private static ActorSystem Create(
-        Config config,
-        PresenceTrackerOptions options,
-        NodeConfiguration configuration,
-        ILoggerFactory? loggers
-    )
+    private static ActorSystem Create(PresenceTrackerOptions options, NodeConfiguration configuration, ILoggerFactory? loggers)
     {
         // By default, each DotNetty thread that has served a connection keeps a 16 MB buffer arena, which counts toward a container's
         // memory limit. DotNetty reads this variable on first use.
@@ -171,19 +163,18 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
             Environment.SetEnvironmentVariable(HeapArenasVariable, "1");
 
         var logger = ConfigurationFactory.ParseString(loggers is null ? ConsoleLogger.Config : HostLogger.Config);
-        var logging = loggers is null ? null : new LoggerFactorySetup(loggers);
+        var nodeSetup = new SystemSetup(configuration.Settings, options.ForwardingTimeout, loggers);
         Setup?[] setups =
         [
-            new SystemSetup(configuration.Settings, options.ForwardingTimeout),
+            nodeSetup,
             options.JsonSerializerOptions is { } json ? new PresenceJsonSetup(json) : null,
             options.Store is { } store ? new TrackerStoreSetup(store) : null,
             options.SystemClock is { } clock ? new ClockSetup(clock) : null,
-            BootstrapSetup.Create().WithConfig(config.WithFallback(logger)),
-            logging,
+            BootstrapSetup.Create().WithConfig(configuration.Config.WithFallback(logger)),
             configuration.Tls?.ToSetup(),
         ];
         var system = ActorSystem.Create(PresenceTrackerOptions.SystemName, ActorSystemSetup.Create([.. setups.OfType<Setup>()]));
-        logging?.HasStarted = true;
+        nodeSetup.HasStarted = true;
         return system;
     }
 
@@ -196,14 +187,18 @@ public sealed class PresenceNode : IAsyncDisposable, IDisposable
             _ => FindSocketException(exception.InnerException),
         };
 
-    /// <summary>
-    /// Marks an actor system that <see cref="PresenceNode"/> created, and carries the settings that HOCON cannot express.
-    /// </summary>
-    internal sealed class SystemSetup(PresenceSettings settings, TimeSpan forwardingTimeout) : Setup
+    /// <summary>Marks an actor system that this class created, and carries what HOCON cannot express.</summary>
+    internal sealed class SystemSetup(PresenceSettings settings, TimeSpan forwardingTimeout, ILoggerFactory? loggers) : Setup
     {
+        /// <summary>Whether the actor system was created. It stays false if the start fails.</summary>
+        public volatile bool HasStarted;
+
+        /// <summary>For <see cref="HostLogger"/>, which Akka.NET creates by its type name. Null if the node logs to the console.</summary>
+        public ILoggerFactory? Loggers { get; } = loggers;
+
         public PresenceSettings Settings { get; } = settings;
 
-        public TimeSpan ForwardingTimeout { get; } = forwardingTimeout;
+        public LeaseOptions LeaseOptions { get; } = new() { AnswerWait = forwardingTimeout };
 
         /// <summary>Null if the nodes connect directly.</summary>
         public INodeLink? Link { get; } = settings.Transport?.CreateLink(settings.ClusterName);

@@ -32,11 +32,7 @@ public sealed class PresenceTrackerExtension : IExtension
     // The exit code with which Akka.Remote shuts down the system after a failed outbound TLS handshake. The reason's type is internal.
     private const int TlsHandshakeFailed = 79;
 
-    private PresenceTrackerExtension(Tracker tracker, IActorRef gateway)
-    {
-        Tracker = tracker;
-        Gateway = gateway;
-    }
+    private PresenceTrackerExtension(Tracker tracker, IActorRef gateway) => (Tracker, Gateway) = (tracker, gateway);
 
     /// <summary>The tracker of this actor system.</summary>
     public Tracker Tracker { get; }
@@ -115,7 +111,8 @@ public sealed class PresenceTrackerExtension : IExtension
         {
             Ports = new PeerPorts(clock, HandshakeTrial.For(system)) { Resolver = PeerResolver.For(system.Settings.Config), Link = link },
             Json = PresenceJsonSetup.Of(system),
-            ForwardingTimeout = nodeSetup?.ForwardingTimeout ?? LeaseActor.Options.AnswerWait,
+            LeaseOptions = nodeSetup?.LeaseOptions ?? new(),
+            RandomSeed = RandomUInt64(),
         };
         runtime.Ports.DialFailed = error => runtime.Background.ReportFailure("port-probe", error);
         runtime.Gauges.Observe(serializer);
@@ -129,8 +126,7 @@ public sealed class PresenceTrackerExtension : IExtension
         var discoveries = runtime.Ports.Link is { } link
             ? [new LinkDiscovery(link)]
             : Discoveries.From(runtime.Settings, runtime.StartedAs.Address, system).ToImmutableArray();
-        var options = NodeOptions.From(runtime.Settings, discoveries, RandomUInt64(), PresenceConfig.Dispatcher);
-        var props = Props.Create(() => new PresenceSupervisor(runtime, options)).WithDispatcher(options.Dispatcher);
+        var props = Props.Create(() => new PresenceSupervisor(runtime, discoveries)).WithDispatcher(PresenceConfig.Dispatcher);
         var supervisor = system.SystemActorOf(props, ActorPaths.RootName);
         if (HasRemoting(system) && !PresenceConfig.RefusesSystemMessages(system.Settings.Config))
         {

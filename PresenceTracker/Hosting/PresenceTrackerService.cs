@@ -101,34 +101,26 @@ internal sealed class PresenceTrackerService(
             logger.TrackerStarting(address, tracker.Settings.ClusterName, string.Join(", ", tracker.Settings.Seeds));
         }
 
-        try
-        {
-            await tracker.Ready.ConfigureAwait(false);
+        // Ready fails if the node stops first. The reason is logged below.
+        await tracker.Ready.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (tracker.Ready.IsCompletedSuccessfully)
             logger.TrackerReady(address, tracker.Nodes.Count - 1);
-        }
-        catch (TrackerStoppedException)
-        {
-            // The reason is logged below.
-        }
 
         var reason = await tracker.Stopped.ConfigureAwait(false);
-        if (tracker.HasFailed)
+        if (!tracker.HasFailed)
         {
-            logger.TrackerFailed(address, reason);
-            if (!node.HasOwnSystem)
-            {
-                return;
-            }
+            logger.TrackerLeft(address);
+            return;
+        }
 
+        logger.TrackerFailed(address, reason);
+        if (node.HasOwnSystem)
+        {
             // Process supervisors restart a process only after a nonzero exit code.
             Environment.ExitCode = 1;
 
             // Wait until the host has started. It would treat an earlier stop as a failed start.
             lifetime.ApplicationStarted.Register(lifetime.StopApplication);
-        }
-        else
-        {
-            logger.TrackerLeft(address);
         }
     }
 }

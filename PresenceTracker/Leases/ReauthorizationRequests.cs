@@ -17,7 +17,7 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
     // The receiver ignores the kick of a sign-out only if both are in one message, so a request must never need to be split.
-    private static readonly int UsersPerMessage = LeaseActor.Options.MessageBytesMax / (2 * UserConnections.EncodedBytesMax);
+    private static readonly int UsersPerMessage = new LeaseOptions().MessageBytesMax / (2 * UserConnections.EncodedBytesMax);
 
     // Each entry has one running retry loop, which removes the entry when it ends.
     private readonly Dictionary<string, HashSet<Request>> _pendingUsersByAddress = [];
@@ -61,15 +61,17 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
         while (!runtime.Stopped.IsCompleted)
         {
             await Task.Delay(RetryInterval, runtime.SystemClock).ConfigureAwait(false);
-            var member = FindMember(address);
-            if (member?.State == MemberState.Down)
+            var (record, state) = runtime.Directory.Nodes.FirstOrDefault(member => member.Record.Node.Address == address);
+            if (state == MemberState.Down)
                 continue;
 
+            // Null if the node has been removed.
+            var node = record?.Node ?? (address == runtime.Directory.Self.Address ? runtime.Directory.Self : null);
             Request[] batch;
             lock (_pendingUsersByAddress)
             {
                 var users = _pendingUsersByAddress[address];
-                if (member is null || users.Count == 0)
+                if (node is null || users.Count == 0)
                 {
                     _pendingUsersByAddress.Remove(address);
                     return;
@@ -83,22 +85,11 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
             var isReachable = true;
             foreach (var requests in batch.Chunk(UsersPerMessage))
             {
-                isReachable = isReachable && await TrySendAsync(member.Value.Node, requests).ConfigureAwait(false);
+                isReachable = isReachable && await TrySendAsync(node, requests).ConfigureAwait(false);
                 if (!isReachable)
                     Array.ForEach(requests, request => KeepForRetry(address, request));
             }
         }
-    }
-
-    private (NodeId Node, MemberState State)? FindMember(string address)
-    {
-        foreach (var (record, state) in runtime.Directory.Nodes)
-        {
-            if (record.Node.Address == address)
-                return (record.Node, state);
-        }
-
-        return address == runtime.Directory.Self.Address ? (runtime.Directory.Self, MemberState.Up) : null;
     }
 
     private async Task<bool> TrySendAsync(NodeId node, Request[] batch)

@@ -11,6 +11,7 @@ internal sealed class BanLeaseFeed(Tracker tracker, NodeRuntime runtime)
 
     private TopicView _view = TopicView.Empty(Tracker.BansTopic);
 
+    /// <summary>Fails when the node has stopped or the shard stays down. The ban table works without the topic.</summary>
     public async Task RunAsync()
     {
         while (true)
@@ -26,11 +27,6 @@ internal sealed class BanLeaseFeed(Tracker tracker, NodeRuntime runtime)
             catch (ShardUnavailableException crashed) when (!crashed.IsForGood)
             {
                 // Subscribe again after the shard has restarted.
-            }
-            catch (PresenceException)
-            {
-                // The node has stopped, or the shard stays down. The ban table works without the topic.
-                return;
             }
 
             await Task.Delay(RetryAfter, runtime.SystemClock).ConfigureAwait(false);

@@ -1,4 +1,3 @@
-using PresenceTracker.Messages;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.Transport;
 
@@ -19,7 +18,7 @@ public sealed class NodeOutageNoticeTests() : HubTest(count: 2, usesSockets: tru
         await Task.WhenAll(room.JoinAsync("ann"), plain.InvokeAsync("ListenToTopic", Room)).InTime();
         await Other.Tracker.PublishAsync(Room, "first", 0);
         await Expect.UntilAsync(() => events.Count == 2, "the first message");
-        var delivery = await Other.Node.System.ActorSelection($"{ActorPaths.Root}/{DeliveryActor.Name}").ResolveOne(Expect.WaitTimeout);
+        var delivery = await Other.Node.System.ActorSelection($"{ActorPaths.Root}/messages").ResolveOne(Expect.WaitTimeout);
 
         delivery.Tell(new DeliveryInput.PeerGone(App.Tracker.Self, MayReturn: true));
         await Other.Tracker.PublishAsync(Room, "lost", 0);

@@ -1,5 +1,4 @@
 using Akka.Event;
-using PresenceTracker.Actors;
 
 namespace PresenceTracker.Tests.Library.Actors;
 
@@ -17,7 +16,7 @@ public sealed class HeartbeatActorTests : VirtualTimeTest
     [Fact]
     public async Task Pushes_use_the_brief_encoding_only_while_a_known_peer_accepts_it()
     {
-        var heartbeat = await ActorAsync(HeartbeatActor.Name);
+        var heartbeat = await ActorAsync("heartbeat");
         var sent = new Recorder(Sys, "sent");
         Sys.EventStream.Subscribe(sent, typeof(SuppressedDeadLetter));
 
@@ -47,7 +46,7 @@ public sealed class HeartbeatActorTests : VirtualTimeTest
     {
         await Tracker.TrackAsync(Room, $"{_tracked++}", Owner.Connection("c"));
         await SettleAsync();
-        await AdvanceAsync(await ActorAsync(HeartbeatActor.Name), TimeSpan.FromMilliseconds(10));
+        await AdvanceAsync(await ActorAsync("heartbeat"), TimeSpan.FromMilliseconds(10));
         return Assert
             .Single(sent.Take<SuppressedDeadLetter>().Select(letter => letter.Message).OfType<GossipEnvelope>(), envelope =>
                 envelope.Message is GossipMessage.Push

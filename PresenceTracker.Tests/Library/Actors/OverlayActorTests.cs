@@ -1,4 +1,3 @@
-using PresenceTracker.Actors;
 using PresenceTracker.Tests.Library.Diagnostics;
 using PresenceTracker.Transport;
 
@@ -16,7 +15,7 @@ public sealed class OverlayActorTests() : SeveralNodesTest(count: 3, "akka.logle
         // Far more than the few announcements that the nodes send each other directly.
         const int Announcements = 100;
         using var metrics = new MeterProbe(B.Self.Address);
-        var overlay = Nodes[0].System.ActorSelection($"{ActorPaths.Root}/{OverlayActor.Name}");
+        var overlay = Nodes[0].System.ActorSelection($"{ActorPaths.Root}/overlay");
         var record = B.Directory.Nodes.Single(node => node.Record.Node.Address == A.Self.Address).Record;
 
         // Keep sending, because broadcasts are lost until the overlay has formed.

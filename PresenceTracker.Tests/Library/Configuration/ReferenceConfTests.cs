@@ -94,7 +94,7 @@ public sealed partial class ReferenceConfTests
     {
         var settings = PresenceSettings.From(ConfigurationFactory.Empty);
         var membership = new MembershipOptions { ClusterName = settings.ClusterName, ShardCount = settings.ShardCount };
-        Assert.Equal(membership.Swim, NodeOptions.From(settings, [], seed: 0, "").Membership.Swim);
+        Assert.Equal(membership.Swim, ReplicaMonitorActor.OptionsOf(settings).Swim);
         Assert.Equal(membership.RemovedAfter, settings.RemovedAfter);
         var gossip = new GossipOptions();
         Assert.Equal(gossip.ShardCount, settings.ShardCount);
@@ -121,10 +121,7 @@ public sealed partial class ReferenceConfTests
             var byName = PresenceSettings.From(ConfigurationFactory.ParseString($"presence.membership.preset = {name}"));
             var byValue = PresenceSettings.From(ConfigurationFactory.ParseString(written));
             Assert.Equal(7, rows.Count - 1);
-            Assert.Equal(
-                NodeOptions.From(byValue, [], seed: 0, "").Membership.Swim,
-                NodeOptions.From(byName, [], seed: 0, "").Membership.Swim
-            );
+            Assert.Equal(ReplicaMonitorActor.OptionsOf(byValue).Swim, ReplicaMonitorActor.OptionsOf(byName).Swim);
         }
     }
 

@@ -1,6 +1,4 @@
 using PresenceTracker.Actors;
-using PresenceTracker.Messages;
-using PresenceTracker.Reading;
 using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Library.Diagnostics;
@@ -46,13 +44,13 @@ public sealed class MetricsTests() : SeveralNodesTest(count: 2, "akka.loglevel =
             "",
             "/owner-watch",
             "/shard-0",
-            $"/{HeartbeatActor.Name}",
-            $"/{OverlayActor.Name}",
-            $"/{LeaseActor.Name}",
+            "/heartbeat",
+            "/overlay",
+            "/leases",
             $"/{ReplicaMonitorActor.Name}",
-            $"/{DeliveryActor.Name}",
-            $"/{BansActor.Name}",
-            $"/{LastSeenActor.Name}",
+            "/messages",
+            "/bans",
+            "/last-seen",
         ];
         foreach (var actor in actors)
         {
@@ -192,7 +190,7 @@ public sealed class MetricsTests() : SeveralNodesTest(count: 2, "akka.loglevel =
     {
         var unknownNode = new NodeId("stranger:1", new Incarnation(1, 1));
         Nodes[0]
-            .System.ActorSelection($"/system/presence/{HeartbeatActor.Name}")
+            .System.ActorSelection("/system/presence/heartbeat")
             .Tell(
                 new GossipEnvelope(unknownNode, new GossipMessage.Push(1, new(new ReplicaId(unknownNode, 0, 0), 0, 1, 1, 1, [], [])))
                 {

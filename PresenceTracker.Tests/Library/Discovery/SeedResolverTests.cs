@@ -3,6 +3,7 @@ using System.Threading.Channels;
 using Akka.Event;
 using Akka.TestKit;
 using PresenceTracker.Actors;
+using PresenceTracker.Discovery;
 using PresenceTracker.Tests.Library.Actors;
 using PresenceTracker.Tests.Protocol.Membership;
 
@@ -24,9 +25,9 @@ public sealed class SeedResolverTests : VirtualClockTest
 
         var settings = PresenceSettings.From(Sys.Settings.Config);
         var runtime = new NodeRuntime(settings, new NodeId("10.0.0.5:4053", new Incarnation(1, 1)), TimeProvider.System);
-        var options = NodeOptions.From(settings, [], seed: 0, "akka.actor.default-dispatcher");
+        var discoveries = ImmutableArray<IDiscovery>.Empty;
         Func<string, Task<IPAddress[]>> resolve = LookUpAsync;
-        _membershipActor = CreateTestProbe().ChildActorOf(Props.Create(() => new ReplicaMonitorActor(runtime, options, resolve)));
+        _membershipActor = CreateTestProbe().ChildActorOf(Props.Create(() => new ReplicaMonitorActor(runtime, discoveries, resolve)));
     }
 
     [Fact]

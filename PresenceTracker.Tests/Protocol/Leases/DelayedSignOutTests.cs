@@ -1,4 +1,3 @@
-using PresenceTracker.Actors;
 using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Protocol.Leases;
@@ -21,7 +20,7 @@ public sealed class DelayedSignOutTests : WebServerTest
         receiver.Tracker.Events.SignedOut += (userId, _) => signOuts.AddOrUpdate(userId, 1, (_, count) => count + 1);
         receiver.Tracker.UserRemoved += (userId, _) => kicked.Enqueue(userId);
         var leases = (IInternalActorRef)
-            await receiver.Node.System.ActorSelection($"{ActorPaths.Root}/{LeaseActor.Name}").ResolveOne(Expect.WaitTimeout);
+            await receiver.Node.System.ActorSelection($"{ActorPaths.Root}/leases").ResolveOne(Expect.WaitTimeout);
 
         leases.Suspend();
         var userIds = Enumerable.Range(0, Users).Select(n => $"{n}".PadLeft(idLength, 'u'));
