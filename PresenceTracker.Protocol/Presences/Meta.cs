@@ -50,8 +50,14 @@ public sealed class Meta
     {
         try
         {
+            error = FindTokenError(utf8, out var hasPlainNames);
+            if (error is not null)
+            {
+                return null;
+            }
+
             var bytes = utf8.ToArray();
-            error = FindError(bytes);
+            error = hasPlainNames ? null : FindNameError(bytes);
             return error is null ? new Meta(bytes) : null;
         }
         catch (JsonException malformed)
@@ -117,9 +123,10 @@ public sealed class Meta
             ? malformed.Message
             : $"at byte {malformed.BytePositionInLine} of line {malformed.LineNumber} (zero-based)";
 
-    // Also rejects tokens that the parser accepts, but that would make every later comparison or read of the value throw.
-    private static string? FindError(byte[] utf8)
+    // Finds errors that the parser accepts, but that would make every later comparison or read of the value throw.
+    private static string? FindTokenError(ReadOnlySpan<byte> utf8, out bool hasPlainNames)
     {
+        hasPlainNames = false;
         if (!System.Text.Unicode.Utf8.IsValid(utf8))
         {
             return "not valid UTF-8";
@@ -145,7 +152,8 @@ public sealed class Meta
             }
         }
 
-        return names.ArePlain ? null : FindNameError(utf8);
+        hasPlainNames = names.ArePlain;
+        return null;
     }
 
     private static string? FindNameError(byte[] json)

@@ -94,27 +94,30 @@ internal sealed partial class EnricherCalls : IDisposable
         }
 
         var known = new Dictionary<string, Meta>(StringComparer.Ordinal);
-        var expired = new Dictionary<string, Meta>(StringComparer.Ordinal);
         var unknown = new HashSet<string>(StringComparer.Ordinal);
         foreach (var key in keys)
         {
-            var isUnknown = !_cache.TryGet(topic, key, out var fields) && needsLookup(key);
-            if (isUnknown)
+            if (!_cache.TryGet(topic, key, out var fields) && needsLookup(key))
             {
                 unknown.Add(key);
             }
 
+            // Keep expired fields as a fallback. Clients replace a key's whole entry, so omitted fields would disappear.
             if (fields is not null)
             {
-                (isUnknown ? expired : known)[key] = fields;
+                known[key] = fields;
             }
         }
 
-        // Expired fields are the fallback. Clients replace a key's whole entry, so omitted fields would disappear.
-        var found = unknown.Count > 0 ? await LookUpAsync(topic, unknown).ConfigureAwait(false) : null;
-        foreach (var (key, fields) in found ?? expired)
+        if (unknown.Count > 0 && await LookUpAsync(topic, unknown).ConfigureAwait(false) is { } found)
         {
-            known[key] = fields;
+            foreach (var key in unknown)
+            {
+                if (found.TryGetValue(key, out var fields))
+                    known[key] = fields;
+                else
+                    known.Remove(key);
+            }
         }
 
         return known;

@@ -7,7 +7,7 @@ internal sealed class MemberSet<T>
     private readonly HashSet<T> _members = [];
     private volatile T[]? _all;
 
-    /// <summary>A snapshot, which is created again after a change.</summary>
+    /// <summary>A snapshot.</summary>
     public T[] All
     {
         get
@@ -24,8 +24,8 @@ internal sealed class MemberSet<T>
     {
         lock (_members)
         {
-            _all = null;
-            _members.Add(member);
+            if (_members.Add(member))
+                _all = null;
         }
     }
 
@@ -33,8 +33,11 @@ internal sealed class MemberSet<T>
     {
         lock (_members)
         {
+            if (!_members.Remove(member))
+                return false;
+
             _all = null;
-            return _members.Remove(member);
+            return true;
         }
     }
 }

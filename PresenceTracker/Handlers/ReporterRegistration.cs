@@ -15,24 +15,24 @@ internal sealed class ReporterRegistration(Tracker tracker, string name)
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest }
     );
 
-    /// <summary>The background writes. If they fail with an unexpected exception, no further status is written.</summary>
-    public Task Updating { get; private set; } = Task.CompletedTask;
+    private Task _updating = Task.CompletedTask;
 
     public void Set(Meta status) => _latest.Writer.TryWrite(status);
 
     /// <summary>Completes when the first status is listed on this node. Later ones are written in the background.</summary>
+    /// <param name="guard">Reports an unexpected failure of the background writes, after which no further status is written.</param>
     /// <exception cref="PresenceException">The node has stopped, or can never list the registration.</exception>
-    public async Task StartAsync(CancellationToken cancellationToken)
+    public async Task StartAsync(Func<Task, Task> guard, CancellationToken cancellationToken)
     {
         await WriteAsync(await _latest.Reader.ReadAsync(cancellationToken).ConfigureAwait(false), cancellationToken).ConfigureAwait(false);
-        Updating = UpdateAsync(cancellationToken);
+        _updating = guard(UpdateAsync(cancellationToken));
     }
 
     /// <summary>Writes the last status, and then removes the registration so that the other reporters take over.</summary>
     public async Task StopAsync()
     {
         _latest.Writer.TryComplete();
-        await Updating.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _updating.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!tracker.Stopped.IsCompleted)
         {
             Task removal = tracker.UntrackAsync(Tracker.HandlersTopic, name, Owner.Reporter);

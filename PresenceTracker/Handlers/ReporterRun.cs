@@ -167,8 +167,7 @@ internal sealed class ReporterRun(
             }
 
             Handle(started);
-            await _registration.StartAsync(_sending.Token).WaitAsync(_reading.Token).ConfigureAwait(false);
-            _ = GuardAsync(_registration.Updating);
+            await _registration.StartAsync(GuardAsync, _sending.Token).WaitAsync(_reading.Token).ConfigureAwait(false);
             _registered.SetResult();
             _read = Task.WhenAll(shards.Select(ReadAsync).Append(TickAsync()).Select(GuardAsync));
 
