@@ -251,7 +251,8 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
         else if (_repeated.TryGetValue(answer.Token, out var repeated) && Accept(repeated.Holder, repeated.Ends.Length, repeated.SentAt))
         {
             _repeated.Remove(answer.Token);
-            var held = repeated.Ends.Where((_, index) => answer.Results[index].Status == TrackStatus.AlreadyTracked).ToImmutableArray();
+            var results = answer.Results;
+            var held = repeated.Ends.Where((_, index) => results[index].Status == TrackStatus.AlreadyTracked).ToImmutableArray();
             if (repeated.HasEndTimes && !held.IsEmpty)
             {
                 effects.Add(new LeaseEffect.ForgetEnds(held));

@@ -35,6 +35,9 @@ internal sealed class EntriesByDot
 
         if (page.Items.Count < PageMax)
         {
+            // A list would double its capacity beyond what a page can use.
+            if (page.Items.Count == page.Items.Capacity)
+                page.Items.Capacity = Math.Min(PageMax, 2 * page.Items.Count);
             page.Items.Insert(~index, entry);
             _pages[number] = page with { First = Math.Min(page.First, entry.Dot) };
         }

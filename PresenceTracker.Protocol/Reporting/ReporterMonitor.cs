@@ -41,7 +41,7 @@ internal sealed class ReporterMonitor(
     /// <summary>Adds the reporters that started before this node.</summary>
     public void Start(TopicView registry)
     {
-        members.Update(Now).ForEach(reporters.AddUnregistered);
+        AddFailedMembers();
         foreach (var (presence, status) in RegistrationsIn(registry))
         {
             clock.Observe(status.Clock);
@@ -59,7 +59,7 @@ internal sealed class ReporterMonitor(
 
     public void OnRegistryChanged(TopicDiff diff)
     {
-        members.Update(Now).ForEach(reporters.AddUnregistered);
+        AddFailedMembers();
         var registrations = RegistrationsIn(diff.After).ToList();
         foreach (var (presence, status) in registrations)
             OnRegistered(presence, status);
@@ -86,7 +86,7 @@ internal sealed class ReporterMonitor(
     /// <param name="probes">Receives a probe for each reporter that may have crashed; null to send none.</param>
     public void CheckMembership(List<ReportingEffect>? probes)
     {
-        members.Update(Now).ForEach(reporters.AddUnregistered);
+        AddFailedMembers();
         members.Expire(Now);
         var states = new LookupTable<ulong, MemberState>();
         foreach (var (record, state) in directory.Nodes)
@@ -138,6 +138,8 @@ internal sealed class ReporterMonitor(
         if (neededCorrection || mayOwnerOmitChange || mayBeReportedTwice || isCatchingUp)
             reset.Plan(ResetCause.TooManyKeys);
     }
+
+    private void AddFailedMembers() => members.Update(Now).ForEach(reporters.AddUnregistered);
 
     /// <summary>Reacts to the resets and repairs that the other reporters announce, and to a missing reporter.</summary>
     private void ReadStatuses()
