@@ -24,13 +24,8 @@ internal readonly record struct BucketGrid(int ShardCount, int BucketsPerShard)
     public static BucketGrid For(int shardCount, int liveNodes)
     {
         var wanted = BitOperations.RoundUpToPowerOf2((uint)((liveNodes + NodesPerBucket - 1) / NodesPerBucket));
-        var bucketsPerShard = 1;
-        while (bucketsPerShard < wanted && shardCount * bucketsPerShard * 2 <= BucketsMax)
-        {
-            bucketsPerShard *= 2;
-        }
-
-        return new BucketGrid(shardCount, bucketsPerShard);
+        var limit = 1u << BitOperations.Log2((uint)(BucketsMax / shardCount));
+        return new BucketGrid(shardCount, (int)Math.Clamp(wanted, 1u, limit));
     }
 
     /// <summary>Returns a grid with about one bucket per node, to request the position of a single node.</summary>

@@ -116,8 +116,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         }
         else if (KeepsUp(peer, step.Now) && TryResend(peer, request.Difference, step))
         {
-            request.Retries++;
-            ScheduleTimeout(peer, request, step);
+            AwaitResponse(peer, request with { Retries = request.Retries + 1 }, step);
             return;
         }
 
@@ -145,19 +144,21 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
 
         if (peer.PendingRequest is { } request && request.Difference.GetType() == difference.GetType())
         {
-            request.Difference = difference;
+            peer.PendingRequest = request with { Difference = difference };
             return;
         }
 
-        peer.PendingRequest = new DigestRequest(state.Tokens.Next(), difference);
-        ScheduleTimeout(peer, peer.PendingRequest, step);
+        AwaitResponse(peer, new DigestRequest(state.Tokens.Next(), difference), step);
     }
 
     // A blocked peer is behind with acknowledging pushes. Retrying a request to it would only fill the send buffers.
     private static bool KeepsUp(Peer peer, MonotonicTime now) => !peer.IsSuspect && !peer.Window.IsBlocked(now);
 
-    private static void ScheduleTimeout(Peer peer, DigestRequest request, GossipStep step) =>
+    private static void AwaitResponse(Peer peer, DigestRequest request, GossipStep step)
+    {
+        peer.PendingRequest = request;
         step.Schedule(new GossipTimer.DigestOverdue(peer.Id, request.Token), peer.DigestTimeout.After(request.Retries));
+    }
 
     /// <returns>The number of hashes sent.</returns>
     private int SendBucketHashes(Peer peer, GossipStep step)

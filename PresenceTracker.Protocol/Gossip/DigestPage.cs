@@ -63,13 +63,6 @@ internal static class DigestPage
 }
 
 /// <summary>An open request for a peer's contexts, sent because its root hash or bucket hashes differed from ours.</summary>
-internal sealed class DigestRequest(ulong token, GossipMessage difference)
-{
-    /// <summary>The token of the timer.</summary>
-    public ulong Token { get; } = token;
-
-    /// <summary>The latest message that showed the difference.</summary>
-    public GossipMessage Difference { get; set; } = difference;
-
-    public int Retries { get; set; }
-}
+/// <param name="Token">The token of the timer.</param>
+/// <param name="Difference">The latest message that showed the difference.</param>
+internal readonly record struct DigestRequest(ulong Token, GossipMessage Difference, int Retries = 0);

@@ -159,5 +159,5 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
         _roundTimer = step.Schedule(new GossipTimer.Round(state.Tokens.Next()), after);
 
     private void ScheduleStalledPeers(GossipStep step) =>
-        _stalledPeersTimer = step.Schedule(new GossipTimer.StalledPeersDue(state.Tokens.Next()), state.Options.StalledPeerInterval);
+        _stalledPeersTimer = step.Schedule(new GossipTimer.StalledPeersDue(state.Tokens.Next()), GossipOptions.StalledPeerInterval);
 }

@@ -22,7 +22,7 @@ public sealed class GossipCore
     private readonly DigestExchange _digests;
     private readonly ReplicationLag _lag;
     private readonly ContextRequests _requests;
-    private readonly PauseRecovery _pause;
+    private readonly PauseRecovery _pause = new(GossipOptions.StalledPeerInterval);
 
     /// <exception cref="ArgumentOutOfRangeException">An option is out of its range.</exception>
     public GossipCore(GossipOptions options, NodeId self, Prng prng)
@@ -36,7 +36,6 @@ public sealed class GossipCore
         _digests = new DigestExchange(_state, _pulls, _sync, _rounds);
         _lag = new ReplicationLag(_state.Contexts);
         _requests = new ContextRequests(_state, _sync);
-        _pause = new PauseRecovery(options.StalledPeerInterval);
     }
 
     /// <summary>The number of digest rounds so far.</summary>
@@ -55,7 +54,7 @@ public sealed class GossipCore
                 _rounds.Start(step);
                 break;
             case GossipInput.SeedsPending seeds:
-                _sync.SeedsPending(seeds.Unanswered);
+                _sync.HaveAllSeedsAnswered = seeds.Unanswered == 0;
                 break;
             case GossipInput.LocalChange change:
                 Push(change.Deltas, step);

@@ -34,10 +34,10 @@ public sealed record GossipOptions
     public TimeSpan IdleAfter { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// How often the root hash of this node's state is sent to a peer whose pushes are paused for lack of acknowledgements. Default 1 s:
+    /// How often the root hash of this node's state is sent to a peer whose pushes are paused for lack of acknowledgements. This is
     /// the protocol period of SWIM.
     /// </summary>
-    public TimeSpan StalledPeerInterval { get; init; } = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan StalledPeerInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// The limit on unacknowledged pushes to one peer, in estimated bytes. Default 256 KB (an estimate): it allows 20 MB/s at a round
@@ -45,10 +45,8 @@ public sealed record GossipOptions
     /// </summary>
     public int PushBytesMax { get; init; } = 256 * 1024;
 
-    /// <summary>
-    /// A peer gets no more pushes once an unacknowledged push is older than this. Default 1 s: one protocol period of SWIM.
-    /// </summary>
-    public TimeSpan PushAgeMax { get; init; } = TimeSpan.FromSeconds(1);
+    /// <summary>A peer gets no more pushes once an unacknowledged push is older than this: one protocol period of SWIM.</summary>
+    public static readonly TimeSpan PushAgeMax = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// Longest wait before handled pushes are acknowledged. Default 250 ms: a quarter of <see cref="PushAgeMax"/>. At ten changes a second,
@@ -56,16 +54,14 @@ public sealed record GossipOptions
     /// </summary>
     public TimeSpan AckDelay { get; init; } = TimeSpan.FromMilliseconds(250);
 
-    /// <summary>
-    /// The receiver acknowledges immediately when it has handled this many bytes. Default 64 KB: a quarter of <see cref="PushBytesMax"/>.
-    /// </summary>
-    public int AckBytesMax { get; init; } = 64 * 1024;
+    /// <summary>The receiver acknowledges immediately after this many bytes: a quarter of the default push window.</summary>
+    public const int AckBytesMax = 64 * 1024;
 
     /// <summary>
     /// After this time without progress, the node gives up a pull and asks another peer. For a small reply, it limits the total time of all
-    /// retries to one peer. Default 1 s: one protocol period of SWIM.
+    /// retries to one peer. This is one protocol period of SWIM.
     /// </summary>
-    public TimeSpan PullTimeout { get; init; } = TimeSpan.FromSeconds(1);
+    public static readonly TimeSpan PullTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// Limit on concurrent pulls, one per replica. Default 16 (an estimate): with four parts of 64 KB each, at most 4 MB are in flight.
@@ -98,12 +94,8 @@ public sealed record GossipOptions
         ArgumentOutOfRangeException.ThrowIfLessThan(FanOut, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(PullsMax, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(PushBytesMax, 1);
-        ArgumentOutOfRangeException.ThrowIfLessThan(AckBytesMax, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(DigestBytesMax, 1);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(RoundInterval, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(StalledPeerInterval, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(PullTimeout, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(PushAgeMax, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(AckDelay, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(IdleAfter, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfLessThan(ShortSyncTimeout, TimeSpan.Zero);

@@ -88,11 +88,11 @@ internal sealed class PullTable(GossipState state)
         }
 
         var quiet = step.Now - pull.LastProgress;
-        var wait = pull.HasBegun ? state.Options.PullTimeout : pull.Timeout;
+        var wait = pull.HasBegun ? GossipOptions.PullTimeout : pull.Timeout;
         if (quiet >= wait)
         {
-            wanted.OnTimeout(pull.Peer, wait, state.Options.PullTimeout);
-            Abort(wanted, step);
+            wanted.OnTimeout(pull.Peer, wait);
+            EndPull(wanted, step);
             return;
         }
 
@@ -154,17 +154,12 @@ internal sealed class PullTable(GossipState state)
     private void DropSource(WantedReplica wanted, GossipStep step)
     {
         wanted.Remove(wanted.Pull!.Peer);
-        Abort(wanted, step);
-    }
-
-    private void Abort(WantedReplica wanted, GossipStep step)
-    {
-        wanted.DropReached(PositionOf(wanted).Context);
         EndPull(wanted, step);
     }
 
     private void EndPull(WantedReplica wanted, GossipStep step)
     {
+        wanted.DropReached(PositionOf(wanted).Context);
         wanted.Pull = null;
         _outstanding--;
         StartIfPossible(wanted, step);
@@ -215,7 +210,7 @@ internal sealed class PullTable(GossipState state)
 
     private TimeSpan TimeoutFor(PullSource source, PullPosition position)
     {
-        var longest = state.Options.PullTimeout - source.SilentFor;
+        var longest = GossipOptions.PullTimeout - source.SilentFor;
         if (position.SnapshotReceivedTo > position.Context || source.Context - position.Context > SmallResponseMax)
         {
             return longest;

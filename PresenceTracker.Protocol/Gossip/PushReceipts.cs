@@ -53,7 +53,7 @@ internal sealed class PushReceipts(GossipOptions options, NodeId from, TokenSour
             return;
         }
 
-        if (_handledBytes >= options.AckBytesMax)
+        if (_handledBytes >= GossipOptions.AckBytesMax)
         {
             Send(step);
         }

@@ -15,7 +15,7 @@ internal sealed class PushWindow(GossipOptions options)
     public int UnacknowledgedBytes { get; private set; }
 
     /// <summary>Whether <see cref="IsOpen"/> would return false. Has no side effects.</summary>
-    public bool IsBlocked(MonotonicTime now) => _isClosed || IsOlder(now, options.PushAgeMax);
+    public bool IsBlocked(MonotonicTime now) => _isClosed || IsOlder(now, GossipOptions.PushAgeMax);
 
     /// <summary>Whether an acknowledgement is more than a gossip round late, so that the acknowledgement or the push may be lost.</summary>
     public bool IsOverdue(MonotonicTime now) => IsOlder(now, options.AckDelay + options.RoundInterval);
@@ -60,13 +60,9 @@ internal sealed class PushWindow(GossipOptions options)
             _unacknowledged.Dequeue();
         }
 
-        if (!_isClosed || _unacknowledged.Count > 0)
-        {
-            return false;
-        }
-
-        _isClosed = false;
-        return true;
+        var wasClosed = _isClosed;
+        _isClosed &= _unacknowledged.Count > 0;
+        return wasClosed && !_isClosed;
     }
 
     private bool IsOlder(MonotonicTime now, TimeSpan age) => _unacknowledged.TryPeek(out var oldest) && now - oldest.SentAt > age;

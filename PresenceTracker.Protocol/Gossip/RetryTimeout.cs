@@ -28,8 +28,7 @@ internal sealed class RetryTimeout(GossipOptions options)
     public TimeSpan After(int timeouts)
     {
         var minimum = options.RoundInterval * RoundFraction;
-        var wait = Max(minimum, _expected * Margin) * Math.Pow(2, timeouts);
-        return wait < options.PullTimeout ? wait : options.PullTimeout;
+        return Min(Max(minimum, _expected * Margin) * Math.Pow(2, timeouts), GossipOptions.PullTimeout);
     }
 
     public void OnRequest(ulong token, MonotonicTime now)
@@ -51,7 +50,7 @@ internal sealed class RetryTimeout(GossipOptions options)
             return;
         }
 
-        var elapsed = Min(now - _pending[index].At, options.PullTimeout);
+        var elapsed = Min(now - _pending[index].At, GossipOptions.PullTimeout);
         _pending.RemoveAt(index);
         _expected = elapsed > _expected ? elapsed : _expected - ((_expected - elapsed) / Smoothing);
     }

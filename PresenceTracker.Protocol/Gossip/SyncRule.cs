@@ -20,7 +20,6 @@ internal sealed class SyncRule(GossipState state)
 
     private readonly SyncTarget _target = new(state);
     private readonly Queue<ulong> _sentRoots = [];
-    private int? _unansweredSeeds;
     private bool _isStarted;
     private bool _hasHadPeer;
     private bool _isAlone;
@@ -31,13 +30,14 @@ internal sealed class SyncRule(GossipState state)
 
     public bool IsSynced { get; private set; }
 
+    /// <summary>Whether the membership has reported that no seed is left to wait for.</summary>
+    public bool HaveAllSeedsAnswered { get; set; }
+
     public void Start(MonotonicTime now)
     {
         _isStarted = true;
         _aloneSince = now;
     }
-
-    public void SeedsPending(int unanswered) => _unansweredSeeds = unanswered;
 
     /// <summary>Remembers a sent root hash, to distinguish its response from responses to an earlier process at this address.</summary>
     public void RecordSentRoot(ulong root)
@@ -136,14 +136,14 @@ internal sealed class SyncRule(GossipState state)
             return;
         }
 
-        _timer = (state.Tokens.Next(), due.Value);
-        step.Schedule(new GossipTimer.SyncDue(_timer.Value.Token), due.Value - step.Now);
+        var token = step.Schedule(new GossipTimer.SyncDue(state.Tokens.Next()), due.Value - step.Now);
+        _timer = (token, due.Value);
     }
 
     private MonotonicTime? EvaluateAlone(GossipStep step)
     {
         var due = _aloneSince + state.Options.LongSyncTimeout;
-        if (_unansweredSeeds == 0 && !_hasHadPeer)
+        if (HaveAllSeedsAnswered && !_hasHadPeer)
         {
             BecomeSynced(isAlone: false, step);
         }
@@ -171,7 +171,7 @@ internal sealed class SyncRule(GossipState state)
         {
             // Wait longer if a synced peer was lost, because it had the full state and may be wrongly considered dead.
             due = _lostSyncedAt is { } lostAt ? lostAt + state.Options.LongSyncTimeout : _firstPeerAt + state.Options.ShortSyncTimeout;
-            if ((_unansweredSeeds == 0 && _lostSyncedAt is null) || step.Now >= due)
+            if ((HaveAllSeedsAnswered && _lostSyncedAt is null) || step.Now >= due)
             {
                 BecomeSynced(isAlone: false, step);
             }

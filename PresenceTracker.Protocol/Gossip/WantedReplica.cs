@@ -47,8 +47,8 @@ internal sealed class WantedReplica(ReplicaId id)
         _sources[^1] = _sources[^1] with { Timeouts = 0, SilentFor = TimeSpan.Zero };
     }
 
-    /// <summary>Records a timeout, and drops the peer as a source once its timeouts add up to <paramref name="totalMax"/>.</summary>
-    public void OnTimeout(NodeId peer, TimeSpan wait, TimeSpan totalMax)
+    /// <summary>Records a timeout, and drops the peer once its timeouts add up to <see cref="GossipOptions.PullTimeout"/>.</summary>
+    public void OnTimeout(NodeId peer, TimeSpan wait)
     {
         var index = _sources.FindIndex(source => source.Peer == peer);
         if (index < 0)
@@ -58,7 +58,7 @@ internal sealed class WantedReplica(ReplicaId id)
 
         var source = _sources[index];
         _sources[index] = source with { Timeouts = source.Timeouts + 1, SilentFor = source.SilentFor + wait };
-        if (_sources[index].SilentFor >= totalMax)
+        if (_sources[index].SilentFor >= GossipOptions.PullTimeout)
         {
             _sources.RemoveAt(index);
         }
