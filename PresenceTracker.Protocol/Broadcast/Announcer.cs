@@ -4,7 +4,7 @@ namespace PresenceTracker.Protocol.Broadcast;
 /// Serves the lazy links of Plumtree, which carry only the ids of broadcasts instead of their payloads. These announcements are not urgent,
 /// so this class batches them, as the paper allows. It sends nothing while there is nothing to announce.
 /// </summary>
-internal sealed class Announcer(BroadcastOptions options, SortedList<NodeId, BroadcastPeer> peers, TokenSource tokens)
+internal sealed class Announcer(SortedList<NodeId, BroadcastPeer> peers, TokenSource tokens)
 {
     private ulong? _timer;
 
@@ -17,7 +17,7 @@ internal sealed class Announcer(BroadcastOptions options, SortedList<NodeId, Bro
         }
         else if (_timer is null)
         {
-            _timer = step.Schedule(new BroadcastTimer.AnnounceDue(tokens.Next()), options.AnnounceInterval);
+            _timer = step.Schedule(new BroadcastTimer.AnnounceDue(tokens.Next()), BroadcastOptions.AnnounceInterval);
         }
     }
 

@@ -49,7 +49,7 @@ public sealed class BroadcastCore
         _known = new KnownBroadcasts(options.OriginsMax);
         _store = new PayloadStore(options);
         _missing = new MissingBroadcasts(options, _peers, _tokens);
-        _announcer = new Announcer(options, _peers, _tokens);
+        _announcer = new Announcer(_peers, _tokens);
     }
 
     /// <summary>The neighbors that get payloads immediately, in address order. Costs O(neighbors).</summary>
@@ -279,7 +279,7 @@ public sealed class BroadcastCore
         step.Send(peer.Id, new BroadcastMessage.Gossip(broadcast.Id, broadcast.Hops + 1, broadcast.Payload));
 
     private void ScheduleExpiry(BroadcastStep step) =>
-        _expiryTimer = step.Schedule(new BroadcastTimer.ExpiryDue(_tokens.Next()), _options.StoredFor);
+        _expiryTimer = step.Schedule(new BroadcastTimer.ExpiryDue(_tokens.Next()), BroadcastOptions.StoredFor);
 
     private BroadcastViolation? ViolationOf(BroadcastMessage message) =>
         message switch

@@ -29,11 +29,7 @@ public abstract record BroadcastMessage
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct BroadcastId(NodeId Origin, ulong Sequence) : IComparable<BroadcastId>
 {
-    public int CompareTo(BroadcastId other)
-    {
-        var byOrigin = Origin.CompareTo(other.Origin);
-        return byOrigin != 0 ? byOrigin : Sequence.CompareTo(other.Sequence);
-    }
+    public int CompareTo(BroadcastId other) => (Origin, Sequence).CompareTo((other.Origin, other.Sequence));
 
     public override string ToString() => $"{Origin}/{Sequence}";
 }

@@ -17,17 +17,17 @@ public sealed record BroadcastOptions
     public static readonly TimeSpan GraftTimeoutMax = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long announcements are batched. Default 100 ms (our choice; iroh 5 ms, partisan 1 s). From ten changes a second, announcements
+    /// How long announcements are batched (our choice; iroh 5 ms, partisan 1 s). From ten changes a second, announcements
     /// begin to share messages. A payload that an eager link lost is repaired within half a second on a LAN.
     /// </summary>
-    public TimeSpan AnnounceInterval { get; init; } = TimeSpan.FromMilliseconds(100);
+    public static readonly TimeSpan AnnounceInterval = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
     /// The minimum time that a node waits for an announced payload before it requests it, and for the response before it asks the next
-    /// announcer. Default 100 ms (our choice; iroh 80 and 40 ms). It must exceed a round trip on a LAN, or two announcers answer. If
+    /// announcer (our choice; iroh 80 and 40 ms). It must exceed a round trip on a LAN, or two announcers answer. If
     /// payloads take longer, the node waits longer, up to <see cref="GraftTimeoutMax"/>.
     /// </summary>
-    public TimeSpan GraftTimeout { get; init; } = TimeSpan.FromMilliseconds(100);
+    public static readonly TimeSpan GraftTimeout = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
     /// By how many hops a lazy link must be shorter to replace the eager link. Default 7: the paper's value for many senders. With less,
@@ -49,10 +49,8 @@ public sealed record BroadcastOptions
     /// </summary>
     public int StoredBytesMax { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>
-    /// How long payloads are kept. Default 10 s (our choice; iroh 30 s): far longer than it takes to ask all announcers of a payload.
-    /// </summary>
-    public TimeSpan StoredFor { get; init; } = TimeSpan.FromSeconds(10);
+    /// <summary>How long payloads are kept (our choice; iroh 30 s): far longer than it takes to ask all announcers of one.</summary>
+    public static readonly TimeSpan StoredFor = TimeSpan.FromSeconds(10);
 
     /// <summary>
     /// How many origins a node tracks, at 200 bytes each. For each origin it remembers which of the last
@@ -70,14 +68,10 @@ public sealed record BroadcastOptions
     /// <exception cref="ArgumentOutOfRangeException">Names the first option that is out of its range.</exception>
     internal void Validate()
     {
-        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(AnnounceInterval, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(GraftTimeout, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(GraftTimeout, GraftTimeoutMax);
         ArgumentOutOfRangeException.ThrowIfLessThan(OptimizationThreshold, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(PayloadBytesMax, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(StoredMax, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(StoredBytesMax, 1);
-        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(StoredFor, TimeSpan.Zero);
         ArgumentOutOfRangeException.ThrowIfLessThan(OriginsMax, 1);
         ArgumentOutOfRangeException.ThrowIfLessThan(MissingMax, 1);
     }

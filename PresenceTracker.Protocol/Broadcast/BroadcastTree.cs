@@ -36,7 +36,7 @@ internal sealed class TreeRoot
 /// flight, so they arrive twice and the link becomes eager. Asking too early costs more than asking too late, so the timeout is the slowest
 /// delay of the last minutes. It has no margin on top: if several nodes on a path had to ask, each would wait longer than the previous one.
 /// </remarks>
-internal sealed class TreeDelay(BroadcastOptions options)
+internal sealed class TreeDelay
 {
     // The length of a measurement window. A heuristic: long enough to have samples in a cluster with few changes, and short enough that
     // one latency spike is soon forgotten.
@@ -51,7 +51,7 @@ internal sealed class TreeDelay(BroadcastOptions options)
     {
         AdvanceWindow(now);
         var slowest = Math.Max(_slowest.Ticks, _slowestBefore.Ticks);
-        return TimeSpan.FromTicks(Math.Clamp(slowest, options.GraftTimeout.Ticks, BroadcastOptions.GraftTimeoutMax.Ticks));
+        return TimeSpan.FromTicks(Math.Clamp(slowest, BroadcastOptions.GraftTimeout.Ticks, BroadcastOptions.GraftTimeoutMax.Ticks));
     }
 
     public void Record(TimeSpan time, MonotonicTime now)

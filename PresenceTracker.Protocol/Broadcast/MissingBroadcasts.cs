@@ -8,7 +8,7 @@ namespace PresenceTracker.Protocol.Broadcast;
 internal sealed class MissingBroadcasts(BroadcastOptions options, SortedList<NodeId, BroadcastPeer> peers, TokenSource tokens)
 {
     private readonly SortedDictionary<BroadcastId, MissingBroadcast> _byId = [];
-    private readonly TreeDelay _delay = new(options);
+    private readonly TreeDelay _delay = new();
 
     public void OnAnnounced(BroadcastId id, NodeId announcer, BroadcastStep step)
     {

@@ -34,7 +34,7 @@ internal sealed class PayloadStore(BroadcastOptions options)
 
     public void RemoveExpired(MonotonicTime now)
     {
-        while (_byAge.TryPeek(out var oldest) && now - oldest.StoredAt >= options.StoredFor)
+        while (_byAge.TryPeek(out var oldest) && now - oldest.StoredAt >= BroadcastOptions.StoredFor)
         {
             RemoveOldest();
         }

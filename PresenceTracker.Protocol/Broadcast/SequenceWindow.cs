@@ -1,3 +1,5 @@
+using System.Collections;
+
 namespace PresenceTracker.Protocol.Broadcast;
 
 /// <summary>
@@ -9,46 +11,28 @@ internal sealed class SequenceWindow
     /// <summary>Twice as many sequences as a node with eight shards can flush during a repair of half a second, as on a LAN.</summary>
     public const int Width = 1_024;
 
-    private const int BitsPerWord = 64;
-
-    private readonly ulong[] _bits = new ulong[Width / BitsPerWord];
+    private readonly BitArray _arrived = new(Width);
 
     /// <summary>The highest sequence that has arrived; 0 if none has.</summary>
     public ulong Highest { get; private set; }
 
-    public bool Contains(ulong sequence) => sequence <= Highest && (Highest - sequence >= Width || (Word(sequence) & Bit(sequence)) != 0);
+    public bool Contains(ulong sequence) => sequence <= Highest && (Highest - sequence >= Width || _arrived[IndexOf(sequence)]);
 
     public void Add(ulong sequence)
     {
-        if (sequence > Highest)
+        // The skipped numbers reuse the bits of the numbers that leave the window.
+        var skipped = sequence > Highest ? Math.Min(sequence - Highest - 1, Width) : 0;
+        for (var back = 1UL; back <= skipped; back++)
         {
-            Advance(sequence);
+            _arrived[IndexOf(sequence - back)] = false;
         }
 
+        Highest = Math.Max(Highest, sequence);
         if (Highest - sequence < Width)
         {
-            Word(sequence) |= Bit(sequence);
+            _arrived[IndexOf(sequence)] = true;
         }
     }
 
-    private static ulong Bit(ulong sequence) => 1UL << (int)(sequence % BitsPerWord);
-
-    private ref ulong Word(ulong sequence) => ref _bits[sequence % Width / BitsPerWord];
-
-    private void Advance(ulong highest)
-    {
-        if (highest - Highest >= Width)
-        {
-            Array.Clear(_bits);
-        }
-        else
-        {
-            for (var skipped = Highest + 1; skipped < highest; skipped++)
-            {
-                Word(skipped) &= ~Bit(skipped);
-            }
-        }
-
-        Highest = highest;
-    }
+    private static int IndexOf(ulong sequence) => (int)(sequence % Width);
 }
