@@ -81,7 +81,7 @@ internal sealed class Dissemination(MembershipState state)
         if (!HasUpdatesToSend)
             return;
 
-        foreach (var receiver in state.Members.Choose(ReceiversMax, IsReceiver, state.Prng))
+        foreach (var receiver in state.Members.Choose(ReceiversMax, IsReceiver))
         {
             if (!state.Updates.IsEmpty)
                 Announce(receiver, step);

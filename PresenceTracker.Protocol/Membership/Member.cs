@@ -2,7 +2,7 @@ using PresenceTracker.Protocol.Membership.FailureDetection;
 
 namespace PresenceTracker.Protocol.Membership;
 
-/// <summary>A node that is up, suspect or down. Only the <see cref="MemberTable"/> changes it, because each change has an effect.</summary>
+/// <summary>A node that is up, suspect or down. Only <see cref="MemberTable"/> changes its state, as each change has an effect.</summary>
 internal sealed class Member(NodeRecord record, MonotonicTime now)
 {
     public NodeRecord Record { get; set; } = record;
@@ -13,6 +13,7 @@ internal sealed class Member(NodeRecord record, MonotonicTime now)
 
     public MemberState State { get; private set; } = MemberState.Up;
 
+    /// <summary>When the member entered its state, moved forward by the length of this node's own pauses.</summary>
     public MonotonicTime Since { get; private set; } = now;
 
     /// <summary>When the node became a member, or last returned from being down.</summary>
@@ -52,8 +53,7 @@ internal sealed class Member(NodeRecord record, MonotonicTime now)
     /// <summary>Moves the member's timestamps forward, so that a pause of this node does not count against the member.</summary>
     public void DiscountPause(TimeSpan pause, MonotonicTime now, MonotonicTime notBefore)
     {
-        var since = Since + pause;
-        Since = since < now ? since : now;
+        Since = Since + pause < now ? Since + pause : now;
         JoinedAt = JoinedAt + pause < now ? JoinedAt + pause : now;
         Suspicion?.DiscountPause(pause, notBefore);
     }
@@ -77,6 +77,5 @@ public enum MemberState
 }
 
 /// <summary>One node as this one sees it.</summary>
-/// <param name="Since">When the node entered that state, moved forward by the length of this node's own pauses.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record MemberView(NodeId Node, ulong Refutation, MemberState State, MonotonicTime Since);
+public sealed record MemberView(NodeId Node, ulong Refutation, MemberState State);

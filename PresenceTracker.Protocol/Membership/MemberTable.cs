@@ -12,7 +12,7 @@ namespace PresenceTracker.Protocol.Membership;
 /// An incarnation is one run of a process at an address, ordered by its start counter. The refutation is a number that a node raises to
 /// show that it is alive; the SWIM paper calls it the incarnation number.
 /// </remarks>
-internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates)
+internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates, Prng prng)
 {
     private readonly AddressTable<Member> _members = new();
     private readonly RemovalRecords _removed = new(options.RemovalRecordsMax, options.RemovalRecordLifetime);
@@ -37,7 +37,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
     public Member? Find(NodeId node) => TryGet(node.Address, out var member) && member.Node == node ? member : null;
 
     /// <summary>Returns the addresses of at most <paramref name="count"/> distinct random members that meet the condition.</summary>
-    public IReadOnlyList<string> Choose(int count, Func<Member, bool> condition, Prng prng)
+    public IReadOnlyList<string> Choose(int count, Func<Member, bool> condition)
     {
         var candidates = new List<string>(_members.Count);
         candidates.AddRange(_members.Values.Where(condition).Select(member => member.Address));
@@ -108,9 +108,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
                 Rename(_members[address], record, step);
                 break;
             case Precedence.LaterIncarnation:
-                var superseded = _members[address];
-                Forget(superseded);
-                step.Emit(new MembershipEffect.NodeRemoved(superseded.Node, LeaveReason.NodeDown));
+                Remove(_members[address], LeaveReason.NodeDown, step);
                 AddNew(record, step);
                 break;
             case Precedence.Newcomer:
@@ -205,9 +203,8 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
     /// <summary>Removes a member that is down. The member can still refute its removal.</summary>
     public void RemoveDown(Member member, MembershipStep step)
     {
-        Forget(member);
         _removed.Add(new RemovalRecord(member.Node, member.Record.Refutation, LeaveReason.NodeDown, step.Now));
-        step.Emit(new MembershipEffect.NodeRemoved(member.Node, LeaveReason.NodeDown));
+        Remove(member, LeaveReason.NodeDown, step);
     }
 
     /// <summary>Removes a node that announces its leave, and any earlier incarnation at its address.</summary>
@@ -220,10 +217,8 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         _removed.Add(new RemovalRecord(node, RemovalRecord.Permanent, LeaveReason.NodeLeft, step.Now));
         if (_members.TryGet(node.Address, out var member))
         {
-            Forget(member);
             updates.Add(new MemberUpdate(node, 0, UpdateKind.Left));
-            var isSameProcess = member.Node.IsSameProcess(node);
-            step.Emit(new MembershipEffect.NodeRemoved(member.Node, isSameProcess ? LeaveReason.NodeLeft : LeaveReason.NodeDown));
+            Remove(member, member.Node.IsSameProcess(node) ? LeaveReason.NodeLeft : LeaveReason.NodeDown, step);
         }
     }
 
@@ -233,30 +228,21 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         if (!_members.TryGet(expelled.Address, out var member) || Admission.UidOf(member.Node) != expelled.Uid)
             return;
 
-        Forget(member);
         _removed.Add(new RemovalRecord(member.Node, RemovalRecord.Permanent, reason, step.Now));
-        step.Emit(new MembershipEffect.NodeRemoved(member.Node, reason));
+        Remove(member, reason, step);
     }
 
     /// <summary>Returns the update for a node that has not learned of a leave; null if no node has left at that address.</summary>
     public MemberUpdate? LeaveUpdateFor(string address) =>
         HasLeft(address) && _removed.TryGet(address, out var record) ? new MemberUpdate(record.Node, 0, UpdateKind.Left) : null;
 
-    public void DiscountPause(TimeSpan pause, MonotonicTime now, MonotonicTime notBefore)
-    {
-        foreach (var member in _members.Values)
-        {
-            member.DiscountPause(pause, now, notBefore);
-        }
-    }
-
     /// <summary>Returns the current and the removed members, in address order.</summary>
     public IReadOnlyList<MemberView> Views()
     {
-        var members = _members.Values.Select(member => new MemberView(member.Node, member.Record.Refutation, member.State, member.Since));
+        var members = _members.Values.Select(member => new MemberView(member.Node, member.Record.Refutation, member.State));
         var removed = _removed
             .All.Where(record => !Contains(record.Node.Address))
-            .Select(record => new MemberView(record.Node, record.Refutation, MemberState.Removed, record.At));
+            .Select(record => new MemberView(record.Node, record.Refutation, MemberState.Removed));
         return [.. members.Concat(removed).OrderBy(view => view.Node.Address, StringComparer.Ordinal)];
     }
 
@@ -264,7 +250,14 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
     // again only once it has raised its refutation.
     private void Confirm(Member member, NodeRecord record, MembershipStep step)
     {
-        RaiseEpochs(member, record, step);
+        foreach (var epoch in record.Epochs)
+        {
+            if (member.Record.With(epoch) is not { } raised)
+                continue;
+            member.Record = raised;
+            step.Emit(new MembershipEffect.EpochRaised(member.Node, epoch));
+        }
+
         ApplyAlive(member, record.Refutation, step);
     }
 
@@ -275,17 +268,6 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         step.Emit(new MembershipEffect.NodeRenamed(old, record));
         updates.Add(AliveUpdate(member));
         MarkUp(member, step);
-    }
-
-    private static void RaiseEpochs(Member member, NodeRecord record, MembershipStep step)
-    {
-        foreach (var epoch in record.Epochs)
-        {
-            if (member.Record.With(epoch) is not { } raised)
-                continue;
-            member.Record = raised;
-            step.Emit(new MembershipEffect.EpochRaised(member.Node, epoch));
-        }
     }
 
     private void MarkUp(Member member, MembershipStep step)
@@ -316,10 +298,11 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
         member.ChangeTo(state, suspicion, step.Now);
     }
 
-    private void Forget(Member member)
+    private void Remove(Member member, LeaveReason reason, MembershipStep step)
     {
         _members.Remove(member.Address);
         LiveNodes -= member.State == MemberState.Down ? 0 : 1;
+        step.Emit(new MembershipEffect.NodeRemoved(member.Node, reason));
     }
 
     private Incarnation? HighestKnown(string address)

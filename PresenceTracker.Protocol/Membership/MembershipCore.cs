@@ -104,7 +104,11 @@ public sealed class MembershipCore
         if (late <= period)
             return;
 
-        _state.Members.DiscountPause(late, step.Now, step.Now + period);
+        foreach (var member in _state.Members.All)
+        {
+            member.DiscountPause(late, step.Now, notBefore: step.Now + period);
+        }
+
         _detector.AbandonProbes(step.Now);
         _state.Health.Worsen();
     }
@@ -217,7 +221,6 @@ public sealed class MembershipCore
                 _indirectProbes.OnRequest(request, step);
                 break;
             case MembershipMessage.Ack ack when TryAccept(ack.Self, ack.Updates, willReply: false, step):
-                LearnNeighbors(ack);
                 _detector.OnAck(ack);
                 _indirectProbes.OnAck(ack, step);
                 CompareStateHash(ack.Self.Node, ack.Root, step);
@@ -302,15 +305,6 @@ public sealed class MembershipCore
         {
             if (_state.Members.TryGet(address, out var member))
                 _suspicions.SendFailuresToNewNeighbor(member, step);
-        }
-    }
-
-    private void LearnNeighbors(MembershipMessage.Ack ack)
-    {
-        var isValid = !ack.Neighbors.IsDefaultOrEmpty && ack.Neighbors.Length <= MembershipOptions.NeighborsMax;
-        if (isValid && _state.Members.TryGet(ack.Self.Node.Address, out var member))
-        {
-            member.Neighbors = ack.Neighbors;
         }
     }
 

@@ -49,10 +49,10 @@ public sealed record MembershipOptions
     public TimeSpan RemovedAfter { get; init; } = TimeSpan.FromMinutes(20);
 
     /// <summary>
-    /// How long this node waits for the seeds before it announces presences without their responses. Default 2 s (our choice), enough for
+    /// How long this node waits for the seeds before it announces presences without their responses (our choice): enough for
     /// three contact attempts.
     /// </summary>
-    public TimeSpan FirstContact { get; init; } = TimeSpan.FromSeconds(2);
+    public static readonly TimeSpan FirstContact = TimeSpan.FromSeconds(2);
 
     /// <summary>
     /// How often this node contacts an address that has not answered or was lost less than <see cref="SlowContactAfter"/> ago, and how
@@ -97,7 +97,6 @@ public sealed record MembershipOptions
         Check(ClusterName.Length is >= 1 and <= 255, nameof(ClusterName), $"'{ClusterName}'", "must have 1 to 255 characters");
         Check(ShardCount is >= 1 and <= RecordCheck.ShardsMax, nameof(ShardCount), ShardCount, $"must be 1 to {RecordCheck.ShardsMax}");
         Check(RemovedAfter > TimeSpan.Zero, nameof(RemovedAfter), RemovedAfter, "must be positive");
-        Check(FirstContact > TimeSpan.Zero, nameof(FirstContact), FirstContact, "must be positive");
         Check(ContactInterval > TimeSpan.Zero, nameof(ContactInterval), ContactInterval, "must be positive");
         Check(SlowContactAfter > TimeSpan.Zero, nameof(SlowContactAfter), SlowContactAfter, "must be positive");
         Check(SlowContactInterval > TimeSpan.Zero, nameof(SlowContactInterval), SlowContactInterval, "must be positive");

@@ -14,7 +14,7 @@ internal sealed class MembershipState
         Self = new LocalIncarnation(self);
         Prng = prng;
         Updates = new UpdateQueue(options);
-        Members = new MemberTable(options, Updates);
+        Members = new MemberTable(options, Updates, prng);
         Health = new LocalHealth(options.Swim.LocalHealthMax);
         Admission = new Admission(options);
         Addresses = new AddressBook(options, Self, Members);

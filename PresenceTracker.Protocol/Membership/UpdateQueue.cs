@@ -7,7 +7,8 @@ namespace PresenceTracker.Protocol.Membership;
 /// </summary>
 internal sealed class UpdateQueue(MembershipOptions options)
 {
-    private static readonly Comparer<Entry> ByPriority = Comparer<Entry>.Create(ComparePriority);
+    // Sorts the most often sent updates first, and among equals the oldest first.
+    private static readonly Comparer<Entry> ByPriority = Comparer<Entry>.Create((x, y) => (-x.Sent, x.Order).CompareTo((-y.Sent, y.Order)));
 
     private readonly LookupTable<string, Entry> _byAddress = new();
 
@@ -73,13 +74,6 @@ internal sealed class UpdateQueue(MembershipOptions options)
 
         toSendAgain.ForEach(Put);
         return taken.DrainToImmutable();
-    }
-
-    // Sorts the most often sent updates first, and among equals the oldest first.
-    private static int ComparePriority(Entry left, Entry right)
-    {
-        var bySent = right.Sent.CompareTo(left.Sent);
-        return bySent != 0 ? bySent : left.Order.CompareTo(right.Order);
     }
 
     private void Put(Entry entry)

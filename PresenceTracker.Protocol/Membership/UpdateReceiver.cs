@@ -35,7 +35,20 @@ internal sealed class UpdateReceiver(
             return false;
 
         refuter.OnMemberMessage(step.Now);
-        var hasRefuted = Process(updates, address, step);
+        var hasRefuted = false;
+        foreach (var update in updates)
+        {
+            if (update.Node.Address == state.Self.Address)
+            {
+                hasRefuted |= refuter.OnSuspicion(update, address, step);
+            }
+            else
+            {
+                Process(update, address, step);
+            }
+        }
+
+        SendMissedRefutations(updates, address, step);
         if (!willReply)
         {
             if (hasRefuted)
@@ -79,26 +92,6 @@ internal sealed class UpdateReceiver(
             default:
                 throw new InvariantViolationException($"Unexpected precedence {precedence} for the record of {record.Node}.");
         }
-    }
-
-    /// <returns>Whether this node had to refute one of the updates.</returns>
-    private bool Process(ImmutableArray<MemberUpdate> updates, string from, MembershipStep step)
-    {
-        var hasRefuted = false;
-        foreach (var update in updates)
-        {
-            if (update.Node.Address == state.Self.Address)
-            {
-                hasRefuted |= refuter.OnSuspicion(update, from, step);
-            }
-            else
-            {
-                Process(update, from, step);
-            }
-        }
-
-        SendMissedRefutations(updates, from, step);
-        return hasRefuted;
     }
 
     /// <summary>

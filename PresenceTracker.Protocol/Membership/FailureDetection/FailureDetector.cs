@@ -55,15 +55,20 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
         foreach (var helper in ChooseHelpers(round.Target.Address))
         {
             round.AddHelper(helper);
-            step.Send(
-                helper,
-                new MembershipMessage.PingRequest(round.Token, state.Self.Record, round.Target, dissemination.UpdatesFor(helper))
-            );
+            var updates = dissemination.UpdatesFor(helper);
+            step.Send(helper, new MembershipMessage.PingRequest(round.Token, state.Self.Record, round.Target, updates));
         }
     }
 
     public void OnAck(MembershipMessage.Ack ack)
     {
+        // Remember the sender's neighbors, which are the helpers if it stops answering.
+        var namesNeighbors = !ack.Neighbors.IsDefaultOrEmpty && ack.Neighbors.Length <= MembershipOptions.NeighborsMax;
+        if (namesNeighbors && state.Members.TryGet(ack.Self.Node.Address, out var member))
+        {
+            member.Neighbors = ack.Neighbors;
+        }
+
         if (_rounds.Any(round => round.Acknowledge(ack.Token, ack.Self.Node)))
             state.Health.Improve();
     }
@@ -164,11 +169,7 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
         return neighbors.Count > 0 || Swim.IndirectProbes == 0 ? neighbors : Choose(_ => true);
 
         IReadOnlyList<string> Choose(Func<Member, bool> condition) =>
-            state.Members.Choose(
-                Swim.IndirectProbes,
-                member => member.State == MemberState.Up && member.Address != target && condition(member),
-                state.Prng
-            );
+            state.Members.Choose(Swim.IndirectProbes, node => node.State == MemberState.Up && node.Address != target && condition(node));
     }
 
     private void SendPing(ProbeRound round, MembershipStep step)

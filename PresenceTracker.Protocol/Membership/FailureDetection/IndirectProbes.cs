@@ -41,11 +41,8 @@ internal sealed class IndirectProbes(MembershipState state, Dissemination dissem
             return;
 
         Forget(relay);
-        var alive = new MemberUpdate(relay.Target, ack.Self.Refutation, UpdateKind.Alive);
-        step.Send(
-            relay.Requester.Address,
-            new MembershipMessage.Ack(relay.RequestToken, state.Self.Record, dissemination.UpdatesWith(alive))
-        );
+        var updates = dissemination.UpdatesWith(new MemberUpdate(relay.Target, ack.Self.Refutation, UpdateKind.Alive));
+        step.Send(relay.Requester.Address, new MembershipMessage.Ack(relay.RequestToken, state.Self.Record, updates));
     }
 
     /// <summary>Sends the requester a nack. A response that arrives later is still forwarded.</summary>

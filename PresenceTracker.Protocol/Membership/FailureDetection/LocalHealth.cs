@@ -7,13 +7,10 @@ namespace PresenceTracker.Protocol.Membership.FailureDetection;
 /// </summary>
 internal sealed class LocalHealth(int max)
 {
-    /// <summary>0 is healthy.</summary>
-    public int Score { get; private set; }
+    /// <summary>The score plus one: the factor by which the period and the probe timeout are longer than usual.</summary>
+    public int Factor { get; private set; } = 1;
 
-    /// <summary>The factor by which the period and the probe timeout are longer than usual.</summary>
-    public int Factor => Score + 1;
+    public void Improve() => Factor = Math.Max(1, Factor - 1);
 
-    public void Improve() => Score = Math.Max(0, Score - 1);
-
-    public void Worsen(int by = 1) => Score = Math.Min(max - 1, Score + by);
+    public void Worsen(int by = 1) => Factor = Math.Min(max, Factor + by);
 }

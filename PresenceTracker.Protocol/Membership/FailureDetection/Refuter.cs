@@ -57,7 +57,14 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
         }
         else if (subject.Incarnation == state.Self.Node.Incarnation && notice.Refutation >= state.Self.Record.Refutation)
         {
-            Refute(notice, from, step);
+            if (notice.Refutation >= RecordCheck.RefutationMax)
+            {
+                ReportFalseLeave(from, step);
+                return;
+            }
+
+            RefuteAbove(notice.Refutation);
+            ContactAgain(from, step);
         }
     }
 
@@ -106,18 +113,6 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
         if (state.Self.IsConfirmed)
             step.Emit(new MembershipEffect.IncarnationRaised(old, state.Self.Node));
         dissemination.AnnounceToAll(step);
-    }
-
-    private void Refute(MembershipMessage.RemovalNotice notice, string from, MembershipStep step)
-    {
-        if (notice.Refutation >= RecordCheck.RefutationMax)
-        {
-            ReportFalseLeave(from, step);
-            return;
-        }
-
-        RefuteAbove(notice.Refutation);
-        ContactAgain(from, step);
     }
 
     private void RefuteAbove(ulong refutation)

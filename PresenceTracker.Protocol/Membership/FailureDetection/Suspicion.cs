@@ -14,7 +14,6 @@ internal sealed class Suspicion(TimeSpan min, TimeSpan max, int confirmationsMax
     private readonly SortedSet<string> _accusers = new(StringComparer.Ordinal) { accuser };
     private MonotonicTime _since = since;
     private MonotonicTime _notBefore = since;
-    private bool _isReportedDown;
 
     /// <summary>The address of the first accuser that this node learned of.</summary>
     public string FirstAccuser { get; } = accuser;
@@ -25,6 +24,9 @@ internal sealed class Suspicion(TimeSpan min, TimeSpan max, int confirmationsMax
     /// <summary>Whether this node has notified the suspect directly, which it does shortly before the shortest timeout.</summary>
     public bool HasNotifiedSuspect { get; set; }
 
+    /// <summary>Whether another node has declared the member down, which reduces the timeout to the shortest.</summary>
+    public bool IsReportedDown { get; set; }
+
     /// <summary>When the shortest timeout ends.</summary>
     public MonotonicTime EarliestDeadline => _since + min;
 
@@ -34,7 +36,7 @@ internal sealed class Suspicion(TimeSpan min, TimeSpan max, int confirmationsMax
         get
         {
             var confirmations = _accusers.Count - 1;
-            var share = confirmationsMax == 0 || _isReportedDown ? 1 : Math.Log(confirmations + 1) / Math.Log(confirmationsMax + 1);
+            var share = confirmationsMax == 0 || IsReportedDown ? 1 : Math.Log(confirmations + 1) / Math.Log(confirmationsMax + 1);
             var time = max - ((max - min) * share);
             var deadline = _since + (time > min ? time : min);
             return deadline > _notBefore ? deadline : _notBefore;
@@ -43,9 +45,6 @@ internal sealed class Suspicion(TimeSpan min, TimeSpan max, int confirmationsMax
 
     /// <summary>Adds the accuser. Returns true if the accuser is new and counts as a confirmation.</summary>
     public bool Confirm(string other) => _accusers.Count <= confirmationsMax && _accusers.Add(other);
-
-    /// <summary>Reduces the timeout to the shortest, because another node has declared the member down.</summary>
-    public void ReportedDown() => _isReportedDown = true;
 
     public bool HasAccuser(string address) => _accusers.Contains(address);
 

@@ -65,7 +65,7 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
         }
 
         OnSuspectUpdate(member, refutation, reporter, step);
-        member.Suspicion!.ReportedDown();
+        member.Suspicion!.IsReportedDown = true;
         CheckDeadline(member, member.Suspicion, step);
     }
 

@@ -26,7 +26,7 @@ internal sealed class PeerContacts(MembershipState state)
     {
         if (!state.Self.IsConfirmed)
         {
-            step.Schedule(new MembershipTimer.FirstContactOver(++_firstContactToken), state.Options.FirstContact);
+            step.Schedule(new MembershipTimer.FirstContactOver(++_firstContactToken), MembershipOptions.FirstContact);
         }
     }
 
