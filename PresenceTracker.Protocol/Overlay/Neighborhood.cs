@@ -64,14 +64,23 @@ internal sealed class Neighborhood(OverlayOptions options, PartialView active, P
         }
     }
 
-    /// <summary>Accepts a newcomer. A join is always granted.</summary>
-    /// <returns>False if it is a neighbor already.</returns>
-    public bool OnJoin(NodeId newcomer, ulong token, OverlayStep step)
+    /// <summary>
+    /// HyParView, join mechanism: the contact accepts the newcomer, even if it must drop a random neighbor. It then starts a random walk
+    /// for the newcomer at each other neighbor.
+    /// </summary>
+    public void OnJoin(NodeId newcomer, ulong token, OverlayStep step)
     {
-        var isNew = !Active.Contains(newcomer);
         step.Send(newcomer, new OverlayMessage.NeighborReply(token, IsGranted: true));
+
+        // A newcomer may join twice if the first response was lost. One round of walks is enough.
+        if (Active.Contains(newcomer))
+            return;
+
         Connect(newcomer, step);
-        return isNew;
+        foreach (var neighbor in Active.Nodes.Where(neighbor => neighbor != newcomer))
+        {
+            step.Send(neighbor, new OverlayMessage.ForwardJoin(newcomer, options.WalkLength));
+        }
     }
 
     public void OnReply(NodeId peer, OverlayMessage.NeighborReply reply, OverlayStep step)
@@ -223,7 +232,7 @@ internal sealed class Neighborhood(OverlayOptions options, PartialView active, P
     {
         _requests[peer] = request;
         step.Send(peer, message);
-        step.Schedule(new OverlayTimer.RequestOverdue(peer, request.Token), options.RequestTimeout);
+        step.Schedule(new OverlayTimer.RequestOverdue(peer, request.Token), OverlayOptions.RequestTimeout);
     }
 
     private bool IsAwaited(NodeId peer, ulong token, out PendingRequest request) =>
@@ -260,7 +269,7 @@ internal sealed class Neighborhood(OverlayOptions options, PartialView active, P
     /// </summary>
     private void CheckLinks(OverlayStep step)
     {
-        if (_linksCheckedAt is { } last && step.Now - last < options.RequestTimeout)
+        if (_linksCheckedAt is { } last && step.Now - last < OverlayOptions.RequestTimeout)
             return;
 
         _linksCheckedAt = step.Now;

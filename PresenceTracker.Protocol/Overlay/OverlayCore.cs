@@ -118,7 +118,7 @@ public sealed class OverlayCore
         switch (message)
         {
             case OverlayMessage.Join join:
-                OnJoin(from, join, step);
+                _neighborhood.OnJoin(from, join.Token, step);
                 break;
             case OverlayMessage.ForwardJoin walk:
                 OnForwardJoin(from, walk, step);
@@ -143,22 +143,6 @@ public sealed class OverlayCore
                 break;
             default:
                 throw new InvariantViolationException($"Unknown overlay message type {message.GetType()}.");
-        }
-    }
-
-    /// <summary>
-    /// HyParView, join mechanism: the contact accepts the newcomer, even if it must drop a random neighbor. It then starts a random walk
-    /// for the newcomer at each other neighbor.
-    /// </summary>
-    private void OnJoin(NodeId newcomer, OverlayMessage.Join join, OverlayStep step)
-    {
-        // A newcomer may join twice if the first response was lost. One round of walks is enough.
-        if (!_neighborhood.OnJoin(newcomer, join.Token, step))
-            return;
-
-        foreach (var neighbor in _neighborhood.Active.Nodes.Where(neighbor => neighbor != newcomer))
-        {
-            step.Send(neighbor, new OverlayMessage.ForwardJoin(newcomer, _options.WalkLength));
         }
     }
 

@@ -44,8 +44,8 @@ public sealed record OverlayOptions
     /// </summary>
     public TimeSpan ShufflePeriod { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>The timeout of a neighbor request. Default 1 s: one protocol period of SWIM.</summary>
-    public TimeSpan RequestTimeout { get; init; } = TimeSpan.FromSeconds(1);
+    /// <summary>The timeout of a neighbor request: one protocol period of SWIM.</summary>
+    public static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>The most nodes in one message. This counts the origin of a shuffle, which has its own field.</summary>
     internal int ShuffleMax => ShuffleActive + ShufflePassive + 1;
@@ -69,6 +69,5 @@ public sealed record OverlayOptions
         ArgumentOutOfRangeException.ThrowIfLessThan(ShufflePassive, 0);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(ShufflePassive, PassiveMax);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(ShufflePeriod, TimeSpan.Zero);
-        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(RequestTimeout, TimeSpan.Zero);
     }
 }

@@ -23,8 +23,9 @@ internal sealed class PassiveView(OverlayOptions options, NodeId self, PartialVi
         if (_nodes.At(node.Address) is { } earlier)
             Remove(earlier);
 
+        // As in the HyParView paper, first evict the nodes that this node has just sent to a peer, because that peer now remembers them.
         if (_nodes.IsFull)
-            Remove(ChooseEvicted(evictFirst));
+            Remove(evictFirst.FirstOrDefault(_nodes.Contains) ?? _nodes.Pick(_ => true)!);
 
         _nodes.Add(node);
     }
@@ -51,8 +52,4 @@ internal sealed class PassiveView(OverlayOptions options, NodeId self, PartialVi
     private bool KnowsSameOrLaterIncarnation(NodeId node) =>
         active.At(node.Address) is { } neighbor && neighbor.Incarnation >= node.Incarnation
         || _nodes.At(node.Address) is { } known && known.Incarnation >= node.Incarnation;
-
-    // As in the HyParView paper, first evict the nodes that this node has just sent to a peer, because that peer now remembers them.
-    private NodeId ChooseEvicted(ImmutableArray<NodeId> evictFirst) =>
-        evictFirst.FirstOrDefault(_nodes.Contains) ?? _nodes.Pick(_ => true)!;
 }

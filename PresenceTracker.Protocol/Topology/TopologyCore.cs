@@ -22,7 +22,6 @@ public sealed class TopologyCore
     private readonly Queue<OverlayInput> _pending = [];
     private readonly List<OverlayEffect> _overlayEffects = [];
     private readonly List<BroadcastEffect> _broadcastEffects = [];
-    private OverlayCore _overlay;
     private BroadcastCore _broadcast;
     private bool _isRunning; // This node takes part in the overlay, possibly while it still uses the full mesh.
     private bool _isLarge; // The cluster has exceeded the full-mesh limit, and has not shrunk enough since.
@@ -39,20 +38,15 @@ public sealed class TopologyCore
         _options = options;
         _prng = prng;
         Self = self;
-        _overlay = new OverlayCore(options.Overlay, self, new Prng(prng.NextUInt64()));
+        Overlay = new OverlayCore(options.Overlay, self, new Prng(prng.NextUInt64()));
         _broadcast = new BroadcastCore(options.Broadcast, self);
     }
 
     /// <summary>This node under its present incarnation.</summary>
     public NodeId Self { get; private set; }
 
-    /// <summary>
-    /// The neighbors in the overlay, in no particular order, even in full-mesh mode. The next input may change the list.
-    /// </summary>
-    public IReadOnlyList<NodeId> ActiveView => _overlay.ActiveView;
-
-    /// <summary>The nodes that can replace neighbors. The next input may change the list.</summary>
-    public IReadOnlyList<NodeId> PassiveView => _overlay.PassiveView;
+    /// <summary>The overlay of the present incarnation. It may have neighbors even in full-mesh mode.</summary>
+    public OverlayCore Overlay { get; private set; }
 
     /// <summary>Handles one input and appends its effects to <paramref name="effects"/>. The caller must execute them in order.</summary>
     /// <param name="now">Must not be earlier than in a previous call.</param>
@@ -69,11 +63,17 @@ public sealed class TopologyCore
             case TopologyInput.Publish publish:
                 Dispatch(new BroadcastInput.Publish(publish.Payload), now, effects);
                 break;
-            case TopologyInput.OverlayReceived(var from, var message) when IsMember(from, effects):
+            case TopologyInput.OverlayReceived(var from, var message) when _members.Contains(from):
                 Dispatch(new OverlayInput.MessageReceived(from, message), now, effects);
                 break;
-            case TopologyInput.BroadcastReceived(var from, var message) when IsMember(from, effects):
+            case TopologyInput.BroadcastReceived(var from, var message) when _members.Contains(from):
                 Dispatch(new BroadcastInput.MessageReceived(from, message), now, effects);
+                break;
+            case TopologyInput.OverlayReceived(var from, _):
+                effects.Add(new TopologyEffect.ReportOverlay(OverlayViolation.NotAMember, from));
+                break;
+            case TopologyInput.BroadcastReceived(var from, _):
+                effects.Add(new TopologyEffect.ReportOverlay(OverlayViolation.NotAMember, from));
                 break;
             case TopologyInput.TimerFired(var timer):
                 OnTimer(timer, now, effects);
@@ -143,18 +143,9 @@ public sealed class TopologyCore
     private void Reincarnate(NodeId self)
     {
         Self = self;
-        _overlay = new OverlayCore(_options.Overlay, self, new Prng(_prng.NextUInt64()));
+        Overlay = new OverlayCore(_options.Overlay, self, new Prng(_prng.NextUInt64()));
         _broadcast = new BroadcastCore(_options.Broadcast, self);
         _isRunning = false;
-    }
-
-    private bool IsMember(NodeId node, List<TopologyEffect> effects)
-    {
-        if (_members.Contains(node))
-            return true;
-
-        effects.Add(new TopologyEffect.ReportOverlay(OverlayViolation.NotAMember, node));
-        return false;
     }
 
     private void OnTimer(TopologyTimer timer, MonotonicTime now, List<TopologyEffect> effects)
@@ -209,7 +200,7 @@ public sealed class TopologyCore
 
     private void UpdateNeighbors(List<TopologyEffect> effects)
     {
-        if (!_isLarge || _overlay.ActiveView.Count == 0)
+        if (!_isLarge || Overlay.ActiveView.Count == 0)
         {
             _isSettled = false;
             _settleDue = null;
@@ -219,7 +210,7 @@ public sealed class TopologyCore
             _settleDue = Schedule(token => new TopologyTimer.SettleDue(token), _options.SettleTime, effects);
         }
 
-        ImmutableArray<NodeId>? neighbors = _isSettled ? [.. _overlay.ActiveView.Order()] : null;
+        ImmutableArray<NodeId>? neighbors = _isSettled ? [.. Overlay.ActiveView.Order()] : null;
         if (neighbors is null ? _neighbors is null : _neighbors is { } known && known.SequenceEqual(neighbors.Value))
             return;
 
@@ -239,7 +230,7 @@ public sealed class TopologyCore
         _pending.Enqueue(input);
         while (_pending.TryDequeue(out var next))
         {
-            _overlay.Handle(next, now, _overlayEffects);
+            Overlay.Handle(next, now, _overlayEffects);
             foreach (var effect in _overlayEffects)
             {
                 Execute(effect, now, effects);
@@ -270,20 +261,13 @@ public sealed class TopologyCore
             case OverlayEffect.NeighborDown(var peer):
                 Dispatch(new BroadcastInput.NeighborDown(peer), now, effects);
                 break;
-            case OverlayEffect.ContactWanted:
-                FindContact();
+            case OverlayEffect.ContactWanted when _members.Except(Overlay.ActiveView).ToList() is { Count: > 0 } candidates:
+                _pending.Enqueue(new OverlayInput.JoinVia(candidates[_prng.Next(candidates.Count)]));
                 break;
             case OverlayEffect.ReportViolation(var violation, var from):
                 effects.Add(new TopologyEffect.ReportOverlay(violation, from));
                 break;
         }
-    }
-
-    private void FindContact()
-    {
-        var candidates = _members.Except(_overlay.ActiveView).ToList();
-        if (candidates.Count > 0)
-            _pending.Enqueue(new OverlayInput.JoinVia(candidates[_prng.Next(candidates.Count)]));
     }
 
     private void Dispatch(BroadcastInput input, MonotonicTime now, List<TopologyEffect> effects)

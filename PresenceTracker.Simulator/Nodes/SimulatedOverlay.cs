@@ -13,9 +13,9 @@ internal sealed class SimulatedOverlay : SimulatedPart
 
     public NodeId Self => _part.Core.Self;
 
-    public IReadOnlyList<NodeId> ActiveView => _part.Core.ActiveView;
+    public IReadOnlyList<NodeId> ActiveView => _part.Core.Overlay.ActiveView;
 
-    public IReadOnlyList<NodeId> PassiveView => _part.Core.PassiveView;
+    public IReadOnlyList<NodeId> PassiveView => _part.Core.Overlay.PassiveView;
 
     /// <summary>Whether the node sends only to its overlay neighbours, instead of to all nodes.</summary>
     public bool IsActive { get; private set; }

@@ -35,7 +35,7 @@ public sealed class TopologyCoreTests
         node.ReceiveNeighborRequest(1);
         node.ReceiveNeighborRequest(2);
         node.Advance(120 * Second);
-        Assert.Equal([Node(1), Node(2)], node.Core.ActiveView.Order());
+        Assert.Equal([Node(1), Node(2)], node.Core.Overlay.ActiveView.Order());
         Assert.Empty(node.Take<TopologyEffect.NeighborsChanged>());
 
         node.Receive(1, new BroadcastMessage.Gossip(new BroadcastId(Node(3), 1), 1, [7]));
@@ -102,7 +102,7 @@ public sealed class TopologyCoreTests
         node.Advance(2 * Second);
 
         Assert.Equal([Node(1), Node(2)], Disconnected(node).Order());
-        Assert.Empty(node.Core.ActiveView);
+        Assert.Empty(node.Core.Overlay.ActiveView);
     }
 
     [Fact]
@@ -117,7 +117,7 @@ public sealed class TopologyCoreTests
 
         node.Advance(120 * Second);
 
-        Assert.Subset(new HashSet<NodeId>(node.Core.ActiveView), new HashSet<NodeId>([Node(1), Node(2)]));
+        Assert.Subset(new HashSet<NodeId>(node.Core.Overlay.ActiveView), new HashSet<NodeId>([Node(1), Node(2)]));
     }
 
     [Fact]
@@ -168,7 +168,7 @@ public sealed class TopologyCoreTests
         var sent = node.Take<TopologyEffect.SendOverlay>();
         Assert.Contains(sent, each => each.To == Node(2));
         Assert.DoesNotContain(sent, each => each.To == Node(98) || each.To == Node(99));
-        Assert.DoesNotContain(node.Core.PassiveView, known => known == Node(99) || known == Node(98));
+        Assert.DoesNotContain(node.Core.Overlay.PassiveView, known => known == Node(99) || known == Node(98));
     }
 
     [Fact]
