@@ -37,11 +37,7 @@ public sealed record NodeId(string Address, Incarnation Incarnation) : IComparab
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Incarnation(ulong Counter, ulong ProcessId) : IComparable<Incarnation>
 {
-    public int CompareTo(Incarnation other)
-    {
-        var byCounter = Counter.CompareTo(other.Counter);
-        return byCounter != 0 ? byCounter : ProcessId.CompareTo(other.ProcessId);
-    }
+    public int CompareTo(Incarnation other) => (Counter, ProcessId).CompareTo((other.Counter, other.ProcessId));
 
     public static bool operator <(Incarnation left, Incarnation right) => left.CompareTo(right) < 0;
 
@@ -72,13 +68,7 @@ public sealed record ReplicaId(NodeId Node, int Shard, int Epoch) : IComparable<
         }
 
         var byNode = Node.CompareTo(other.Node);
-        if (byNode != 0)
-        {
-            return byNode;
-        }
-
-        var byShard = Shard.CompareTo(other.Shard);
-        return byShard != 0 ? byShard : Epoch.CompareTo(other.Epoch);
+        return byNode != 0 ? byNode : (Shard, Epoch).CompareTo((other.Shard, other.Epoch));
     }
 
     public override string ToString() => $"{Node}/{Shard}.{Epoch}";
