@@ -96,7 +96,8 @@ internal sealed class MessageChannel : IDisposable
 
     private void UpdateError()
     {
-        (var before, Error) = (Error, _sendError ?? _room.Error);
+        var before = Error;
+        Error = _sendError ?? _room.Error;
         if (Error != before && !_isDisposed)
             _errorChanged();
     }

@@ -63,6 +63,8 @@ internal sealed class CircuitCalls(CircuitPresence page, Task<CircuitConnection>
             var starting = RunInQueueAsync(_sends, topic, async () =>
             {
                 await joined.ConfigureAwait(false);
+
+                // Not awaited, so that the next send can take its place in the page's queue at once.
                 return RunInQueueAsync(page.Queues, topic, start);
             });
             return await starting.Unwrap().ConfigureAwait(false);

@@ -31,11 +31,12 @@ internal sealed class EventRouter(Reconciler reconciler, IHubTransport transport
 
     private void End(Subscription? subscription, JsonElement notice)
     {
-        if (subscription?.Subject is not { } subject)
+        if (subscription is null)
             return;
 
         var error = HubExceptionExtensions.FromNotice(notice);
-        reconciler.Loop.Events.Log(logger => logger.Ended(subject, error.GetErrorCode(), error.Message));
+        var (subject, code) = (subscription.Subject, error.GetErrorCode());
+        reconciler.Loop.Events.Log(logger => logger.Ended(subject, code, error.Message));
         subscription.OnEnded(error);
     }
 

@@ -89,7 +89,8 @@ internal sealed class LastSeenTimes(Reconciler reconciler) : Subscription
     /// <returns>Whether the entry has changed.</returns>
     private bool Update(Entry entry)
     {
-        (var before, entry.State) = (entry.State, NextStateOf(entry));
+        var before = entry.State;
+        entry.State = NextStateOf(entry);
         return entry.State != before;
     }
 

@@ -59,8 +59,11 @@ internal sealed class Reconciler
     /// <summary>True while resubscribing on another node. The caller then stays active, and this call delays the end of the move.</summary>
     public bool KeepActive() => _isAnyKeptActive = Mover.Stage == MoveStage.Restoring;
 
-    public void LogRejection(string method, string subject, HubException error) =>
-        Loop.Events.Log(logger => logger.Rejected(method, subject, error.GetErrorCode(), error.Message));
+    public void LogRejection(string method, string subject, HubException error)
+    {
+        var code = error.GetErrorCode();
+        Loop.Events.Log(logger => logger.Rejected(method, subject, code, error.Message));
+    }
 
     /// <summary>Returns the topic's subscription, which all rooms share. It is discarded when nothing uses it any more.</summary>
     public TopicSubscription GetOrAddTopic(string topic)

@@ -16,6 +16,7 @@ internal sealed class ViewSelection<TValue>(ViewRegistry registry, string? topic
     public IEnumerable<ViewPart> Parts =>
         _selected.Select(item => item.Source.AsPart(hasResult: item.Source.Data?.Query.Names!.Contains(item.Name) == true));
 
+    /// <summary>The values of deselected names remain until the next <see cref="ReadValues"/>.</summary>
     public void SetNames(HubView view, ImmutableSortedSet<string> names)
     {
         var shared = registry.GetOrAddShared(topic, preview);
