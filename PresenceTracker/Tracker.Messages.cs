@@ -39,7 +39,7 @@ public sealed partial class Tracker
 
     /// <summary>Publishes a message whose payload is a value serialized with the tracker's JSON options.</summary>
     /// <inheritdoc cref="PublishAsync(string, string, ReadOnlyMemory{byte}, string?, CancellationToken)"/>
-    public async Task PublishAsync<TPayload>(
+    public Task PublishAsync<TPayload>(
         string topic,
         string name,
         TPayload payload,
@@ -47,8 +47,15 @@ public sealed partial class Tracker
         CancellationToken cancellationToken = default
     )
     {
-        var json = MessageCheck.Serialize(payload, JsonSerializerOptions);
-        await PublishAsync(new TopicMessage(topic, name, json, sender), cancellationToken).ConfigureAwait(false);
+        try
+        {
+            var json = MessageCheck.Serialize(payload, JsonSerializerOptions);
+            return PublishAsync(new TopicMessage(topic, name, json, sender), cancellationToken);
+        }
+        catch (InvalidPayloadException invalid)
+        {
+            return Task.FromException(invalid);
+        }
     }
 
     /// <summary>

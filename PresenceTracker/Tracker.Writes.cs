@@ -132,17 +132,34 @@ public sealed partial class Tracker
         Owner owner,
         Meta meta,
         CancellationToken cancellationToken = default
-    ) => await WriteAsync(owner, UpdateOf(topic, key, owner, meta), cancellationToken).ConfigureAwait(false);
+    )
+    {
+        var id = _check.Id(topic, key, owner);
+        Settings.CheckMeta(meta);
+        var duration = (owner as Owner.LeaseOwner)?.Duration ?? TimeSpan.Zero;
+        var update = new WriteOperation.Update(id, _runtime.Refs.Next(), meta, ExpectedRef: null, duration);
+        return await WriteAsync(owner, update, cancellationToken).ConfigureAwait(false);
+    }
 
     /// <inheritdoc cref="UpdateAsync(string, string, Owner, Meta, CancellationToken)"/>
     /// <exception cref="InvalidMetaException">The value does not serialize to a JSON object that is a valid meta.</exception>
-    public async Task<TrackResult> UpdateAsync<TMeta>(
+    public Task<TrackResult> UpdateAsync<TMeta>(
         string topic,
         string key,
         Owner owner,
         TMeta meta,
         CancellationToken cancellationToken = default
-    ) => await WriteAsync(owner, UpdateOf(topic, key, owner, CreateMeta(meta)), cancellationToken).ConfigureAwait(false);
+    )
+    {
+        try
+        {
+            return UpdateAsync(topic, key, owner, CreateMeta(meta), cancellationToken);
+        }
+        catch (InvalidMetaException invalid)
+        {
+            return Task.FromException<TrackResult>(invalid);
+        }
+    }
 
     /// <summary>
     /// Updates a presence on this node by applying a function to its current meta. If the presence changes concurrently, the function is
@@ -324,13 +341,6 @@ public sealed partial class Tracker
         var activity = PresenceActivities.Begin("presence.track", topic);
         var tracked = WriteAsync(owner, track, cancellationToken);
         return activity is null ? tracked : PresenceActivities.EndAsync(activity, tracked);
-    }
-
-    private WriteOperation.Update UpdateOf(string topic, string key, Owner owner, Meta meta)
-    {
-        var id = _check.Id(topic, key, owner);
-        Settings.CheckMeta(meta);
-        return new(id, _runtime.Refs.Next(), meta, ExpectedRef: null, (owner as Owner.LeaseOwner)?.Duration ?? TimeSpan.Zero);
     }
 
     /// <summary>Routes a write. A lease may be held by another node; all other owners are local.</summary>

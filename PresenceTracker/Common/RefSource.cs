@@ -44,6 +44,6 @@ internal sealed class RefSource(ulong processId)
             && Base64Url.DecodeFromUtf8(refUtf8, bytes[^RefBytes..], out _, out var written) == OperationStatus.Done
             && written == RefBytes;
         var halves = BinaryPrimitives.ReadUInt128BigEndian(bytes);
-        return isRef && (halves >> HalfBits) == (processId & NumberMax) ? (ulong)halves & NumberMax : null;
+        return isRef && ((halves >> HalfBits) & NumberMax) == (processId & NumberMax) ? (ulong)halves & NumberMax : null;
     }
 }

@@ -13,6 +13,7 @@ internal sealed class AzureSignalRGuards(IServiceProvider services) : IStartupFi
 {
     public static void AddTo(IServiceCollection services)
     {
+        // The first registration lets the endpoints check that the guards were added.
         services.TryAddSingleton<AzureSignalRGuards>();
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartupFilter, AzureSignalRGuards>());
     }

@@ -56,7 +56,11 @@ internal sealed class HubRoutes
     {
         var rules = PresenceMethods.ByName[method.Name];
         if (rules.ManagesConnection)
-            return new(rules, MayOverlap: true, method.Name == nameof(PresenceHub.RenewPresenceToken) ? RenewTokenAsync : InvokeAsync);
+        {
+            // Only token renewal overlaps, because it waits for authentication. The others must be ordered with all other calls.
+            var isRenewal = method.Name == nameof(PresenceHub.RenewPresenceToken);
+            return new(rules, MayOverlap: isRenewal, isRenewal ? RenewTokenAsync : InvokeAsync);
+        }
 
         // Code written for one call at a time can be bypassed by concurrent calls, for example if it counts a connection's rooms.
         var runsApplicationCode = _filters.InterceptCalls || IsOverridden(method.Name);
