@@ -14,11 +14,13 @@ import { interceptWaits } from "./connections/signalr-internals.js";
 import { TokenRenewal } from "./connections/token-renewal.js";
 import { Mover } from "./subscriptions/mover.js";
 import { Reconciler } from "./subscriptions/reconciler.js";
-import { RenewalWait } from "./subscriptions/renewal-wait.js";
 import { Topics } from "./subscriptions/topics.js";
 import { ViewRouter } from "./subscriptions/view-router.js";
 import { FriendsList } from "./friends-list.js";
 import { CountsView, KeysView, PageView } from "./views.js";
+
+// Enough for the token callback and for one connection attempt.
+const RENEWAL_WAIT_MAX_MS = 30_000;
 
 /** The events of `PresenceClient.addListener`. */
 export interface ClientEvents {
@@ -35,10 +37,10 @@ export class PresenceClient extends Unproxied {
   readonly #listeners: Listeners<ClientEvents>;
   readonly #connection: Connection;
   readonly #tokens: TokenRenewal;
-  readonly #renewalWait: RenewalWait;
   readonly #log: Log;
   readonly #mover: Mover;
   #hasConnected = false;
+  #failuresSinceRenewal = 0;
   #status: ConnectionStatus = "stopped";
   #error: Error | undefined;
 
@@ -99,11 +101,10 @@ export class PresenceClient extends Unproxied {
       attempted: error => {
         this.#log.failure("The token renewal", error, { isObserved: this.#listeners.observes("status") });
         this.#publish(error);
-        this.#renewalWait.check();
+        this.reconciler.checkWaiters();
       },
     });
     this.reconciler = new Reconciler(this.#connection, this.#tokens);
-    this.#renewalWait = new RenewalWait(this.#connection, this.reconciler, this.#tokens);
     this.topics = new Topics(this.#connection, this.reconciler);
     this.friends = new FriendsList(this.#connection, this.reconciler, this.#log);
     this.#mover = new Mover(this.#connection, this.reconciler, this.topics, this.#tokens, this.#log);
@@ -203,13 +204,27 @@ export class PresenceClient extends Unproxied {
    * If that connection cannot accept a token, the client reconnects, and the promise resolves when the topics have been rejoined. It also
    * resolves if the client stops, or if reconnecting fails or takes more than 30 seconds. `status` and `error` report that.
    */
-  renewToken(): Promise<void> {
-    return this.#renewalWait.renew();
+  async renewToken(): Promise<void> {
+    const { session } = this.#connection;
+    this.#failuresSinceRenewal = 0;
+    await this.#tokens.renew({ includingCookie: true });
+
+    // Permissions can change while the token stays the same.
+    this.reconciler.retryAll();
+    if (!session || session.ended.aborted) {
+      await this.reconciler.until(() => this.#isRenewalOver, RENEWAL_WAIT_MAX_MS);
+    }
   }
 
   /** Calls the token callback, and uses its token if that is a new one. The status reports a failure. @internal */
   checkForNewToken(): void {
     this.#tokens.renew({ includingCookie: false }).catch(() => {});
+  }
+
+  /** The first failure can be the end of the connection, or of the attempt, that has the previous token. */
+  get #isRenewalOver(): boolean {
+    const { isStarted, session } = this.#connection;
+    return !isStarted || (session ? !this.#tokens.isRenewing && this.reconciler.isRestored : this.#failuresSinceRenewal > 1);
   }
 
   #stop(error: Error | undefined): Promise<void> {
@@ -256,7 +271,8 @@ export class PresenceClient extends Unproxied {
 
     this.#log.failure("The connection", error, { isObserved: isForToken || this.#listeners.observes("status", "disconnected") });
     this.#publish(error);
-    this.#renewalWait.disconnected();
+    this.#failuresSinceRenewal++;
+    this.reconciler.checkWaiters();
     this.#listeners.emit("disconnected", error);
   }
 

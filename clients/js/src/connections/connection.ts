@@ -1,6 +1,6 @@
 import type { HubConnection } from "@microsoft/signalr";
 import { ConnectionLostError } from "../common/connection-lost-error.js";
-import { onDeadline } from "../common/deadline.js";
+import { withDeadline } from "../common/deadline.js";
 import type { Log } from "../common/log.js";
 import { type Notice, RefusedError } from "../common/refused-error.js";
 import { type ClientIdentity, hasSignedUrl } from "./client-identity.js";
@@ -161,10 +161,8 @@ export class Connection {
   stop(): Promise<void> {
     this.isStarted = false;
     PAGE_EVENTS.forEach(event => globalThis.removeEventListener?.(event, this.#pageChanged));
-    this.#stopping ??= new Promise<void>((resolve, reject) => {
-      const cancel = onDeadline(STOP_TIMEOUT_MS, undefined, resolve);
-      void Promise.resolve(this.#hub?.stop()).then(resolve, reject).then(cancel);
-    }).finally(() => (this.#stopping = undefined));
+    this.#stopping ??= withDeadline(STOP_TIMEOUT_MS, undefined, Promise.resolve(this.#hub?.stop()))
+      .finally(() => (this.#stopping = undefined));
     this.#endPhase();
     return this.#stopping;
   }
@@ -251,11 +249,9 @@ export class Connection {
     return hub.start();
   }
 
-  #responds(hub: HubConnection, timeoutMs: number): Promise<boolean> {
-    return new Promise(resolve => {
-      const cancel = onDeadline(timeoutMs, this.phase, () => resolve(false));
-      void hub.invoke(PROBE_METHOD).then(() => true, error => RefusedError.isAnswer(error, PROBE_METHOD)).then(resolve).then(cancel);
-    });
+  #responds(hub: HubConnection, timeoutMs: number): Promise<boolean | undefined> {
+    const isAnswered = hub.invoke(PROBE_METHOD).then(() => true, error => RefusedError.isAnswer(error, PROBE_METHOD));
+    return withDeadline(timeoutMs, this.phase, isAnswered);
   }
 
   /** An arrow function, so that the same listener can be removed. */
@@ -371,7 +367,8 @@ export class Connection {
   /** @param jitter The fraction of the backoff to wait for. */
   async #connectLater(phase: AbortSignal, jitter: number): Promise<void> {
     do {
-      await this.#wait(phase, jitter);
+      const delay = this.#isPageLeft ? Infinity : retryDelay(this.#attempt++, jitter);
+      await withDeadline(delay, phase, new Promise<void>(resolve => (this.#endWait = resolve)));
     } while (this.#isPageLeft && !phase.aborted);
 
     // The wait may have been ended from `onDisconnected`. Let SignalR finish cleaning up the old connection first.
@@ -414,19 +411,5 @@ export class Connection {
         void this.#connectLater(phase, Math.random());
       }
     }
-  }
-
-  #wait(phase: AbortSignal, jitter: number): Promise<void> {
-    return new Promise(resolve => {
-      const end = () => {
-        clearTimeout(timer);
-        phase.removeEventListener("abort", end);
-        this.#endWait = () => {};
-        resolve();
-      };
-      const timer = this.#isPageLeft ? undefined : setTimeout(end, retryDelay(this.#attempt++, jitter));
-      phase.addEventListener("abort", end);
-      this.#endWait = end;
-    });
   }
 }

@@ -1,3 +1,4 @@
+import { TIMER_MAX_MS } from "../common/deadline.js";
 import { RefusedError } from "../common/refused-error.js";
 import type { AbortableTokenCallback } from "../common/types.js";
 import type { Connection } from "./connection.js";
@@ -9,9 +10,6 @@ import { callTokenCallback, TokenSource } from "./token-source.js";
 
 const RENEW_AHEAD_MAX_MS = 60_000;
 const RENEW_INTERVAL_MIN_MS = 1000;
-
-// A longer delay overflows setTimeout, which then fires immediately.
-const TIMER_MAX_MS = 2 ** 31 - 1;
 
 // A new token may not help a rejected subscription. These pauses spread a few attempts over more than a minute.
 const REQUEST_PAUSE_MIN_MS = 2000;

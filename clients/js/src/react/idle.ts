@@ -1,7 +1,6 @@
-const INPUT_EVENTS = ["pointermove", "pointerdown", "keydown", "input", "wheel"];
+import { TIMER_MAX_MS } from "../common/deadline.js";
 
-// A longer delay overflows, and the timer fires immediately.
-const TIMER_DELAY_MAX_MS = 2 ** 31 - 1;
+const INPUT_EVENTS = ["pointermove", "pointerdown", "keydown", "input", "wheel"];
 
 /** Reports whether the page has had no user input for `timeoutMs`, now and after each change. Returns a function that stops this. */
 export function watchIdle(timeoutMs: number, report: (isIdle: boolean) => void): () => void {
@@ -15,7 +14,7 @@ export function watchIdle(timeoutMs: number, report: (isIdle: boolean) => void):
   let timer: ReturnType<typeof setTimeout> | undefined;
   const check = () => {
     const remainingMs = lastInputAt + timeoutMs - Date.now();
-    timer = remainingMs > 0 ? setTimeout(check, Math.min(remainingMs, TIMER_DELAY_MAX_MS)) : undefined;
+    timer = remainingMs > 0 ? setTimeout(check, Math.min(remainingMs, TIMER_MAX_MS)) : undefined;
     report(timer === undefined);
   };
   const onInput = () => {

@@ -22,7 +22,6 @@ export class Mover {
   readonly #tokens: TokenRenewal;
   readonly #log: Log;
   #isRunning = false;
-  #wake = (): void => {};
 
   constructor(connection: Connection, reconciler: Reconciler, topics: Topics, tokens: TokenRenewal, log: Log) {
     this.#connection = connection;
@@ -30,7 +29,6 @@ export class Mover {
     this.#topics = topics;
     this.#tokens = tokens;
     this.#log = log;
-    reconciler.afterRun.add(() => this.#wake());
   }
 
   async moveIfAsked(): Promise<void> {
@@ -54,7 +52,7 @@ export class Mover {
     const next = await this.#connection.openNext();
     const [reconciler, over] = [this.#reconciler, new AbortController()];
     const previous = new Session(old.hub, false, over.signal, () => {});
-    old.onIdle = previous.onIdle = () => this.#wake();
+    old.onIdle = previous.onIdle = reconciler.checkWaiters;
     let isFlushed = false;
     try {
       reconciler.moveStage = "pausing";
@@ -93,16 +91,13 @@ export class Mover {
 
   /** Calls `proceed` at a moment when the condition holds, or when the time is up. Rejects if the session ends first. */
   async #when<T>(session: Session, condition: () => boolean, proceed: (holds: boolean) => T | Promise<T>): Promise<T> {
-    let isOver = session.ended.aborted;
-    const cancel = onDeadline(STAGE_TIMEOUT_MS[this.#reconciler.moveStage!], session.ended, () => {
-      isOver = true;
-      this.#wake();
-    });
-    while (!isOver && !condition()) {
-      await new Promise<void>(resolve => (this.#wake = resolve));
+    const deadline = performance.now() + STAGE_TIMEOUT_MS[this.#reconciler.moveStage!];
+    const isOver = () => session.ended.aborted || condition();
+    let isInTime = true;
+    while (isInTime && !isOver()) {
+      isInTime = await this.#reconciler.until(isOver, Math.max(0, deadline - performance.now()));
     }
 
-    cancel();
     if (session.ended.aborted) {
       throw new Error("The connection was lost.");
     }

@@ -1,4 +1,5 @@
 import { coalesce } from "../common/coalesce.js";
+import { withDeadline } from "../common/deadline.js";
 import { RefusedError } from "../common/refused-error.js";
 import type { Connection } from "../connections/connection.js";
 import { isAboutCredentials } from "../connections/error-policy.js";
@@ -54,7 +55,7 @@ export class Reconciler implements RetryContext {
 
   /** The old connection of a move, while restoring and flushing. */
   previousSession: Session | undefined;
-  readonly afterRun = new Set<() => void>();
+  readonly #waiters = new Set<() => void>();
   readonly #connection: Connection;
   readonly #tokens: TokenRenewal;
   readonly #inFlight = new Map<Subscription, Step>();
@@ -127,8 +128,20 @@ export class Reconciler implements RetryContext {
       }
     } finally {
       this.#isRunning = false;
-      this.afterRun.forEach(listener => listener());
+      this.checkWaiters();
     }
+  }
+
+  /** Checks the conditions of `until`. Each run does that, so only a change outside of a run needs this call. */
+  readonly checkWaiters = (): void => this.#waiters.forEach(check => check());
+
+  /** Resolves with true as soon as the condition holds, or with false when the time is up. */
+  async until(condition: () => boolean, timeoutMs: number): Promise<boolean> {
+    let check!: () => void;
+    const holds = new Promise<true>(resolve => (check = () => condition() && resolve(true)));
+    this.#waiters.add(check);
+    check();
+    return (await withDeadline(timeoutMs, undefined, holds).finally(() => this.#waiters.delete(check))) ?? false;
   }
 
   sessionEnded(): void {
