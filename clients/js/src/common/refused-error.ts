@@ -75,6 +75,13 @@ export class RefusedError extends Error {
     return error instanceof RefusedError && error.code === "InvalidRequest" && error.message.includes("Method does not exist");
   }
 
+  /** For a `catch` block that handles only some of the server's rejections. @internal */
+  static rethrowUnless(error: unknown, isExpected: (error: RefusedError) => boolean): void {
+    if (!(error instanceof RefusedError && isExpected(error))) {
+      throw error;
+    }
+  }
+
   /** The key that the message names. Takes the longest, because an ordinary word in the message can be a key too. @internal */
   namedOf(keys: Iterable<string>): string | undefined {
     const named = [...keys].filter(key => this.message.includes(key) && asWord(key).test(this.message));

@@ -242,10 +242,7 @@ export class TokenRenewal {
       this.#expiresAt = performance.now() + (seconds ?? Infinity) * 1000;
       return true;
     } catch (error) {
-      if (!(error instanceof RefusedError) || policyOf(error) !== "final") {
-        throw error;
-      }
-
+      RefusedError.rethrowUnless(error, refusal => policyOf(refusal) === "final");
       this.#canRenew = false;
       this.#expiresAt ??= Infinity;
       return false;

@@ -66,16 +66,14 @@ export class ConfirmedTopic {
     // Cleared first, because the next rejection can arrive together with the reply.
     const wasUncertain = this.isMetaUncertain;
     this.isMetaUncertain = false;
-    let ref: string;
     try {
-      ref = await session.invoke<string>("Update", this.#name, JSON.parse(metaJson));
+      const ref = await session.invoke<string>("Update", this.#name, JSON.parse(metaJson));
+      this.membership &&= { ...this.membership, metaJson };
+      return ref;
     } catch (error) {
       this.isMetaUncertain ||= wasUncertain;
       throw error;
     }
-
-    this.membership &&= { ...this.membership, metaJson };
-    return ref;
   }
 
   /** Watching the list ends the connection's presence. Watching the count keeps it. */
@@ -95,9 +93,7 @@ export class ConfirmedTopic {
       await session.invoke("Leave", this.#name);
       this.isListening = false;
     } catch (error) {
-      if (!(error instanceof RefusedError && error.code === "NotJoined")) {
-        throw error;
-      }
+      RefusedError.rethrowUnless(error, ({ code }) => code === "NotJoined");
 
       // The server had already ended the subscription, with or without its messages.
       this.isUncertain = true;
@@ -120,9 +116,7 @@ export class ConfirmedTopic {
     try {
       return await this.#enter(session, membership, "none");
     } catch (error) {
-      if (!(error instanceof RefusedError && error.code === "InvalidRequest")) {
-        throw error;
-      }
+      RefusedError.rethrowUnless(error, ({ code }) => code === "InvalidRequest");
     }
 
     const result = await fallback();

@@ -163,10 +163,7 @@ export class KeySubscription implements Subscription {
         offset += part.length;
       }
     } catch (error) {
-      if (!(error instanceof RefusedError && error.code === "InvalidRequest")) {
-        throw error;
-      }
-
+      RefusedError.rethrowUnless(error, ({ code }) => code === "InvalidRequest");
       confirmed.isLegacy = true;
     }
 

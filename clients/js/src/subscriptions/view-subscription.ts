@@ -172,11 +172,7 @@ export class ViewSubscription implements Subscription {
   }
 
   async #unwatch(session: Session, id: string): Promise<void> {
-    await session.invoke("UnwatchPresenceView", id).catch((error: unknown) => {
-      if (!RefusedError.isMissingMethod(error)) {
-        throw error;
-      }
-    });
+    await session.invoke("UnwatchPresenceView", id).catch(error => RefusedError.rethrowUnless(error, RefusedError.isMissingMethod));
     this.#idsToUnwatch.delete(id);
     this.#unwatchRetry.clear();
   }
