@@ -249,7 +249,7 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
 
   #synced(request: TopicRequest, changes: Change<TMeta>[]): void {
     const report = () => {
-      changes.forEach(change => this.#inOrder(request, () => this.#reportChange(change)));
+      changes.forEach(([event, ...args]) => this.#inOrder(request, () => this.#listeners.emit(event, ...args)));
       this.#inOrder(request, () => this.#listeners.emit("sync"));
     };
     this.#flush();
@@ -274,16 +274,5 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
     const report = this.#deferredReport;
     this.#deferredReport = undefined;
     report?.();
-  }
-
-  #reportChange(change: Change<TMeta>): void {
-    switch (change.kind) {
-      case "join":
-        return this.#listeners.emit("join", change.key, change.current, change.joined);
-      case "update":
-        return this.#listeners.emit("update", change.key, change.previous, change.meta);
-      case "leave":
-        return this.#listeners.emit("leave", change.key, change.current, change.left);
-    }
   }
 }

@@ -7,8 +7,8 @@ const meta = (ref, previous) => ({ phx_ref: ref, ...(previous ? { phx_ref_prev: 
 const entries = refsByKey => Object.fromEntries(Object.entries(refsByKey).map(([key, refs]) => [key, { metas: refs.map(ref => meta(ref)) }]));
 const refs = entry => entry && entry.metas.map(one => one.phx_ref);
 const told = changes =>
-  changes.map(({ kind, key, current, joined, left, previous, meta: now }) =>
-    kind === "update" ? [kind, key, previous.phx_ref, now.phx_ref] : [kind, key, refs(current), refs(joined ?? left)]);
+  changes.map(([kind, key, first, second]) =>
+    kind === "update" ? [kind, key, first.phx_ref, second.phx_ref] : [kind, key, refs(first), refs(second)]);
 const stateOf = topic => Object.fromEntries(Object.entries(topic.entries).map(([key, entry]) => [key, refs(entry)]));
 
 const holding = refsByKey => {
@@ -118,19 +118,19 @@ test("names of Object.prototype are keys like any other", () => {
   const names = ["__proto__", "constructor", "hasOwnProperty", "toString"];
   const text = `{${names.map((name, at) => `"${name}":{"metas":[{"phx_ref":"${at}"}]}`).join()}}`;
   const topic = new TopicState();
-  assert.deepEqual(topic.apply({ joins: JSON.parse(text), leaves: {} }).map(change => [change.key, change.current]), names.map(name => [name, undefined]));
+  assert.deepEqual(topic.apply({ joins: JSON.parse(text), leaves: {} }).map(([, key, current]) => [key, current]), names.map(name => [name, undefined]));
   assert.deepEqual(Object.keys(topic.entries), names);
   assert.deepEqual(topic.replace(JSON.parse(text)), []);
-  assert.deepEqual(topic.replace({}).map(change => change.kind), names.map(() => "leave"));
+  assert.deepEqual(topic.replace({}).map(([kind]) => kind), names.map(() => "leave"));
   assert.deepEqual(Object.keys(topic.entries), []);
   assert.deepEqual(Object.keys(Object.prototype), []);
 });
 
 test("what a callback was given is not changed later", () => {
   const topic = holding({ ann: ["1"] });
-  const [first] = topic.apply({ joins: entries({ ann: ["2"] }), leaves: {} });
+  const [[, , current, joined]] = topic.apply({ joins: entries({ ann: ["2"] }), leaves: {} });
   topic.apply({ joins: {}, leaves: entries({ ann: ["1"] }) });
-  assert.deepEqual([refs(first.current), refs(first.joined)], [["1"], ["2"]]);
+  assert.deepEqual([refs(current), refs(joined)], [["1"], ["2"]]);
 });
 
 test("fields that a server adds beside the metas are kept", () => {

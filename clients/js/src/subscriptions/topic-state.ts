@@ -1,10 +1,10 @@
-import type { AnyMeta, Diff, Entries, Entry, ListedMeta } from "../common/types.js";
+import type { AnyMeta, Diff, Entries, Entry, JoinCallback, LeaveCallback, ListedMeta, UpdateCallback } from "../common/types.js";
 
-/** A change to one key, with the arguments of its callback. */
+/** A change to one key: the name of its event, followed by the arguments of its callback. */
 export type Change<TMeta extends object> =
-  | { kind: "join"; key: string; current: Entry<TMeta> | undefined; joined: Entry<TMeta> }
-  | { kind: "update"; key: string; previous: ListedMeta<TMeta>; meta: ListedMeta<TMeta> }
-  | { kind: "leave"; key: string; current: Entry<TMeta>; left: Entry<TMeta> };
+  | ["join", ...Parameters<JoinCallback<TMeta>>]
+  | ["update", ...Parameters<UpdateCallback<TMeta>>]
+  | ["leave", ...Parameters<LeaveCallback<TMeta>>];
 
 /**
  * The presences of a topic. States and diffs are applied like phoenix.js does: joins before leaves, and metas identified by `phx_ref`.
@@ -63,32 +63,30 @@ export class TopicState<TMeta extends object = AnyMeta> {
       const before = except(current?.metas ?? [], refsOf(joined));
       this.entries[key] = { ...joined, metas: [...before, ...joined.metas].sort(byRef) };
       for (const { previous, meta } of updates) {
-        changes.push({ kind: "update", key, previous, meta });
+        changes.push(["update", key, previous, meta]);
       }
 
       const updated = new Map(updates.map(({ previous, meta }) => [previous.phx_ref, meta]));
       const known = new Set([...(current?.metas ?? []), ...updates.map(({ meta }) => meta)].map(meta => meta.phx_ref));
       const added = except(joined.metas, known);
       if (added.length > 0) {
-        changes.push({
-          kind: "join",
-          key,
-          current: current && { ...current, metas: current.metas.map(meta => updated.get(meta.phx_ref) ?? meta) },
-          joined: { ...joined, metas: added },
-        });
+        const afterUpdates = current && { ...current, metas: current.metas.map(meta => updated.get(meta.phx_ref) ?? meta) };
+        changes.push(["join", key, afterUpdates, { ...joined, metas: added }]);
       }
 
       if (leaving) {
-        leaves[key] = { ...leaving, metas: except(leaving.metas, new Set(updated.keys())) };
-        this.#remove(key, new Set(updated.keys()));
+        const replaced = new Set(updated.keys());
+        leaves[key] = withoutRefs(leaving, replaced);
+        this.entries[key] = withoutRefs(this.entries[key]!, replaced);
       }
     }
 
     for (const [key, left] of Object.entries(leaves)) {
-      if (left.metas.length > 0 && this.#remove(key, refsOf(left))) {
+      const before = this.entries[key];
+      if (before && left.metas.length > 0) {
         // The callback gets the remaining metas, even if there are none and the key is removed.
-        const current = this.entries[key]!;
-        changes.push({ kind: "leave", key, current, left });
+        const current = (this.entries[key] = withoutRefs(before, refsOf(left)));
+        changes.push(["leave", key, current, left]);
         if (current.metas.length === 0) {
           delete this.entries[key];
         }
@@ -96,17 +94,6 @@ export class TopicState<TMeta extends object = AnyMeta> {
     }
 
     return changes;
-  }
-
-  /** Returns whether the key was present. */
-  #remove(key: string, refs: ReadonlySet<string>): boolean {
-    const current = this.entries[key];
-    if (current === undefined) {
-      return false;
-    }
-
-    this.entries[key] = { ...current, metas: except(current.metas, refs) };
-    return true;
   }
 }
 
@@ -125,6 +112,9 @@ const refsOf = (entry: Entry<object>): Set<string> => new Set(entry.metas.map(me
 
 const except = <TMeta extends object>(metas: ListedMeta<TMeta>[], refs: ReadonlySet<string>): ListedMeta<TMeta>[] =>
   metas.filter(meta => !refs.has(meta.phx_ref));
+
+const withoutRefs = <TMeta extends object>(entry: Entry<TMeta>, refs: ReadonlySet<string>): Entry<TMeta> =>
+  ({ ...entry, metas: except(entry.metas, refs) });
 
 const withoutPrototype = <TMeta extends object>(entries?: Entries<TMeta>): Entries<TMeta> =>
   Object.assign(Object.create(null) as Entries<TMeta>, entries);
