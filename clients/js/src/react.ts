@@ -118,9 +118,7 @@ export function usePresence<TMeta extends object = AnyMeta>(
   const store = useStore("usePresence");
   useUnknownOptions(store, others, "key, meta, watchOnly or countOnly");
   const mode = `${watchOnly ? "watch" : "join"}${countOnly ? "Count" : ""}` as const;
-  const snapshot = useSnapshot(store, topic, mode);
-  useRequest(store, { topic, mode, key, metaJson: meta === undefined || watchOnly ? undefined : JSON.stringify(meta) }, snapshot);
-  return snapshot;
+  return useRequest(store, { topic, mode, key, metaJson: watchOnly ? undefined : JSON.stringify(meta) });
 }
 
 /** Joins a topic like `usePresence`, but receives neither its list nor its count. */
@@ -130,9 +128,7 @@ export function useTrackPresence<TMeta extends object = AnyMeta>(
 ): SubscriptionState {
   const store = useStore("useTrackPresence");
   useUnknownOptions(store, others, "key or meta");
-  const snapshot = useSnapshot(store, topic, "track");
-  useRequest(store, { topic, mode: "track", key, metaJson: meta === undefined ? undefined : JSON.stringify(meta) }, snapshot);
-  const { status, error } = snapshot;
+  const { status, error } = useRequest(store, { topic, mode: "track", key, metaJson: JSON.stringify(meta) });
   return useMemo(() => ({ status, error }), [status, error]);
 }
 
@@ -329,9 +325,10 @@ function createClientFor(url: string | undefined, props: { current: ComponentPro
   return "getToken" in props.current ? create(getToken) : (create as () => PresenceClient)();
 }
 
-/** Keeps the request in the store while the component is mounted, with the metas that a `MetaFilter` lets through. */
-function useRequest(store: PresenceStore, request: HookRequest, snapshot: TopicSnapshot<any>): void {
+/** Keeps the request in the store while the component is mounted, with the metas that a `MetaFilter` lets through. Returns its snapshot. */
+function useRequest(store: PresenceStore, request: HookRequest): TopicSnapshot<any> {
   const { topic, mode, key, metaJson } = request;
+  const snapshot = useSnapshot(store, topic, mode);
   const probes = useSelector(store, () => store.probes, 0);
   const mounted = useRef<{ filter: MetaFilter; remove?: () => void; probes?: number; snapshot?: object } | undefined>(undefined);
   const time = performance.now();
@@ -351,6 +348,7 @@ function useRequest(store: PresenceStore, request: HookRequest, snapshot: TopicS
       store.requestProbe();
     }
   });
+  return snapshot;
 }
 
 /** Logs once the client, and so its logger, exists. */
@@ -366,7 +364,7 @@ function useView(hook: string, request: ViewRequest): GroupedPageSnapshot | Keys
   useEffect(() => store.addView(request), [store, request]);
   const { select, initial } = useMemo(() => {
     let last = snapshotOfView(request, undefined);
-    return { initial: last, select: () => (last = reuseIfEqual(last, snapshotOfView(request, store.views.viewFor(request)))) };
+    return { initial: last, select: () => (last = reuseIfEqual(last, snapshotOfView(request, store.views.get(request)))) };
   }, [store, request]);
   return useSelector(store, select, initial);
 }

@@ -1,4 +1,3 @@
-import { passive } from "../common/listeners.js";
 import type { RefusedError } from "../common/refused-error.js";
 import type { AnyMeta, PageRange, PresenceUser, SubscriptionStatus, TopicSummary } from "../common/types.js";
 import type { PresenceClient } from "../presence-client.js";
@@ -56,69 +55,33 @@ export type ViewRequest =
   | { kind: "keys"; topic: string; names: readonly string[] }
   | { kind: "counts"; preview: number; names: readonly string[] };
 
-/** The views of the mounted components. Keys of one topic share a view, and so do all counts, so that each row of a list can use a hook. */
-export class HookViews {
-  readonly #views = new Map<string, View>();
-  readonly #notify: () => void;
-
-  constructor(notify: () => void) {
-    this.#notify = passive(notify);
-  }
-
-  viewFor(request: ViewRequest): View | undefined {
-    return this.#views.get(groupOf(request));
-  }
-
-  /** Opens, changes and closes views, so that they serve exactly these requests. */
-  apply(client: PresenceClient, requests: Iterable<ViewRequest>): void {
-    const groups = new Map<string, { request: ViewRequest; names: string[] }>();
-    for (const request of requests) {
-      const group = groups.get(groupOf(request)) ?? { request, names: [] };
-      groups.set(groupOf(request), group);
-      if (request.kind !== "page") {
-        request.names.forEach(name => group.names.push(name));
-      }
-    }
-
-    for (const [id, view] of this.#views) {
-      if (!groups.has(id)) {
-        this.#views.delete(id);
-        view.close();
-      }
-    }
-
-    for (const [id, { request, names }] of groups) {
-      if (request.kind === "page") {
-        this.#getOrOpen(id, () => client.watchPage(request.topic, request.range)).setRange(request.range);
-      } else if (request.kind === "keys") {
-        this.#getOrOpen(id, () => client.watchKeys(request.topic, names)).setKeys(names);
-      } else {
-        this.#getOrOpen(id, () => client.watchCounts(names, { preview: request.preview })).setTopics(names);
-      }
-    }
-  }
-
-  closeAll(): void {
-    this.#views.forEach(view => view.close());
-    this.#views.clear();
-  }
-
-  #getOrOpen<TView extends View>(id: string, open: () => TView): TView {
-    if (!this.#views.has(id)) {
-      const view = open();
-      view.addListener("change", this.#notify);
-      view.addListener("status", this.#notify);
-      this.#views.set(id, view);
-    }
-
-    return this.#views.get(id) as TView;
-  }
-}
-
-const groupOf = (request: ViewRequest): string =>
+/** Keys of one topic share a view, and so do all counts, so that each row of a list can use a hook. */
+export const viewIdOf = (request: ViewRequest): string =>
   request.kind === "page" ? `page ${request.hookId} ${request.topic}`
   : request.kind === "keys" ? `keys ${request.topic}`
   : `counts ${request.preview}`;
+
+/** Opens the kind of view that the request needs. Its keys or topics are left to `updateView`. */
+export function openView(client: PresenceClient, request: ViewRequest): View {
+  if (request.kind === "page") {
+    return client.watchPage(request.topic, request.range);
+  }
+
+  return request.kind === "keys" ? client.watchKeys(request.topic, []) : client.watchCounts([], { preview: request.preview });
+}
+
+/** Makes a view serve exactly these requests, which all have its id. */
+export function updateView(view: View, requests: readonly ViewRequest[]): void {
+  const request = requests[0]!;
+  const names = requests.flatMap(each => (each.kind === "page" ? [] : each.names));
+  if (request.kind === "page") {
+    (view as PageView).setRange(request.range);
+  } else if (request.kind === "keys") {
+    (view as KeysView).setKeys(names);
+  } else {
+    (view as CountsView).setTopics(names);
+  }
+}
 
 const LOADING_PAGE: GroupedPageSnapshot = {
   users: [], offset: 0, total: 0, hasMore: false, groups: NO_GROUPS, isLoading: true, status: "pending", error: undefined,

@@ -4,18 +4,13 @@ import { passive } from "../common/listeners.js";
 import { Log } from "../common/log.js";
 import { retryDelay } from "../connections/retry-delay.js";
 import type { PresenceClient } from "../presence-client.js";
-import { HookViews, type ViewRequest } from "./hook-views.js";
+import type { View } from "../views.js";
+import { openView, updateView, viewIdOf, type ViewRequest } from "./hook-views.js";
 import { LastSeenTimes } from "./last-seen-times.js";
-import { type HookRequest, LOADING, type Mode, SharedTopic, type TopicSnapshot } from "./shared-topic.js";
+import { ResourcePool } from "./resource-pool.js";
+import { type HookRequest, LOADING, type Mode, MODES, SharedTopic, type TopicSnapshot } from "./shared-topic.js";
 
 const PROBE_DELAY_MS = 10;
-
-const idOf = (topic: string, mode: Mode): string => `${mode} ${topic}`;
-
-// Modes that show the same data.
-const COUNTERPARTS: Record<Mode, Mode> = {
-  join: "watch", watch: "join", joinCount: "watchCount", watchCount: "joinCount", listen: "listen", track: "track",
-};
 
 /**
  * Records what the mounted React components need, and makes that the desired state of one client in a microtask. StrictMode and changed
@@ -25,7 +20,7 @@ export class PresenceStore {
   /** Undefined until the provider has mounted. */
   client: PresenceClient | undefined;
   lastSeen: LastSeenTimes | undefined;
-  readonly views: HookViews = new HookViews(() => this.#notify());
+  readonly views = new ResourcePool<ViewRequest, View>(viewIdOf);
 
   /** When the components were last notified of a change, by performance.now(). */
   notifiedAt = -Infinity;
@@ -40,11 +35,9 @@ export class PresenceStore {
 
   // What the components need, oldest first.
   readonly #providers = new Set<object>();
-  readonly #topicRequests = new Set<HookRequest>();
-  readonly #viewRequests = new Set<ViewRequest>();
+  readonly #topics = new ResourcePool<HookRequest, SharedTopic>(({ topic, mode }) => `${mode} ${topic}`);
   readonly #keyRequests = new Set<{ keys: readonly string[]; withLastSeen: boolean }>();
 
-  readonly #topics = new Map<string, SharedTopic>();
   #hookKeysJson = "[]";
   readonly #schedule = coalesce(() => this.#apply());
   #tokenTimer: ReturnType<typeof setTimeout> | undefined;
@@ -66,12 +59,12 @@ export class PresenceStore {
 
   /** Joins, watches or listens to the topic until the returned function is called. */
   addTopic(request: HookRequest): () => void {
-    return this.#add(this.#topicRequests, request);
+    return this.#add(this.#topics.requests, request);
   }
 
   /** Keeps the request in a view until the returned function is called. */
   addView(request: ViewRequest): () => void {
-    return this.#add(this.#viewRequests, request);
+    return this.#add(this.views.requests, request);
   }
 
   /** Follows the keys until the returned function is called. */
@@ -81,8 +74,8 @@ export class PresenceStore {
 
   snapshotOf(topic: string, mode: Mode): TopicSnapshot<any> {
     // A component that switches between watching and joining keeps its list.
-    const counterpart = this.#topics.get(idOf(topic, COUNTERPARTS[mode]))?.snapshot;
-    return this.#topics.get(idOf(topic, mode))?.snapshot ?? (counterpart && !counterpart.error ? counterpart : LOADING);
+    const counterpart = this.#topics.get({ topic, mode: MODES[mode].sameDataAs })?.snapshot;
+    return this.#topics.get({ topic, mode })?.snapshot ?? (counterpart && !counterpart.error ? counterpart : LOADING);
   }
 
   isOnline(key: string): boolean {
@@ -135,9 +128,9 @@ export class PresenceStore {
 
     const client = (this.client ??= this.#start());
     client.reconciler.run(() => {
-      this.#applyTopics(client);
+      this.#topics.apply(request => new SharedTopic(client, request, this.#notify), (shared, hooks) => shared.apply(hooks.reverse()));
       this.#applyKeys(client);
-      this.views.apply(client, this.#viewRequests);
+      this.views.apply(request => this.#observe(openView(client, request)), updateView);
     });
   }
 
@@ -146,8 +139,7 @@ export class PresenceStore {
     this.log = client.internalLog;
     this.lastSeen = new LastSeenTimes(client.friends, client.reconciler, this.#notify);
     client.addListener("status", passive(this.#notify));
-    client.friends.addListener("change", this.#notify);
-    client.friends.addListener("status", passive(this.#notify));
+    this.#observe(client.friends);
     if (client.status === "stopped") {
       client.start();
     }
@@ -156,35 +148,21 @@ export class PresenceStore {
     return client;
   }
 
+  #observe<T extends { addListener(event: "change" | "status", listener: () => void): unknown }>(source: T): T {
+    source.addListener("change", this.#notify);
+    source.addListener("status", passive(this.#notify));
+    return source;
+  }
+
   #stop(): void {
     this.client?.stop().catch(this.log.error);
     this.client?.friends.setHookKeys([]);
     this.lastSeen?.setKeys([]);
-    this.#topics.forEach(shared => shared.leave());
-    this.#topics.clear();
+    this.#topics.closeAll();
     this.views.closeAll();
     this.#hookKeysJson = "[]";
     clearTimeout(this.#tokenTimer);
     this.client = this.lastSeen = this.#tokenTimer = undefined;
-  }
-
-  #applyTopics(client: PresenceClient): void {
-    const groups = new Map<string, HookRequest[]>();
-    for (const request of this.#topicRequests) {
-      const id = idOf(request.topic, request.mode);
-      groups.set(id, [request, ...(groups.get(id) ?? [])]);
-      if (!this.#topics.has(id)) {
-        this.#topics.set(id, new SharedTopic(client, request, this.#notify));
-      }
-    }
-
-    groups.forEach((hooks, id) => this.#topics.get(id)!.apply(hooks));
-    for (const [id, shared] of this.#topics) {
-      if (!groups.has(id)) {
-        this.#topics.delete(id);
-        shared.leave();
-      }
-    }
   }
 
   #applyKeys(client: PresenceClient): void {

@@ -25,12 +25,12 @@ export interface TopicSnapshot<TMeta extends object = AnyMeta> extends PresenceS
 }
 
 export const MODES = {
-  join: { isPresent: true, feed: "list" },
-  joinCount: { isPresent: true, feed: "count" },
-  track: { isPresent: true, feed: undefined },
-  watch: { isPresent: false, feed: "list" },
-  watchCount: { isPresent: false, feed: "count" },
-  listen: { isPresent: false, feed: undefined },
+  join: { isPresent: true, feed: "list", sameDataAs: "watch" },
+  joinCount: { isPresent: true, feed: "count", sameDataAs: "watchCount" },
+  track: { isPresent: true, feed: undefined, sameDataAs: "track" },
+  watch: { isPresent: false, feed: "list", sameDataAs: "join" },
+  watchCount: { isPresent: false, feed: "count", sameDataAs: "joinCount" },
+  listen: { isPresent: false, feed: undefined, sameDataAs: "listen" },
 } as const;
 
 export type Mode = keyof typeof MODES;
@@ -89,7 +89,7 @@ export class SharedTopic {
     }
   }
 
-  leave(): void {
+  close(): void {
     if (!this.#request.closedBy) {
       this.#topic.remove(this.#request, new Error("The component was unmounted.")).catch(this.#log.error);
     }

@@ -24,7 +24,7 @@ export class HistoryViews {
     if (slot % 2 === 1) {
       before?.close();
       const request = { kind, topic: query.topic, names, range: query, hookId: slot };
-      const read = () => library.snapshotOfView(request, store.views.viewFor(request));
+      const read = () => library.snapshotOfView(request, store.views.get(request));
       this.#open.set(slot, { kind, query, read, close: store.addView(request) });
     } else if (before?.kind === kind && before.query.topic === query.topic) {
       const setter = { page: "setRange", keys: "setKeys", counts: "setTopics" }[kind];
