@@ -5,6 +5,7 @@ import {
   createContext, createElement, useCallback, useContext, useEffect, useId, useInsertionEffect, useLayoutEffect, useMemo, useRef, useState,
   useSyncExternalStore,
 } from "react";
+import { ConnectionLostError } from "./common/connection-lost-error.js";
 import { logUnknown } from "./common/options.js";
 import type {
   AbortableTokenCallback, AnyMeta, ClientOptions, ConnectionStatus, CountsOptions, MessageCallback, PageRange, TokenCallback, TopicMessage,
@@ -243,10 +244,10 @@ export function useSend<TPayload = unknown>(topic: string, name: string): (paylo
 /** Returns who is typing in a topic, using messages named `typing`. By default, a component must have joined the topic to send them. */
 export function useTyping(topic: string): TypingState {
   const store = useStore("useTyping");
-  const indicator = useMemo(
-    () => new TypingIndicator(payload => store.send(topic, "typing", payload), error => store.log.error(error)),
-    [store, topic],
-  );
+
+  // The connection's status already reports a lost connection.
+  const report = (error: unknown) => error instanceof ConnectionLostError || store.log.error(error);
+  const indicator = useMemo(() => new TypingIndicator(payload => void store.send(topic, "typing", payload).catch(report)), [store, topic]);
   const { notifyTyping, stopTyping } = indicator;
   const state = useMessages<TypingPayload>(topic, "typing", indicator.receive);
   const typingKeys = useSyncExternalStore(indicator.subscribe, indicator.getKeys, indicator.getKeys);

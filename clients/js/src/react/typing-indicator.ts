@@ -1,5 +1,3 @@
-import { ConnectionLostError } from "../common/connection-lost-error.js";
-
 const REPEAT_AFTER_MS = 2000;
 
 // A user who disconnects sends no "stopped" message. This time allows for one lost repetition.
@@ -10,16 +8,14 @@ export type TypingPayload = { isTyping?: boolean } | null;
 
 /** Throttles this user's `typing` messages for one topic, and tracks who is typing. Creating it has no side effects. */
 export class TypingIndicator {
-  readonly #logError: (error: unknown) => void;
-  readonly #sendMessage: (payload: TypingPayload) => Promise<void>;
+  readonly #send: (payload: TypingPayload) => void;
   readonly #expiryTimers = new Map<string, ReturnType<typeof setTimeout>>();
   #keys: readonly string[] = [];
   #listener: (() => void) | undefined;
   #sentAt = -Infinity;
 
-  constructor(sendMessage: (payload: TypingPayload) => Promise<void>, logError: (error: unknown) => void) {
-    this.#logError = logError;
-    this.#sendMessage = sendMessage;
+  constructor(send: (payload: TypingPayload) => void) {
+    this.#send = send;
   }
 
   readonly getKeys = (): readonly string[] => this.#keys;
@@ -52,11 +48,6 @@ export class TypingIndicator {
       this.#send({ isTyping: false });
     }
   };
-
-  /** The connection's status already reports a lost connection. */
-  #send(payload: TypingPayload): void {
-    this.#sendMessage(payload).catch((error: unknown) => error instanceof ConnectionLostError || this.#logError(error));
-  }
 
   #setTyping(key: string, isTyping: boolean): void {
     clearTimeout(this.#expiryTimers.get(key));
