@@ -253,7 +253,7 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
       this.#inOrder(request, () => this.#listeners.emit("sync"));
     };
     this.#flush();
-    if (request.hasAnsweredCallers) {
+    if (request.hasAcceptedCallers) {
       // This list resolves `join`. Callbacks that the caller sets right after its await must still receive it.
       this.#deferredReport = report;
       setTimeout(() => this.#flush());

@@ -3,10 +3,12 @@ import type { SubscriptionStatus, TopicMessage } from "../common/types.js";
 import { policyOf } from "../connections/error-policy.js";
 import type { Change } from "./topic-state.js";
 
-/** What the server sends about the users of a topic. */
+/** What the server sends about the users of a topic: all of them, or only their number. */
 export type Feed = "list" | "count";
 
+/** The `Presence`, or the group of React hooks, that has made a request. */
 export interface RequestObserver {
+  /** The server has sent the list, a diff or the count. A count has no changes. */
   synced(changes: Change<any>[]): void;
   statusChanged(): void;
   message(message: TopicMessage): void;
@@ -15,21 +17,27 @@ export interface RequestObserver {
   /** The server ended the subscription, or rejected a call that no caller is waiting for. */
   interrupted?(error: RefusedError): void;
 
-  /** An operator has removed the presence, and the request is closed. */
+  /** A moderator has disconnected the user from the topic, and the request is closed. */
   removed?(error: RefusedError): void;
 }
 
-/** A pending `join`, `watch` or `update`. */
+/** The promise of the application's `join`, `watch` or `update`, which is waiting for the server. */
 interface Caller {
   resolve(ref: string): void;
   reject(error: Error): void;
-  isSent?: boolean;
 
-  /** Set when the server has accepted the call. */
-  ref?: string;
+  /** `sent` once a hub call includes its change. An `accepted` one may still wait for the first list, until `resolveAcceptedCallers`. */
+  stage: "unsent" | "sent" | "accepted";
+
+  /** The server's ID of the presence (`phx_ref`). Empty until the call is accepted, and for a watch. */
+  ref: string;
 }
 
-/** What one `Presence`, or one group of React hooks, wants from a topic, and what has been reported to it. */
+/**
+ * What one observer wants from a topic: to be listed, to receive its users, or to receive its messages. `Topic` merges all requests into
+ * hub calls, one at a time, and reports each here: `beginCall`, `acceptCall` if it succeeds, `endCall`, and `tryReject` if it is rejected.
+ * The request then settles the application's promises.
+ */
 export class TopicRequest {
   /** Whether the client is to be listed in the topic. */
   readonly isPresent: boolean;
@@ -37,11 +45,11 @@ export class TopicRequest {
   /** Undefined for a request that needs neither the list nor the count. */
   readonly feed: Feed | undefined;
 
-  /** A declarative request has no caller that could handle a rejection, so it never gives up and never reverts its meta. */
+  /** True for React hooks. They have no promise that could be rejected, so their request is retried, and never reverts its meta. */
   readonly isDeclarative: boolean;
   readonly observer: RequestObserver;
 
-  /** Undefined leaves the choice to other requests, and then to the server. */
+  /** The key (user ID) and meta (user data) to be listed with. Undefined leaves the choice to other requests, and then to the server. */
   key: string | undefined;
   metaJson: string | undefined;
   wantsMessages = false;
@@ -55,12 +63,16 @@ export class TopicRequest {
   /** Why the request was removed from its topic; undefined until then. */
   closedBy: Error | undefined;
 
-  /** Whether a call is in flight for this request. */
+  /** Whether a hub call is in flight for this request. */
   isSending = false;
   #callers: Caller[] = [];
   #sentMetaJson: string | undefined;
-  #accepted: { metaJson: string | undefined } | undefined;
-  #delivery: "none" | "flowing" | "interrupted" = "none";
+
+  // What a rejected update reverts to. Undefined until the server first accepts the request.
+  #lastAccepted: { metaJson: string | undefined } | undefined;
+
+  // The topic's messages. `interrupted` means that some may have been missed, and that the observer has not been notified yet.
+  #delivery: "notStarted" | "flowing" | "interrupted" = "notStarted";
 
   constructor({ isPresent, feed, isDeclarative }: Pick<TopicRequest, "isPresent" | "feed" | "isDeclarative">, observer: RequestObserver) {
     this.isPresent = isPresent;
@@ -69,93 +81,92 @@ export class TopicRequest {
     this.observer = observer;
   }
 
-  get hasUnansweredCallers(): boolean {
-    return this.#callers.some(caller => caller.ref === undefined);
-  }
-
   get wasAccepted(): boolean {
-    return this.#accepted !== undefined;
+    return this.#lastAccepted !== undefined;
   }
 
-  get hasAnsweredCallers(): boolean {
-    return this.#callers.some(caller => caller.ref !== undefined);
+  get hasUnacceptedCallers(): boolean {
+    return this.#callers.some(caller => caller.stage !== "accepted");
+  }
+
+  get hasAcceptedCallers(): boolean {
+    return this.#callers.some(caller => caller.stage === "accepted");
   }
 
   /** Resolves with the ref of the presence, when the server has accepted the request as it is now. */
   whenAccepted(): Promise<string> {
-    return new Promise((resolve, reject) => this.#callers.push({ resolve, reject }));
+    return new Promise((resolve, reject) => this.#callers.push({ resolve, reject, stage: "unsent", ref: "" }));
   }
 
   /** Marks the current meta and callers as those that the next reply applies to. */
   beginCall(): void {
     this.isSending = true;
     this.#sentMetaJson = this.metaJson;
-    this.#callers.forEach(caller => (caller.isSent = true));
+    this.#callers.filter(caller => caller.stage === "unsent").forEach(caller => (caller.stage = "sent"));
   }
 
-  accept(ref: string): void {
-    this.#accepted = { metaJson: this.#sentMetaJson };
-    this.#callers.filter(caller => caller.isSent).forEach(caller => (caller.ref ??= ref));
+  acceptCall(ref: string): void {
+    this.#lastAccepted = { metaJson: this.#sentMetaJson };
+    this.#callers.filter(caller => caller.stage === "sent").forEach(caller => Object.assign(caller, { stage: "accepted", ref }));
   }
 
+  /** For a watch whose data the server is already sending. */
   acceptWithoutCall(): void {
-    this.#accepted = { metaJson: this.metaJson };
-    this.#callers.forEach(caller => (caller.ref ??= ""));
+    this.#lastAccepted = { metaJson: this.metaJson };
+    this.#callers.forEach(caller => (caller.stage = "accepted"));
   }
 
-  /** @param error Why the call failed, if it did. */
+  /** Settles the callers that `close` has left to this call. `error` is why the call failed, if it did. */
   endCall(error?: Error): void {
     this.isSending = false;
     if (this.closedBy) {
-      this.resolveCallers();
-      this.#take(() => true).forEach(caller => caller.reject(error ?? this.closedBy!));
+      this.resolveAcceptedCallers();
+      this.#callers.splice(0).forEach(caller => caller.reject(error ?? this.closedBy!));
     }
   }
 
-  /**
-   * Passes a rejection to the callers of the call, if it is their concern. Returns false if it is not, and the call must be retried.
-   * A rejected first join closes the request, and a rejected meta gives way to the one that was accepted last.
-   */
+  /** Returns true if the request is closed or a caller has received the error. Otherwise the topic must retry the call. */
   tryReject(error: RefusedError, { isUpdate }: { isUpdate: boolean }): boolean {
     if (this.closedBy || this.isDeclarative) {
       return this.closedBy !== undefined;
     }
 
-    if (!this.#accepted) {
-      this.close(error);
-      this.setStatus("failed", error);
+    // The first join or watch is not retried.
+    if (!this.#lastAccepted) {
+      this.fail(error);
       return true;
     }
 
+    // A rejoin that failed because of the server, such as an overloaded one, says nothing about the meta that it carried.
     if (!isUpdate && policyOf(error) === "temporary") {
       return false;
     }
 
-    const rejected = this.#take(caller => caller.isSent === true && caller.ref === undefined);
+    // Reverts the rejected meta, unless a later update has replaced it.
+    const rejected = this.#removeCallers(caller => caller.stage === "sent");
     rejected.forEach(caller => caller.reject(error));
-    if (!this.hasUnansweredCallers) {
-      this.metaJson = this.#accepted.metaJson;
+    if (!this.hasUnacceptedCallers) {
+      this.metaJson = this.#lastAccepted.metaJson;
     }
 
     return rejected.length > 0;
   }
 
-  resolveCallers(): void {
-    this.#take(caller => caller.ref !== undefined).forEach(caller => caller.resolve(caller.ref!));
+  resolveAcceptedCallers(): void {
+    this.#removeCallers(caller => caller.stage === "accepted").forEach(caller => caller.resolve(caller.ref));
   }
 
-  /** Settles the callers, except those of a call in flight, which get its result. */
+  /** Ends the request for good. Settles the callers, except those of a call in flight, which get its result. */
   close(reason: Error): void {
     this.closedBy = reason;
     this.hasData = false;
-    this.resolveCallers();
-    this.#take(caller => !(this.isSending && caller.isSent)).forEach(caller => caller.reject(reason));
+    this.resolveAcceptedCallers();
+    this.#removeCallers(caller => !this.isSending || caller.stage === "unsent").forEach(caller => caller.reject(reason));
   }
 
-  endByRemoval(error: RefusedError): void {
+  fail(error: RefusedError): void {
     this.close(error);
     this.setStatus("failed", error);
-    this.observer.removed?.(error);
   }
 
   setStatus(status: SubscriptionStatus, error: RefusedError | undefined): void {
@@ -168,7 +179,7 @@ export class TopicRequest {
 
   deliver(message: TopicMessage): void {
     // Messages can arrive before the join is accepted. A gap after them must be reported too.
-    this.#delivery = this.#delivery === "none" ? "flowing" : this.#delivery;
+    this.#delivery = this.#delivery === "notStarted" ? "flowing" : this.#delivery;
     this.observer.message(message);
   }
 
@@ -176,11 +187,14 @@ export class TopicRequest {
     this.#delivery = "interrupted";
   }
 
-  /** Reports a gap in the messages when they flow again, so that the application can fetch all that it has missed. */
+  /**
+   * Notes a gap if the server has stopped sending messages (`isListening`), or an error keeps it from starting. Reports the gap once they
+   * flow again and the join or watch is in effect (`isServed`), so that the application can fetch all that it has missed.
+   */
   trackDelivery({ isListening, isServed }: { isListening: boolean; isServed: boolean }): void {
     const before = this.#delivery;
     if (!this.wantsMessages || this.closedBy) {
-      this.#delivery = "none";
+      this.#delivery = "notStarted";
     } else if (!isListening && (before === "flowing" || this.error)) {
       this.#delivery = "interrupted";
     } else if (isListening && isServed) {
@@ -191,9 +205,9 @@ export class TopicRequest {
     }
   }
 
-  #take(matches: (caller: Caller) => boolean): Caller[] {
-    const taken = this.#callers.filter(matches);
+  #removeCallers(matches: (caller: Caller) => boolean): Caller[] {
+    const removed = this.#callers.filter(matches);
     this.#callers = this.#callers.filter(caller => !matches(caller));
-    return taken;
+    return removed;
   }
 }

@@ -222,7 +222,7 @@ export class Topic implements Subscription {
 
   get #needsUpdate(): boolean {
     const isCurrent = !this.#confirmed.isMetaUncertain && this.#confirmed.membership?.metaJson === this.#desiredMembership.metaJson;
-    return this.#joiners.some(request => !isCurrent || request.hasUnansweredCallers);
+    return this.#joiners.some(request => !isCurrent || request.hasUnacceptedCallers);
   }
 
   get #hasObsoleteMembership(): boolean {
@@ -272,7 +272,7 @@ export class Topic implements Subscription {
           const ref = await call(session);
 
           // A change of the feed does not send a joiner's meta, so its callers wait for the update that follows.
-          requests.filter(request => !request.isPresent || retry === this.#retry.join).forEach(request => request.accept(ref ?? ""));
+          requests.filter(request => !request.isPresent || retry === this.#retry.join).forEach(request => request.acceptCall(ref ?? ""));
           if (!confirmed.isUncertain) {
             retry.accepted();
           }
@@ -343,7 +343,10 @@ export class Topic implements Subscription {
   /** An operator has removed the presence, and a rejoin would undo that. */
   #endByRemoval(error: RefusedError): void {
     this.#generation++;
-    this.#joiners.forEach(request => request.endByRemoval(error));
+    for (const request of this.#joiners) {
+      request.fail(error);
+      request.observer.removed?.(error);
+    }
   }
 
   /** A presence that ends during a move may never reach the new connection, so the old one sends its last messages and leaves. */
@@ -400,7 +403,7 @@ export class Topic implements Subscription {
       (request.isPresent || !isServed ? this.#retryOf(request).error : undefined) ??
       (!isServed ? this.#retry.leave.error : lacksMessages ? this.#retry.listen.error : undefined);
     if (error || (isServed && !lacksMessages && (hasData || !this.#reconciler.session?.isStandardHub))) {
-      request.resolveCallers();
+      request.resolveAcceptedCallers();
     }
 
     const isActive = (isServed && hasData && !lacksMessages) || (request.status === "active" && this.#reconciler.keepActive());
@@ -411,10 +414,10 @@ export class Topic implements Subscription {
   }
 
   #limitWaitForData(): void {
-    if (this.requests.some(request => request.hasAnsweredCallers)) {
+    if (this.requests.some(request => request.hasAcceptedCallers)) {
       this.#firstDataTimer ??= setTimeout(() => {
         this.#firstDataTimer = undefined;
-        this.requests.forEach(request => request.resolveCallers());
+        this.requests.forEach(request => request.resolveAcceptedCallers());
       }, FIRST_DATA_TIMEOUT_MS);
     } else {
       clearTimeout(this.#firstDataTimer);
