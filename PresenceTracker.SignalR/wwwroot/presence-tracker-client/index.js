@@ -17,6 +17,28 @@ var ConnectionLostError = class extends Error {
   name = "ConnectionLostError";
 };
 
+// src/common/deadline.ts
+var TIMER_MAX_MS = 2 ** 31 - 1;
+function onDeadline(milliseconds, signal, action) {
+  const cancel = () => {
+    clearTimeout(timer);
+    signal?.removeEventListener("abort", expire);
+  };
+  const expire = () => {
+    cancel();
+    action();
+  };
+  const timer = milliseconds === Infinity ? void 0 : setTimeout(expire, milliseconds);
+  signal?.addEventListener("abort", expire);
+  return cancel;
+}
+function withDeadline(milliseconds, signal, work) {
+  return new Promise((resolve, reject) => {
+    const cancel = onDeadline(milliseconds, signal, () => resolve(void 0));
+    void work.then(resolve, reject).then(cancel);
+  });
+}
+
 // src/common/listeners.ts
 var passiveCallbacks = /* @__PURE__ */ new WeakSet();
 function passive(callback) {
@@ -154,6 +176,12 @@ var RefusedError = class RefusedError extends Error {
   static isMissingMethod(error) {
     return error instanceof RefusedError && error.code === "InvalidRequest" && error.message.includes("Method does not exist");
   }
+  /** For a `catch` block that handles only some of the server's rejections. @internal */
+  static rethrowUnless(error, isExpected) {
+    if (!(error instanceof RefusedError && isExpected(error))) {
+      throw error;
+    }
+  }
   /** The key that the message names. Takes the longest, because an ordinary word in the message can be a key too. @internal */
   namedOf(keys) {
     const named = [...keys].filter((key) => this.message.includes(key) && asWord(key).test(this.message));
@@ -189,21 +217,6 @@ function logUnknown(log, others, expected) {
 var FIRST_MAX_MS = 500;
 var MAX_MS = 1e4;
 var retryDelay = (attempt, random) => random * Math.min(MAX_MS, FIRST_MAX_MS * 2 ** attempt);
-
-// src/common/deadline.ts
-function onDeadline(milliseconds, signal, action) {
-  const cancel = () => {
-    clearTimeout(timer);
-    signal?.removeEventListener("abort", expire);
-  };
-  const expire = () => {
-    cancel();
-    action();
-  };
-  const timer = setTimeout(expire, milliseconds);
-  signal?.addEventListener("abort", expire);
-  return cancel;
-}
 
 // src/connections/token-source.ts
 var TIMEOUT_MS = 15e3;
@@ -502,10 +515,10 @@ var TopicRequest = class {
   isPresent;
   /** Undefined for a request that needs neither the list nor the count. */
   feed;
-  /** A declarative request has no caller that could handle a rejection, so it never gives up and never reverts its meta. */
+  /** True for React hooks. They have no promise that could be rejected, so their request is retried, and never reverts its meta. */
   isDeclarative;
   observer;
-  /** Undefined leaves the choice to other requests, and then to the server. */
+  /** The key (user ID) and meta (user data) to be listed with. Undefined leaves the choice to other requests, and then to the server. */
   key;
   metaJson;
   wantsMessages = false;
@@ -515,90 +528,88 @@ var TopicRequest = class {
   hasData = false;
   /** Why the request was removed from its topic; undefined until then. */
   closedBy;
-  /** Whether a call is in flight for this request. */
+  /** Whether a hub call is in flight for this request. */
   isSending = false;
   #callers = [];
   #sentMetaJson;
-  #accepted;
-  #delivery = "none";
+  // What a rejected update reverts to. Undefined until the server first accepts the request.
+  #lastAccepted;
+  // The topic's messages. `interrupted` means that some may have been missed, and that the observer has not been notified yet.
+  #delivery = "notStarted";
   constructor({ isPresent, feed, isDeclarative }, observer) {
     this.isPresent = isPresent;
     this.feed = feed;
     this.isDeclarative = isDeclarative;
     this.observer = observer;
   }
-  get hasUnansweredCallers() {
-    return this.#callers.some((caller) => caller.ref === void 0);
-  }
   get wasAccepted() {
-    return this.#accepted !== void 0;
+    return this.#lastAccepted !== void 0;
   }
-  get hasAnsweredCallers() {
-    return this.#callers.some((caller) => caller.ref !== void 0);
+  get hasUnacceptedCallers() {
+    return this.#callers.some((caller) => caller.stage !== "accepted");
+  }
+  get hasAcceptedCallers() {
+    return this.#callers.some((caller) => caller.stage === "accepted");
   }
   /** Resolves with the ref of the presence, when the server has accepted the request as it is now. */
   whenAccepted() {
-    return new Promise((resolve, reject) => this.#callers.push({ resolve, reject }));
+    return new Promise((resolve, reject) => this.#callers.push({ resolve, reject, stage: "unsent", ref: "" }));
   }
   /** Marks the current meta and callers as those that the next reply applies to. */
   beginCall() {
     this.isSending = true;
     this.#sentMetaJson = this.metaJson;
-    this.#callers.forEach((caller) => caller.isSent = true);
+    this.#callers.filter((caller) => caller.stage === "unsent").forEach((caller) => caller.stage = "sent");
   }
-  accept(ref) {
-    this.#accepted = { metaJson: this.#sentMetaJson };
-    this.#callers.filter((caller) => caller.isSent).forEach((caller) => caller.ref ??= ref);
+  acceptCall(ref) {
+    this.#lastAccepted = { metaJson: this.#sentMetaJson };
+    this.#callers.filter((caller) => caller.stage === "sent").forEach((caller) => Object.assign(caller, { stage: "accepted", ref }));
   }
+  /** For a watch whose data the server is already sending. */
   acceptWithoutCall() {
-    this.#accepted = { metaJson: this.metaJson };
-    this.#callers.forEach((caller) => caller.ref ??= "");
+    this.#lastAccepted = { metaJson: this.metaJson };
+    this.#callers.forEach((caller) => caller.stage = "accepted");
   }
-  /** @param error Why the call failed, if it did. */
+  /** Settles the callers that `close` has left to this call. `error` is why the call failed, if it did. */
   endCall(error) {
     this.isSending = false;
     if (this.closedBy) {
-      this.resolveCallers();
-      this.#take(() => true).forEach((caller) => caller.reject(error ?? this.closedBy));
+      this.resolveAcceptedCallers();
+      this.#callers.splice(0).forEach((caller) => caller.reject(error ?? this.closedBy));
     }
   }
-  /**
-   * Passes a rejection to the callers of the call, if it is their concern. Returns false if it is not, and the call must be retried.
-   * A rejected first join closes the request, and a rejected meta gives way to the one that was accepted last.
-   */
+  /** Returns true if the request is closed or a caller has received the error. Otherwise the topic must retry the call. */
   tryReject(error, { isUpdate }) {
     if (this.closedBy || this.isDeclarative) {
       return this.closedBy !== void 0;
     }
-    if (!this.#accepted) {
-      this.close(error);
-      this.setStatus("failed", error);
+    if (!this.#lastAccepted) {
+      this.fail(error);
       return true;
     }
     if (!isUpdate && policyOf(error) === "temporary") {
       return false;
     }
-    const rejected = this.#take((caller) => caller.isSent === true && caller.ref === void 0);
+    const rejected = this.#removeCallers((caller) => caller.stage === "sent");
     rejected.forEach((caller) => caller.reject(error));
-    if (!this.hasUnansweredCallers) {
-      this.metaJson = this.#accepted.metaJson;
+    if (!this.hasUnacceptedCallers) {
+      this.metaJson = this.#lastAccepted.metaJson;
     }
     return rejected.length > 0;
   }
-  resolveCallers() {
-    this.#take((caller) => caller.ref !== void 0).forEach((caller) => caller.resolve(caller.ref));
+  resolveAcceptedCallers() {
+    this.#removeCallers((caller) => caller.stage === "accepted").forEach((caller) => caller.resolve(caller.ref));
   }
-  /** Settles the callers, except those of a call in flight, which get its result. */
+  /** Ends the request for good. Settles the callers, except those of a call in flight, which get its result. */
   close(reason) {
     this.closedBy = reason;
     this.hasData = false;
-    this.resolveCallers();
-    this.#take((caller) => !(this.isSending && caller.isSent)).forEach((caller) => caller.reject(reason));
+    this.resolveAcceptedCallers();
+    this.#removeCallers((caller) => !this.isSending || caller.stage === "unsent").forEach((caller) => caller.reject(reason));
   }
-  endByRemoval(error) {
+  fail(error) {
     this.close(error);
     this.setStatus("failed", error);
-    this.observer.removed?.(error);
   }
   setStatus(status, error) {
     if (status !== this.status || error !== this.error) {
@@ -608,17 +619,20 @@ var TopicRequest = class {
     }
   }
   deliver(message) {
-    this.#delivery = this.#delivery === "none" ? "flowing" : this.#delivery;
+    this.#delivery = this.#delivery === "notStarted" ? "flowing" : this.#delivery;
     this.observer.message(message);
   }
   markGap() {
     this.#delivery = "interrupted";
   }
-  /** Reports a gap in the messages when they flow again, so that the application can fetch all that it has missed. */
+  /**
+   * Notes a gap if the server has stopped sending messages (`isListening`), or an error keeps it from starting. Reports the gap once they
+   * flow again and the join or watch is in effect (`isServed`), so that the application can fetch all that it has missed.
+   */
   trackDelivery({ isListening, isServed }) {
     const before = this.#delivery;
     if (!this.wantsMessages || this.closedBy) {
-      this.#delivery = "none";
+      this.#delivery = "notStarted";
     } else if (!isListening && (before === "flowing" || this.error)) {
       this.#delivery = "interrupted";
     } else if (isListening && isServed) {
@@ -628,10 +642,10 @@ var TopicRequest = class {
       }
     }
   }
-  #take(matches) {
-    const taken = this.#callers.filter(matches);
+  #removeCallers(matches) {
+    const removed = this.#callers.filter(matches);
     this.#callers = this.#callers.filter((caller) => !matches(caller));
-    return taken;
+    return removed;
   }
 };
 
@@ -821,11 +835,11 @@ var Presence = class extends Unproxied {
   }
   #synced(request, changes) {
     const report = () => {
-      changes.forEach((change) => this.#inOrder(request, () => this.#reportChange(change)));
+      changes.forEach(([event, ...args]) => this.#inOrder(request, () => this.#listeners.emit(event, ...args)));
       this.#inOrder(request, () => this.#listeners.emit("sync"));
     };
     this.#flush();
-    if (request.hasAnsweredCallers) {
+    if (request.hasAcceptedCallers) {
       this.#deferredReport = report;
       setTimeout(() => this.#flush());
     } else {
@@ -843,16 +857,6 @@ var Presence = class extends Unproxied {
     const report = this.#deferredReport;
     this.#deferredReport = void 0;
     report?.();
-  }
-  #reportChange(change) {
-    switch (change.kind) {
-      case "join":
-        return this.#listeners.emit("join", change.key, change.current, change.joined);
-      case "update":
-        return this.#listeners.emit("update", change.key, change.previous, change.meta);
-      case "leave":
-        return this.#listeners.emit("leave", change.key, change.current, change.left);
-    }
   }
 };
 
@@ -1002,10 +1006,7 @@ var Connection = class {
   stop() {
     this.isStarted = false;
     PAGE_EVENTS.forEach((event) => globalThis.removeEventListener?.(event, this.#pageChanged));
-    this.#stopping ??= new Promise((resolve, reject) => {
-      const cancel = onDeadline(STOP_TIMEOUT_MS, void 0, resolve);
-      void Promise.resolve(this.#hub?.stop()).then(resolve, reject).then(cancel);
-    }).finally(() => this.#stopping = void 0);
+    this.#stopping ??= withDeadline(STOP_TIMEOUT_MS, void 0, Promise.resolve(this.#hub?.stop())).finally(() => this.#stopping = void 0);
     this.#endPhase();
     return this.#stopping;
   }
@@ -1082,10 +1083,8 @@ var Connection = class {
     return hub.start();
   }
   #responds(hub, timeoutMs) {
-    return new Promise((resolve) => {
-      const cancel = onDeadline(timeoutMs, this.phase, () => resolve(false));
-      void hub.invoke(PROBE_METHOD).then(() => true, (error) => RefusedError.isAnswer(error, PROBE_METHOD)).then(resolve).then(cancel);
-    });
+    const isAnswered = hub.invoke(PROBE_METHOD).then(() => true, (error) => RefusedError.isAnswer(error, PROBE_METHOD));
+    return withDeadline(timeoutMs, this.phase, isAnswered);
   }
   /** An arrow function, so that the same listener can be removed. */
   #pageChanged = ({ type }) => {
@@ -1180,7 +1179,8 @@ var Connection = class {
   /** @param jitter The fraction of the backoff to wait for. */
   async #connectLater(phase, jitter) {
     do {
-      await this.#wait(phase, jitter);
+      const delay = this.#isPageLeft ? Infinity : retryDelay(this.#attempt++, jitter);
+      await withDeadline(delay, phase, new Promise((resolve) => this.#endWait = resolve));
     } while (this.#isPageLeft && !phase.aborted);
     await void 0;
     await this.#connect(phase);
@@ -1214,20 +1214,6 @@ var Connection = class {
       }
     }
   }
-  #wait(phase, jitter) {
-    return new Promise((resolve) => {
-      const end = () => {
-        clearTimeout(timer);
-        phase.removeEventListener("abort", end);
-        this.#endWait = () => {
-        };
-        resolve();
-      };
-      const timer = this.#isPageLeft ? void 0 : setTimeout(end, retryDelay(this.#attempt++, jitter));
-      phase.addEventListener("abort", end);
-      this.#endWait = end;
-    });
-  }
 };
 
 // src/connections/signalr.ts
@@ -1247,7 +1233,6 @@ async function buildHub(url, log, getSignal, accessTokenFactory) {
 // src/connections/token-renewal.ts
 var RENEW_AHEAD_MAX_MS = 6e4;
 var RENEW_INTERVAL_MIN_MS = 1e3;
-var TIMER_MAX_MS = 2 ** 31 - 1;
 var REQUEST_PAUSE_MIN_MS = 2e3;
 var REQUEST_PAUSE_MAX_MS = 6e4;
 var REQUEST_PAUSE_GROWTH = 8;
@@ -1433,9 +1418,7 @@ var TokenRenewal = class {
       this.#expiresAt = performance.now() + (seconds ?? Infinity) * 1e3;
       return true;
     } catch (error) {
-      if (!(error instanceof RefusedError) || policyOf(error) !== "final") {
-        throw error;
-      }
+      RefusedError.rethrowUnless(error, (refusal) => policyOf(refusal) === "final");
       this.#canRenew = false;
       this.#expiresAt ??= Infinity;
       return false;
@@ -1453,15 +1436,12 @@ var Mover = class {
   #tokens;
   #log;
   #isRunning = false;
-  #wake = () => {
-  };
   constructor(connection, reconciler, topics, tokens, log) {
     this.#connection = connection;
     this.#reconciler = reconciler;
     this.#topics = topics;
     this.#tokens = tokens;
     this.#log = log;
-    reconciler.afterRun.add(() => this.#wake());
   }
   async moveIfAsked() {
     if (this.#isRunning) {
@@ -1482,7 +1462,7 @@ var Mover = class {
     const [reconciler, over] = [this.#reconciler, new AbortController()];
     const previous = new Session(old.hub, false, over.signal, () => {
     });
-    old.onIdle = previous.onIdle = () => this.#wake();
+    old.onIdle = previous.onIdle = reconciler.checkWaiters;
     let isFlushed = false;
     try {
       reconciler.moveStage = "pausing";
@@ -1515,15 +1495,12 @@ var Mover = class {
   }
   /** Calls `proceed` at a moment when the condition holds, or when the time is up. Rejects if the session ends first. */
   async #when(session, condition, proceed) {
-    let isOver = session.ended.aborted;
-    const cancel = onDeadline(STAGE_TIMEOUT_MS[this.#reconciler.moveStage], session.ended, () => {
-      isOver = true;
-      this.#wake();
-    });
-    while (!isOver && !condition()) {
-      await new Promise((resolve) => this.#wake = resolve);
+    const deadline = performance.now() + STAGE_TIMEOUT_MS[this.#reconciler.moveStage];
+    const isOver = () => session.ended.aborted || condition();
+    let isInTime = true;
+    while (isInTime && !isOver()) {
+      isInTime = await this.#reconciler.until(isOver, Math.max(0, deadline - performance.now()));
     }
-    cancel();
     if (session.ended.aborted) {
       throw new Error("The connection was lost.");
     }
@@ -1537,7 +1514,7 @@ var Reconciler = class {
   moveStage;
   /** The old connection of a move, while restoring and flushing. */
   previousSession;
-  afterRun = /* @__PURE__ */ new Set();
+  #waiters = /* @__PURE__ */ new Set();
   #connection;
   #tokens;
   #inFlight = /* @__PURE__ */ new Map();
@@ -1598,8 +1575,18 @@ var Reconciler = class {
       }
     } finally {
       this.#isRunning = false;
-      this.afterRun.forEach((listener) => listener());
+      this.checkWaiters();
     }
+  }
+  /** Checks the conditions of `until`. Each run does that, so only a change outside of a run needs this call. */
+  checkWaiters = () => this.#waiters.forEach((check) => check());
+  /** Resolves with true as soon as the condition holds, or with false when the time is up. */
+  async until(condition, timeoutMs) {
+    let check;
+    const holds = new Promise((resolve) => check = () => condition() && resolve(true));
+    this.#waiters.add(check);
+    check();
+    return await withDeadline(timeoutMs, void 0, holds).finally(() => this.#waiters.delete(check)) ?? false;
   }
   sessionEnded() {
     this.#inFlight.clear();
@@ -1664,53 +1651,6 @@ var Reconciler = class {
         step.rejected(refusal);
       }
     });
-  }
-};
-
-// src/subscriptions/renewal-wait.ts
-var WAIT_MAX_MS = 3e4;
-var RenewalWait = class {
-  #connection;
-  #reconciler;
-  #tokens;
-  #waiting = /* @__PURE__ */ new Set();
-  #disconnects = 0;
-  constructor(connection, reconciler, tokens) {
-    this.#connection = connection;
-    this.#reconciler = reconciler;
-    this.#tokens = tokens;
-    reconciler.afterRun.add(() => this.check());
-  }
-  async renew() {
-    const { session } = this.#connection;
-    this.#disconnects = 0;
-    await this.#tokens.renew({ includingCookie: true });
-    this.#reconciler.retryAll();
-    if (!session || session.ended.aborted) {
-      await new Promise((resolve) => {
-        const finish = () => {
-          cancel();
-          this.#waiting.delete(finish);
-          resolve();
-        };
-        const cancel = onDeadline(WAIT_MAX_MS, void 0, finish);
-        this.#waiting.add(finish);
-        this.check();
-      });
-    }
-  }
-  disconnected() {
-    this.#disconnects++;
-    this.check();
-  }
-  check() {
-    if (this.#waiting.size > 0 && this.#isOver) {
-      this.#waiting.forEach((finish) => finish());
-    }
-  }
-  get #isOver() {
-    const { isStarted, session } = this.#connection;
-    return !isStarted || (session ? !this.#tokens.isRenewing && this.#reconciler.isRestored : this.#disconnects > 1);
   }
 };
 
@@ -1867,15 +1807,14 @@ var ConfirmedTopic = class {
   async update(session, metaJson) {
     const wasUncertain = this.isMetaUncertain;
     this.isMetaUncertain = false;
-    let ref;
     try {
-      ref = await session.invoke("Update", this.#name, JSON.parse(metaJson));
+      const ref = await session.invoke("Update", this.#name, JSON.parse(metaJson));
+      this.membership &&= { ...this.membership, metaJson };
+      return ref;
     } catch (error) {
       this.isMetaUncertain ||= wasUncertain;
       throw error;
     }
-    this.membership &&= { ...this.membership, metaJson };
-    return ref;
   }
   /** Watching the list ends the connection's presence. Watching the count keeps it. */
   async watch(session, feed) {
@@ -1892,9 +1831,7 @@ var ConfirmedTopic = class {
       await session.invoke("Leave", this.#name);
       this.isListening = false;
     } catch (error) {
-      if (!(error instanceof RefusedError && error.code === "NotJoined")) {
-        throw error;
-      }
+      RefusedError.rethrowUnless(error, ({ code }) => code === "NotJoined");
       this.isUncertain = true;
     }
     this.feed = this.membership = void 0;
@@ -1912,9 +1849,7 @@ var ConfirmedTopic = class {
     try {
       return await this.#enter(session, membership, "none");
     } catch (error) {
-      if (!(error instanceof RefusedError && error.code === "InvalidRequest")) {
-        throw error;
-      }
+      RefusedError.rethrowUnless(error, ({ code }) => code === "InvalidRequest");
     }
     const result = await fallback();
     this.canTrack = false;
@@ -2024,43 +1959,32 @@ var TopicState = class {
       const before = except(current?.metas ?? [], refsOf(joined));
       this.entries[key] = { ...joined, metas: [...before, ...joined.metas].sort(byRef) };
       for (const { previous, meta } of updates) {
-        changes.push({ kind: "update", key, previous, meta });
+        changes.push(["update", key, previous, meta]);
       }
       const updated = new Map(updates.map(({ previous, meta }) => [previous.phx_ref, meta]));
       const known = new Set([...current?.metas ?? [], ...updates.map(({ meta }) => meta)].map((meta) => meta.phx_ref));
       const added = except(joined.metas, known);
       if (added.length > 0) {
-        changes.push({
-          kind: "join",
-          key,
-          current: current && { ...current, metas: current.metas.map((meta) => updated.get(meta.phx_ref) ?? meta) },
-          joined: { ...joined, metas: added }
-        });
+        const afterUpdates = current && { ...current, metas: current.metas.map((meta) => updated.get(meta.phx_ref) ?? meta) };
+        changes.push(["join", key, afterUpdates, { ...joined, metas: added }]);
       }
       if (leaving) {
-        leaves[key] = { ...leaving, metas: except(leaving.metas, new Set(updated.keys())) };
-        this.#remove(key, new Set(updated.keys()));
+        const replaced = new Set(updated.keys());
+        leaves[key] = withoutRefs(leaving, replaced);
+        this.entries[key] = withoutRefs(this.entries[key], replaced);
       }
     }
     for (const [key, left] of Object.entries(leaves)) {
-      if (left.metas.length > 0 && this.#remove(key, refsOf(left))) {
-        const current = this.entries[key];
-        changes.push({ kind: "leave", key, current, left });
+      const before = this.entries[key];
+      if (before && left.metas.length > 0) {
+        const current = this.entries[key] = withoutRefs(before, refsOf(left));
+        changes.push(["leave", key, current, left]);
         if (current.metas.length === 0) {
           delete this.entries[key];
         }
       }
     }
     return changes;
-  }
-  /** Returns whether the key was present. */
-  #remove(key, refs) {
-    const current = this.entries[key];
-    if (current === void 0) {
-      return false;
-    }
-    this.entries[key] = { ...current, metas: except(current.metas, refs) };
-    return true;
   }
 };
 function updatesIn(current, joined, leaving) {
@@ -2073,6 +1997,7 @@ function updatesIn(current, joined, leaving) {
 var byRef = (one, other) => one.phx_ref < other.phx_ref ? -1 : 1;
 var refsOf = (entry) => new Set(entry.metas.map((meta) => meta.phx_ref));
 var except = (metas, refs) => metas.filter((meta) => !refs.has(meta.phx_ref));
+var withoutRefs = (entry, refs) => ({ ...entry, metas: except(entry.metas, refs) });
 var withoutPrototype = (entries) => Object.assign(/* @__PURE__ */ Object.create(null), entries);
 
 // src/subscriptions/topic-data.ts
@@ -2318,7 +2243,7 @@ var Topic = class Topic {
   }
   get #needsUpdate() {
     const isCurrent = !this.#confirmed.isMetaUncertain && this.#confirmed.membership?.metaJson === this.#desiredMembership.metaJson;
-    return this.#joiners.some((request) => !isCurrent || request.hasUnansweredCallers);
+    return this.#joiners.some((request) => !isCurrent || request.hasUnacceptedCallers);
   }
   get #hasObsoleteMembership() {
     return this.#isObsolete(this.#confirmed.membership);
@@ -2356,7 +2281,7 @@ var Topic = class Topic {
         try {
           sent = describeDesired();
           const ref = await call(session);
-          requests.filter((request) => !request.isPresent || retry === this.#retry.join).forEach((request) => request.accept(ref ?? ""));
+          requests.filter((request) => !request.isPresent || retry === this.#retry.join).forEach((request) => request.acceptCall(ref ?? ""));
           if (!confirmed.isUncertain) {
             retry.accepted();
           }
@@ -2412,7 +2337,10 @@ var Topic = class Topic {
   /** An operator has removed the presence, and a rejoin would undo that. */
   #endByRemoval(error) {
     this.#generation++;
-    this.#joiners.forEach((request) => request.endByRemoval(error));
+    for (const request of this.#joiners) {
+      request.fail(error);
+      request.observer.removed?.(error);
+    }
   }
   /** A presence that ends during a move may never reach the new connection, so the old one sends its last messages and leaves. */
   #leavePreviousIfObsolete() {
@@ -2460,7 +2388,7 @@ var Topic = class Topic {
     const hasData = this.data.isLiveFor(request);
     const error = (request.isPresent || !isServed ? this.#retryOf(request).error : void 0) ?? (!isServed ? this.#retry.leave.error : lacksMessages ? this.#retry.listen.error : void 0);
     if (error || isServed && !lacksMessages && (hasData || !this.#reconciler.session?.isStandardHub)) {
-      request.resolveCallers();
+      request.resolveAcceptedCallers();
     }
     const isActive = isServed && hasData && !lacksMessages || request.status === "active" && this.#reconciler.keepActive();
     request.setStatus(error ? statusAfter(error) : isActive ? "active" : "pending", error);
@@ -2469,10 +2397,10 @@ var Topic = class Topic {
     }
   }
   #limitWaitForData() {
-    if (this.requests.some((request) => request.hasAnsweredCallers)) {
+    if (this.requests.some((request) => request.hasAcceptedCallers)) {
       this.#firstDataTimer ??= setTimeout(() => {
         this.#firstDataTimer = void 0;
-        this.requests.forEach((request) => request.resolveCallers());
+        this.requests.forEach((request) => request.resolveAcceptedCallers());
       }, FIRST_DATA_TIMEOUT_MS);
     } else {
       clearTimeout(this.#firstDataTimer);
@@ -2704,9 +2632,7 @@ var KeySubscription = class {
         offset += part.length;
       }
     } catch (error) {
-      if (!(error instanceof RefusedError && error.code === "InvalidRequest")) {
-        throw error;
-      }
+      RefusedError.rethrowUnless(error, ({ code }) => code === "InvalidRequest");
       confirmed.isLegacy = true;
     }
     if (confirmed.rejected === rejectedBefore) {
@@ -3042,11 +2968,7 @@ var ViewSubscription = class {
     }
   }
   async #unwatch(session, id) {
-    await session.invoke("UnwatchPresenceView", id).catch((error) => {
-      if (!RefusedError.isMissingMethod(error)) {
-        throw error;
-      }
-    });
+    await session.invoke("UnwatchPresenceView", id).catch((error) => RefusedError.rethrowUnless(error, RefusedError.isMissingMethod));
     this.#idsToUnwatch.delete(id);
     this.#unwatchRetry.clear();
   }
@@ -3335,14 +3257,15 @@ var describe = (value) => typeof value === "string" ? JSON.stringify(value) : St
 var invalidInput = (message) => new RefusedError(message, { code: "InvalidRequest" });
 
 // src/presence-client.ts
+var RENEWAL_WAIT_MAX_MS = 3e4;
 var PresenceClient = class PresenceClient extends Unproxied {
   #listeners;
   #connection;
   #tokens;
-  #renewalWait;
   #log;
   #mover;
   #hasConnected = false;
+  #failuresSinceRenewal = 0;
   #status = "stopped";
   #error;
   /** Not named `log`, which a subclass may use. @internal */
@@ -3387,11 +3310,10 @@ var PresenceClient = class PresenceClient extends Unproxied {
       attempted: (error) => {
         this.#log.failure("The token renewal", error, { isObserved: this.#listeners.observes("status") });
         this.#publish(error);
-        this.#renewalWait.check();
+        this.reconciler.checkWaiters();
       }
     });
     this.reconciler = new Reconciler(this.#connection, this.#tokens);
-    this.#renewalWait = new RenewalWait(this.#connection, this.reconciler, this.#tokens);
     this.topics = new Topics(this.#connection, this.reconciler);
     this.friends = new FriendsList(this.#connection, this.reconciler, this.#log);
     this.#mover = new Mover(this.#connection, this.reconciler, this.topics, this.#tokens, this.#log);
@@ -3477,13 +3399,24 @@ var PresenceClient = class PresenceClient extends Unproxied {
    * If that connection cannot accept a token, the client reconnects, and the promise resolves when the topics have been rejoined. It also
    * resolves if the client stops, or if reconnecting fails or takes more than 30 seconds. `status` and `error` report that.
    */
-  renewToken() {
-    return this.#renewalWait.renew();
+  async renewToken() {
+    const { session } = this.#connection;
+    this.#failuresSinceRenewal = 0;
+    await this.#tokens.renew({ includingCookie: true });
+    this.reconciler.retryAll();
+    if (!session || session.ended.aborted) {
+      await this.reconciler.until(() => this.#isRenewalOver, RENEWAL_WAIT_MAX_MS);
+    }
   }
   /** Calls the token callback, and uses its token if that is a new one. The status reports a failure. @internal */
   checkForNewToken() {
     this.#tokens.renew({ includingCookie: false }).catch(() => {
     });
+  }
+  /** The first failure can be the end of the connection, or of the attempt, that has the previous token. */
+  get #isRenewalOver() {
+    const { isStarted, session } = this.#connection;
+    return !isStarted || (session ? !this.#tokens.isRenewing && this.reconciler.isRestored : this.#failuresSinceRenewal > 1);
   }
   #stop(error) {
     return new Promise(
@@ -3523,7 +3456,8 @@ var PresenceClient = class PresenceClient extends Unproxied {
     }
     this.#log.failure("The connection", error, { isObserved: isForToken || this.#listeners.observes("status", "disconnected") });
     this.#publish(error);
-    this.#renewalWait.disconnected();
+    this.#failuresSinceRenewal++;
+    this.reconciler.checkWaiters();
     this.#listeners.emit("disconnected", error);
   }
   #publish(error) {
@@ -3727,6 +3661,7 @@ export {
   Retry,
   ScrollFollower,
   ScrollingList,
+  TIMER_MAX_MS,
   TokenSource,
   TopicRequest,
   View,
@@ -3738,10 +3673,12 @@ export {
   layOut,
   logUnknown,
   namesIn,
+  onDeadline,
   passive,
   previewOf,
   requireArray,
   retryDelay,
   statusAfter,
-  withConnectTimeout
+  withConnectTimeout,
+  withDeadline
 };

@@ -15,62 +15,30 @@ import {
   useState,
   useSyncExternalStore
 } from "react";
+import { ConnectionLostError as ConnectionLostError2 } from "./index.js";
 import { logUnknown } from "./index.js";
 import { callTokenCallback } from "./index.js";
 
 // src/react/hook-views.ts
-import { passive } from "./index.js";
 import { NO_GROUPS } from "./index.js";
-var HookViews = class {
-  #views = /* @__PURE__ */ new Map();
-  #notify;
-  constructor(notify) {
-    this.#notify = passive(notify);
+var viewIdOf = (request) => request.kind === "page" ? `page ${request.hookId} ${request.topic}` : request.kind === "keys" ? `keys ${request.topic}` : `counts ${request.preview}`;
+function openView(client, request) {
+  if (request.kind === "page") {
+    return client.watchPage(request.topic, request.range);
   }
-  viewFor(request) {
-    return this.#views.get(groupOf(request));
+  return request.kind === "keys" ? client.watchKeys(request.topic, []) : client.watchCounts([], { preview: request.preview });
+}
+function updateView(view, requests) {
+  const request = requests[0];
+  const names = requests.flatMap((each) => each.kind === "page" ? [] : each.names);
+  if (request.kind === "page") {
+    view.setRange(request.range);
+  } else if (request.kind === "keys") {
+    view.setKeys(names);
+  } else {
+    view.setTopics(names);
   }
-  /** Opens, changes and closes views, so that they serve exactly these requests. */
-  apply(client, requests) {
-    const groups = /* @__PURE__ */ new Map();
-    for (const request of requests) {
-      const group = groups.get(groupOf(request)) ?? { request, names: [] };
-      groups.set(groupOf(request), group);
-      if (request.kind !== "page") {
-        request.names.forEach((name) => group.names.push(name));
-      }
-    }
-    for (const [id, view] of this.#views) {
-      if (!groups.has(id)) {
-        this.#views.delete(id);
-        view.close();
-      }
-    }
-    for (const [id, { request, names }] of groups) {
-      if (request.kind === "page") {
-        this.#getOrOpen(id, () => client.watchPage(request.topic, request.range)).setRange(request.range);
-      } else if (request.kind === "keys") {
-        this.#getOrOpen(id, () => client.watchKeys(request.topic, names)).setKeys(names);
-      } else {
-        this.#getOrOpen(id, () => client.watchCounts(names, { preview: request.preview })).setTopics(names);
-      }
-    }
-  }
-  closeAll() {
-    this.#views.forEach((view) => view.close());
-    this.#views.clear();
-  }
-  #getOrOpen(id, open) {
-    if (!this.#views.has(id)) {
-      const view = open();
-      view.addListener("change", this.#notify);
-      view.addListener("status", this.#notify);
-      this.#views.set(id, view);
-    }
-    return this.#views.get(id);
-  }
-};
-var groupOf = (request) => request.kind === "page" ? `page ${request.hookId} ${request.topic}` : request.kind === "keys" ? `keys ${request.topic}` : `counts ${request.preview}`;
+}
 var LOADING_PAGE = {
   users: [],
   offset: 0,
@@ -103,8 +71,8 @@ function stateOfNames(names, view) {
 }
 
 // src/react/idle.ts
+import { TIMER_MAX_MS } from "./index.js";
 var INPUT_EVENTS = ["pointermove", "pointerdown", "keydown", "input", "wheel"];
-var TIMER_DELAY_MAX_MS = 2 ** 31 - 1;
 function watchIdle(timeoutMs, report) {
   if (typeof addEventListener !== "function") {
     return () => {
@@ -114,7 +82,7 @@ function watchIdle(timeoutMs, report) {
   let timer;
   const check = () => {
     const remainingMs = lastInputAt + timeoutMs - Date.now();
-    timer = remainingMs > 0 ? setTimeout(check, Math.min(remainingMs, TIMER_DELAY_MAX_MS)) : void 0;
+    timer = remainingMs > 0 ? setTimeout(check, Math.min(remainingMs, TIMER_MAX_MS)) : void 0;
     report(timer === void 0);
   };
   const onInput = () => {
@@ -180,7 +148,7 @@ function changedFields(one, other, path = "") {
 // src/react/presence-store.ts
 import { coalesce } from "./index.js";
 import { ConnectionLostError } from "./index.js";
-import { passive as passive2 } from "./index.js";
+import { passive } from "./index.js";
 import { Log } from "./index.js";
 import { retryDelay } from "./index.js";
 
@@ -252,15 +220,48 @@ var LastSeenTimes = class {
   }
 };
 
+// src/react/resource-pool.ts
+var ResourcePool = class {
+  /** Oldest first. A change takes effect at the next `apply`. */
+  requests = /* @__PURE__ */ new Set();
+  #idOf;
+  #resources = /* @__PURE__ */ new Map();
+  constructor(idOf) {
+    this.#idOf = idOf;
+  }
+  get(request) {
+    return this.#resources.get(this.#idOf(request));
+  }
+  /** Opens the missing resources, updates each with its requests (oldest first), and then closes those that have none. */
+  apply(open, update) {
+    const groups = /* @__PURE__ */ new Map();
+    for (const request of this.requests) {
+      const id = this.#idOf(request);
+      this.#resources.set(id, this.#resources.get(id) ?? open(request));
+      groups.set(id, groups.get(id) ?? []).get(id).push(request);
+    }
+    groups.forEach((requests, id) => update(this.#resources.get(id), requests));
+    this.closeAll({ except: groups });
+  }
+  closeAll({ except } = {}) {
+    for (const [id, resource] of this.#resources) {
+      if (!except?.has(id)) {
+        this.#resources.delete(id);
+        resource.close();
+      }
+    }
+  }
+};
+
 // src/react/shared-topic.ts
 import { TopicRequest } from "./index.js";
 var MODES = {
-  join: { isPresent: true, feed: "list" },
-  joinCount: { isPresent: true, feed: "count" },
-  track: { isPresent: true, feed: void 0 },
-  watch: { isPresent: false, feed: "list" },
-  watchCount: { isPresent: false, feed: "count" },
-  listen: { isPresent: false, feed: void 0 }
+  join: { isPresent: true, feed: "list", sameDataAs: "watch" },
+  joinCount: { isPresent: true, feed: "count", sameDataAs: "watchCount" },
+  track: { isPresent: true, feed: void 0, sameDataAs: "track" },
+  watch: { isPresent: false, feed: "list", sameDataAs: "join" },
+  watchCount: { isPresent: false, feed: "count", sameDataAs: "joinCount" },
+  listen: { isPresent: false, feed: void 0, sameDataAs: "listen" }
 };
 var LOADING = { users: [], count: 0, isLoading: true, error: void 0, status: "pending" };
 var SharedTopic = class {
@@ -301,7 +302,7 @@ var SharedTopic = class {
       this.#topic.put(Object.assign(this.#request, { key, metaJson }));
     }
   }
-  leave() {
+  close() {
     if (!this.#request.closedBy) {
       this.#topic.remove(this.#request, new Error("The component was unmounted.")).catch(this.#log.error);
     }
@@ -326,20 +327,11 @@ var SharedTopic = class {
 
 // src/react/presence-store.ts
 var PROBE_DELAY_MS = 10;
-var idOf = (topic, mode) => `${mode} ${topic}`;
-var COUNTERPARTS = {
-  join: "watch",
-  watch: "join",
-  joinCount: "watchCount",
-  watchCount: "joinCount",
-  listen: "listen",
-  track: "track"
-};
 var PresenceStore = class {
   /** Undefined until the provider has mounted. */
   client;
   lastSeen;
-  views = new HookViews(() => this.#notify());
+  views = new ResourcePool(viewIdOf);
   /** When the components were last notified of a change, by performance.now(). */
   notifiedAt = -Infinity;
   /** Counts the renders that `requestProbe` has caused. */
@@ -350,10 +342,8 @@ var PresenceStore = class {
   #listeners = /* @__PURE__ */ new Set();
   // What the components need, oldest first.
   #providers = /* @__PURE__ */ new Set();
-  #topicRequests = /* @__PURE__ */ new Set();
-  #viewRequests = /* @__PURE__ */ new Set();
+  #topics = new ResourcePool(({ topic, mode }) => `${mode} ${topic}`);
   #keyRequests = /* @__PURE__ */ new Set();
-  #topics = /* @__PURE__ */ new Map();
   #hookKeysJson = "[]";
   #schedule = coalesce(() => this.#apply());
   #tokenTimer;
@@ -371,19 +361,19 @@ var PresenceStore = class {
   }
   /** Joins, watches or listens to the topic until the returned function is called. */
   addTopic(request) {
-    return this.#add(this.#topicRequests, request);
+    return this.#add(this.#topics.requests, request);
   }
   /** Keeps the request in a view until the returned function is called. */
   addView(request) {
-    return this.#add(this.#viewRequests, request);
+    return this.#add(this.views.requests, request);
   }
   /** Follows the keys until the returned function is called. */
   addKeys(keys, { withLastSeen = false } = {}) {
     return this.#add(this.#keyRequests, { keys, withLastSeen });
   }
   snapshotOf(topic, mode) {
-    const counterpart = this.#topics.get(idOf(topic, COUNTERPARTS[mode]))?.snapshot;
-    return this.#topics.get(idOf(topic, mode))?.snapshot ?? (counterpart && !counterpart.error ? counterpart : LOADING);
+    const counterpart = this.#topics.get({ topic, mode: MODES[mode].sameDataAs })?.snapshot;
+    return this.#topics.get({ topic, mode })?.snapshot ?? (counterpart && !counterpart.error ? counterpart : LOADING);
   }
   isOnline(key) {
     return this.client?.friends.online.has(key) ?? false;
@@ -426,51 +416,37 @@ var PresenceStore = class {
     }
     const client = this.client ??= this.#start();
     client.reconciler.run(() => {
-      this.#applyTopics(client);
+      this.#topics.apply((request) => new SharedTopic(client, request, this.#notify), (shared, hooks) => shared.apply(hooks.reverse()));
       this.#applyKeys(client);
-      this.views.apply(client, this.#viewRequests);
+      this.views.apply((request) => this.#observe(openView(client, request)), updateView);
     });
   }
   #start() {
     const client = this.#createClient();
     this.log = client.internalLog;
     this.lastSeen = new LastSeenTimes(client.friends, client.reconciler, this.#notify);
-    client.addListener("status", passive2(this.#notify));
-    client.friends.addListener("change", this.#notify);
-    client.friends.addListener("status", passive2(this.#notify));
+    client.addListener("status", passive(this.#notify));
+    this.#observe(client.friends);
     if (client.status === "stopped") {
       client.start();
     }
     this.#notify();
     return client;
   }
+  #observe(source) {
+    source.addListener("change", this.#notify);
+    source.addListener("status", passive(this.#notify));
+    return source;
+  }
   #stop() {
     this.client?.stop().catch(this.log.error);
     this.client?.friends.setHookKeys([]);
     this.lastSeen?.setKeys([]);
-    this.#topics.forEach((shared) => shared.leave());
-    this.#topics.clear();
+    this.#topics.closeAll();
     this.views.closeAll();
     this.#hookKeysJson = "[]";
     clearTimeout(this.#tokenTimer);
     this.client = this.lastSeen = this.#tokenTimer = void 0;
-  }
-  #applyTopics(client) {
-    const groups = /* @__PURE__ */ new Map();
-    for (const request of this.#topicRequests) {
-      const id = idOf(request.topic, request.mode);
-      groups.set(id, [request, ...groups.get(id) ?? []]);
-      if (!this.#topics.has(id)) {
-        this.#topics.set(id, new SharedTopic(client, request, this.#notify));
-      }
-    }
-    groups.forEach((hooks, id) => this.#topics.get(id).apply(hooks));
-    for (const [id, shared] of this.#topics) {
-      if (!groups.has(id)) {
-        this.#topics.delete(id);
-        shared.leave();
-      }
-    }
   }
   #applyKeys(client) {
     const requests = [...this.#keyRequests];
@@ -489,19 +465,16 @@ var PresenceStore = class {
 };
 
 // src/react/typing-indicator.ts
-import { ConnectionLostError as ConnectionLostError2 } from "./index.js";
 var REPEAT_AFTER_MS = 2e3;
 var EXPIRE_AFTER_MS = 5e3;
 var TypingIndicator = class {
-  #logError;
-  #sendMessage;
+  #send;
   #expiryTimers = /* @__PURE__ */ new Map();
   #keys = [];
   #listener;
   #sentAt = -Infinity;
-  constructor(sendMessage, logError) {
-    this.#logError = logError;
-    this.#sendMessage = sendMessage;
+  constructor(send) {
+    this.#send = send;
   }
   getKeys = () => this.#keys;
   /** Sets the only listener. The returned function removes it, and cancels the timers. */
@@ -529,10 +502,6 @@ var TypingIndicator = class {
       this.#send({ isTyping: false });
     }
   };
-  /** The connection's status already reports a lost connection. */
-  #send(payload) {
-    this.#sendMessage(payload).catch((error) => error instanceof ConnectionLostError2 || this.#logError(error));
-  }
   #setTyping(key, isTyping) {
     clearTimeout(this.#expiryTimers.get(key));
     const wasTyping = this.#expiryTimers.delete(key);
@@ -572,16 +541,12 @@ function usePresence(topic, { key, meta, watchOnly = false, countOnly = false, .
   const store = useStore("usePresence");
   useUnknownOptions(store, others, "key, meta, watchOnly or countOnly");
   const mode = `${watchOnly ? "watch" : "join"}${countOnly ? "Count" : ""}`;
-  const snapshot = useSnapshot(store, topic, mode);
-  useRequest(store, { topic, mode, key, metaJson: meta === void 0 || watchOnly ? void 0 : JSON.stringify(meta) }, snapshot);
-  return snapshot;
+  return useRequest(store, { topic, mode, key, metaJson: watchOnly ? void 0 : JSON.stringify(meta) });
 }
 function useTrackPresence(topic, { key, meta, ...others } = {}) {
   const store = useStore("useTrackPresence");
   useUnknownOptions(store, others, "key or meta");
-  const snapshot = useSnapshot(store, topic, "track");
-  useRequest(store, { topic, mode: "track", key, metaJson: meta === void 0 ? void 0 : JSON.stringify(meta) }, snapshot);
-  const { status, error } = snapshot;
+  const { status, error } = useRequest(store, { topic, mode: "track", key, metaJson: JSON.stringify(meta) });
   return useMemo(() => ({ status, error }), [status, error]);
 }
 function usePresencePage(topic, range) {
@@ -649,10 +614,8 @@ function useSend(topic, name) {
 }
 function useTyping(topic) {
   const store = useStore("useTyping");
-  const indicator = useMemo(
-    () => new TypingIndicator((payload) => store.send(topic, "typing", payload), (error) => store.log.error(error)),
-    [store, topic]
-  );
+  const report = (error) => error instanceof ConnectionLostError2 || store.log.error(error);
+  const indicator = useMemo(() => new TypingIndicator((payload) => void store.send(topic, "typing", payload).catch(report)), [store, topic]);
   const { notifyTyping, stopTyping } = indicator;
   const state = useMessages(topic, "typing", indicator.receive);
   const typingKeys = useSyncExternalStore(indicator.subscribe, indicator.getKeys, indicator.getKeys);
@@ -704,8 +667,9 @@ function createClientFor(url, props) {
   const create = props.current.createClient;
   return "getToken" in props.current ? create(getToken) : create();
 }
-function useRequest(store, request, snapshot) {
+function useRequest(store, request) {
   const { topic, mode, key, metaJson } = request;
+  const snapshot = useSnapshot(store, topic, mode);
   const probes = useSelector(store, () => store.probes, 0);
   const mounted = useRef(void 0);
   const time = performance.now();
@@ -725,6 +689,7 @@ function useRequest(store, request, snapshot) {
       store.requestProbe();
     }
   });
+  return snapshot;
 }
 function useUnknownOptions(store, others, expected) {
   const names = Object.keys(others).join();
@@ -736,7 +701,7 @@ function useView(hook, request) {
   useEffect(() => store.addView(request), [store, request]);
   const { select, initial } = useMemo(() => {
     let last = snapshotOfView(request, void 0);
-    return { initial: last, select: () => last = reuseIfEqual(last, snapshotOfView(request, store.views.viewFor(request))) };
+    return { initial: last, select: () => last = reuseIfEqual(last, snapshotOfView(request, store.views.get(request))) };
   }, [store, request]);
   return useSelector(store, select, initial);
 }

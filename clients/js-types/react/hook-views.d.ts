@@ -52,15 +52,12 @@ export type ViewRequest = {
     preview: number;
     names: readonly string[];
 };
-/** The views of the mounted components. Keys of one topic share a view, and so do all counts, so that each row of a list can use a hook. */
-export declare class HookViews {
-    #private;
-    constructor(notify: () => void);
-    viewFor(request: ViewRequest): View | undefined;
-    /** Opens, changes and closes views, so that they serve exactly these requests. */
-    apply(client: PresenceClient, requests: Iterable<ViewRequest>): void;
-    closeAll(): void;
-}
+/** Keys of one topic share a view, and so do all counts, so that each row of a list can use a hook. */
+export declare const viewIdOf: (request: ViewRequest) => string;
+/** Opens the kind of view that the request needs. Its keys or topics are left to `updateView`. */
+export declare function openView(client: PresenceClient, request: ViewRequest): View;
+/** Makes a view serve exactly these requests, which all have its id. */
+export declare function updateView(view: View, requests: readonly ViewRequest[]): void;
 /**
  * Returns the part of a view that one hook asked for.
  * @param view Undefined on the server, and until the component has mounted.

@@ -19,26 +19,32 @@ export declare const MODES: {
     readonly join: {
         readonly isPresent: true;
         readonly feed: "list";
+        readonly sameDataAs: "watch";
     };
     readonly joinCount: {
         readonly isPresent: true;
         readonly feed: "count";
+        readonly sameDataAs: "watchCount";
     };
     readonly track: {
         readonly isPresent: true;
         readonly feed: undefined;
+        readonly sameDataAs: "track";
     };
     readonly watch: {
         readonly isPresent: false;
         readonly feed: "list";
+        readonly sameDataAs: "join";
     };
     readonly watchCount: {
         readonly isPresent: false;
         readonly feed: "count";
+        readonly sameDataAs: "joinCount";
     };
     readonly listen: {
         readonly isPresent: false;
         readonly feed: undefined;
+        readonly sameDataAs: "listen";
     };
 };
 export type Mode = keyof typeof MODES;
