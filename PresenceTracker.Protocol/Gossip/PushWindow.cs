@@ -60,9 +60,11 @@ internal sealed class PushWindow(GossipOptions options)
             _unacknowledged.Dequeue();
         }
 
-        var wasClosed = _isClosed;
-        _isClosed &= _unacknowledged.Count > 0;
-        return wasClosed && !_isClosed;
+        if (!_isClosed || _unacknowledged.Count > 0)
+            return false;
+
+        _isClosed = false;
+        return true;
     }
 
     private bool IsOlder(MonotonicTime now, TimeSpan age) => _unacknowledged.TryPeek(out var oldest) && now - oldest.SentAt > age;

@@ -348,7 +348,7 @@ public sealed class MembershipCore
     // epoch.
     private void RequestEpoch(ReplicaId replica, MembershipStep step)
     {
-        if (_state.Members.Find(replica.Node)?.Record.EpochOf(replica.Shard).Epoch < replica.Epoch)
+        if (_state.Members.Find(replica.Node) is { } member && member.Record.EpochOf(replica.Shard).Epoch < replica.Epoch)
             _contacts.ContactUnlessRecent(replica.Node.Address, step);
     }
 

@@ -126,7 +126,8 @@ internal sealed class UpdateReceiver(
         switch (state.Members.PrecedenceOf(new NodeRecord(update.Node, update.Refutation, [])))
         {
             case Precedence.SameIncarnation:
-                Apply(update, state.Members.Find(update.Node)!, from, step);
+                var member = state.Members.Find(update.Node) ?? throw new InvariantViolationException($"{update.Node} is not a member.");
+                Apply(update, member, from, step);
                 break;
 
             // Deviation: in SWIM §3.2 a node becomes a member when others name it. This node only contacts it then. Only the node's own

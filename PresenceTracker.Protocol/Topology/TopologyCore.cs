@@ -261,8 +261,10 @@ public sealed class TopologyCore
             case OverlayEffect.NeighborDown(var peer):
                 Dispatch(new BroadcastInput.NeighborDown(peer), now, effects);
                 break;
-            case OverlayEffect.ContactWanted when _members.Except(Overlay.ActiveView).ToList() is { Count: > 0 } candidates:
-                _pending.Enqueue(new OverlayInput.JoinVia(candidates[_prng.Next(candidates.Count)]));
+            case OverlayEffect.ContactWanted:
+                var candidates = _members.Except(Overlay.ActiveView).ToList();
+                if (candidates.Count > 0)
+                    _pending.Enqueue(new OverlayInput.JoinVia(candidates[_prng.Next(candidates.Count)]));
                 break;
             case OverlayEffect.ReportViolation(var violation, var from):
                 effects.Add(new TopologyEffect.ReportOverlay(violation, from));
