@@ -29,8 +29,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
     private readonly TimeProvider _clock;
     private readonly ILogger _logger;
     private readonly HttpClient _http;
-    private readonly Meter _meter;
-    private readonly KeyValuePair<string, object?> _node;
+    private readonly NodeMeter _meter;
     private readonly Counter<long> _sent;
     private readonly Counter<long> _dropped;
     private readonly Lock _gate = new();
@@ -67,18 +66,17 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
             _http.DefaultRequestHeaders.Authorization = new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(user)));
         }
 
-        _node = new("node", node);
-        _meter = new Meter(new MeterOptions(PresenceMetrics.MeterName) { Tags = [_node] });
-        _sent = _meter.CreateCounter<long>("presence.webhooks.sent", "{event}", "Events that the webhook receiver accepted.");
-        _dropped = _meter.CreateCounter<long>(
+        _meter = new NodeMeter(node);
+        _sent = _meter.Counter("presence.webhooks.sent", "{event}", "Events that the webhook receiver accepted.");
+        _dropped = _meter.Counter(
             "presence.webhooks.dropped",
             "{event}",
             "Webhook events dropped after the last retry, after a 410 response, or at shutdown."
         );
 
-        _meter.CreateObservableGauge(
+        _meter.Gauge<long>(
             "presence.webhooks.stopped",
-            () => new Measurement<long>(Gone.IsCompleted ? 1 : 0, _node),
+            () => Gone.IsCompleted ? 1 : 0,
             "{node}",
             "1 if this node has stopped sending webhooks after a 410 response."
         );
@@ -99,7 +97,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
 
     private TimeSpan Now => _clock.GetElapsedTime(0);
 
-    public void CountDropped(int count) => _dropped.Add(count, _node);
+    public void CountDropped(int count) => _dropped.Add(count, _meter.Node);
 
     /// <param name="isRetry">Whether the events replace ones whose delivery failed. They then get only one attempt.</param>
     /// <returns>False if any event was dropped.</returns>
@@ -139,7 +137,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
             var (error, status) = await TryPostAsync(id, body, cancellationToken);
             if (error is null)
             {
-                _sent.Add(count, _node);
+                _sent.Add(count, _meter.Node);
 
                 // Another batch can succeed while the receiver keeps rejecting one, so only the success of a retry counts.
                 if ((isRetry || !isFirst) && Interlocked.Exchange(ref _isFailing, false))

@@ -11,7 +11,7 @@ namespace PresenceTracker.SignalR.Backplane;
 /// The memory that the backplane spends on messages that wait for this node's clients, over all hubs, and its metrics. It is separate from
 /// the <see cref="SendBudget"/> of presence sessions, so that neither can starve the other. Thread-safe.
 /// </summary>
-internal sealed partial class BackplaneBudget : IDisposable
+internal sealed partial class BackplaneBudget : NodeMeter
 {
     private static readonly TimeSpan StalledAfter = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan PaceInterval = TimeSpan.FromMilliseconds(5);
@@ -19,39 +19,36 @@ internal sealed partial class BackplaneBudget : IDisposable
     private readonly ConcurrentDictionary<BackplaneClient, bool> _clients = new();
     private readonly ConcurrentDictionary<RemoteGroupChanges, bool> _groupChanges = new();
     private readonly Lock _freeMemoryLock = new();
-    private readonly KeyValuePair<string, object?> _node;
     private readonly ILogger _logger;
-    private readonly Meter _meter;
     private readonly Counter<long> _disconnected;
     private readonly Counter<long> _rejected;
     private readonly Counter<long> _unsent;
 
     public BackplaneBudget(Tracker tracker, IOptions<PresenceHubOptions> options, ILogger<BackplaneBudget> logger)
+        : base(tracker.Self.Address)
     {
-        (_node, _logger) = (new("node", tracker.Self.Address), logger);
-        (Background, Time) = (tracker.Background, tracker.SystemClock);
+        (Background, Time, _logger) = (tracker.Background, tracker.SystemClock, logger);
         ClientBytesMax = options.Value.ConnectionQueueBytesMax;
         Messages = new BytePool(options.Value.NodeQueueBytesMax / 2);
         Copies = new CopyLimiter(options.Value.NodeQueueBytesMax / 2);
-        _meter = new Meter(new MeterOptions("PresenceTracker") { Tags = [_node] });
-        _meter.CreateObservableGauge(
+        Meter.CreateObservableGauge(
             "presence.backplane.queued",
             Queued,
             "By",
             "Memory used by messages and group changes that are queued in the SignalR backplane."
         );
-        _disconnected = _meter.CreateCounter<long>(
+        _disconnected = Counter(
             "presence.backplane.disconnected",
             "{connection}",
             "SignalR connections that the backplane closed because its send queues were full."
         );
-        _rejected = _meter.CreateCounter<long>(
+        _rejected = Counter(
             "presence.backplane.rejected",
             "{change}",
             "SignalR group adds and removes that failed because the queue for unreachable servers was full. "
                 + "That queue holds group changes for connections whose server may be unreachable, so that they can be retried."
         );
-        _unsent = _meter.CreateCounter<long>(
+        _unsent = Counter(
             "presence.backplane.unsent",
             "{message}",
             "Hub messages that did not reach other servers because this node had already left its cluster."
@@ -130,20 +127,20 @@ internal sealed partial class BackplaneBudget : IDisposable
 
     public void Disconnected(string connectionId, string option)
     {
-        _disconnected.Add(1, _node);
+        _disconnected.Add(1, Node);
         LogDisconnected(connectionId, option);
     }
 
-    public void GroupChangeRejected() => _rejected.Add(1, _node);
+    public void GroupChangeRejected() => _rejected.Add(1, Node);
 
-    public void SentAfterStop() => _unsent.Add(1, _node);
-
-    public void Dispose() => _meter.Dispose();
+    public void SentAfterStop() => _unsent.Add(1, Node);
 
     private Measurement<long>[] Queued() =>
-        [Of(Messages.Bytes, "Messages"), Of(Copies.Bytes, "Copies"), Of(_groupChanges.Keys.Sum(hub => hub.PendingBytes), "GroupChanges")];
-
-    private Measurement<long> Of(long bytes, string kind) => new(bytes, _node, new KeyValuePair<string, object?>("kind", kind));
+        [
+            OfKind("Messages", Messages.Bytes),
+            OfKind("Copies", Copies.Bytes),
+            OfKind("GroupChanges", _groupChanges.Keys.Sum(hub => hub.PendingBytes)),
+        ];
 
     [LoggerMessage(
         1103,

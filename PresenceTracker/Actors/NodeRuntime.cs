@@ -53,7 +53,7 @@ internal sealed class NodeRuntime : INodeContext
         Metrics = new PresenceMetrics(Directory);
         Background = new BackgroundTasks(Metrics, () => Events.Log, Stopped, systemClock);
         Messages = new MessageExchange(this, Metrics);
-        StoreHealth = new StoreHealth(Metrics.Meter, startedAs.Address, systemClock);
+        StoreHealth = new StoreHealth(Metrics, systemClock);
         Store = store is null ? null : new NodeStore(store, this, Bans, LastSeen, StoreHealth);
         Gauges = new NodeGauges(this);
     }

@@ -6,9 +6,9 @@ using PresenceTracker.Diagnostics;
 namespace PresenceTracker.Storage;
 
 /// <summary>Whether the store works, with the logs and the counter of its failures. Thread-safe.</summary>
-internal sealed partial class StoreHealth(Meter meter, string address, TimeProvider time)
+internal sealed partial class StoreHealth(NodeMeter meter, TimeProvider time)
 {
-    private readonly Counter<long> _failures = meter.CreateCounter<long>(
+    private readonly Counter<long> _failures = meter.Counter(
         "presence.store.failures",
         "{failure}",
         "Failed attempts to use the store, by operation."
@@ -49,7 +49,7 @@ internal sealed partial class StoreHealth(Meter meter, string address, TimeProvi
     /// <returns>Whether to log the failure.</returns>
     private bool Count(string operation, Exception error)
     {
-        _failures.Add(1, PresenceMetrics.Tag("node", address), PresenceMetrics.Tag("operation", operation));
+        _failures.Add(1, meter.Node, new("operation", operation));
         return _throttle.ShouldLog($"{operation} {error.GetType()} {error.GetBaseException().GetType()}");
     }
 
