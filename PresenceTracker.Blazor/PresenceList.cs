@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Threading.Channels;
 using Microsoft.AspNetCore.Components;
 using Microsoft.AspNetCore.Components.Rendering;
 using Microsoft.AspNetCore.Components.Web;
@@ -194,10 +195,18 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     {
         try
         {
-            await using var subscriber = new PageSubscriber(await Feeds.AcquireAsync(topic));
+            // Holds only the latest state, so that the component skips those that it had no time to render.
+            var states = Channel.CreateBounded<TopicView>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropOldest });
+            var (feed, writer) = (await Feeds.AcquireAsync(topic), states.Writer);
+            await using var subscriber = new StateSubscriber(
+                feed,
+                state => writer.TryWrite(state),
+                () => writer.TryComplete(),
+                isBatched: false
+            );
             subscriber.Start();
             var hiddenKeys = _hiddenKeys!;
-            var changes = hiddenKeys.MergeWith(subscriber.States.ReadAllAsync(end), hiddenKeys.Current, end);
+            var changes = hiddenKeys.MergeWith(states.Reader.ReadAllAsync(end), hiddenKeys.Current, end);
             TryShowChanges(topic, end);
             await foreach (var _ in changes)
             {

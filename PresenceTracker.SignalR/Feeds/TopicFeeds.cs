@@ -89,7 +89,8 @@ internal sealed partial class TopicFeeds : IDisposable
 
     private async Task<IAsyncDisposable> FollowAsync(string topic, ViewGroup views)
     {
-        var subscriber = new ViewFeedSubscriber(await AcquireAsync(topic).ConfigureAwait(false), views);
+        var feed = await AcquireAsync(topic).ConfigureAwait(false);
+        var subscriber = new StateSubscriber(feed, views.OnState, () => views.OnFailed(Refusal.NotReady.ToException()), isBatched: true);
         subscriber.Start();
         return subscriber;
     }
