@@ -8,7 +8,7 @@ namespace PresenceTracker.Wire;
 /// <remarks>
 /// <c>Received</c> acknowledges frames, and <c>Ask</c> requests that acknowledgement. Group news lists the topics and groups whose messages
 /// a node wants, and <c>GroupsKnown</c> acknowledges it. <c>LinkRequest</c> and <c>LinkOffer</c> negotiate the direct connections of
-/// release 0.2.
+/// release 0.2, and are only decoded.
 /// </remarks>
 internal static class DeliveryCodec
 {
@@ -41,14 +41,6 @@ internal static class DeliveryCodec
             },
             GroupsKnown known => new Schema.GroupsKnown { Version = known.Version },
             Ask ask => new Schema.Ask { Stream = ask.Stream, Sequence = ask.Sequence },
-            LinkRequest request => new Schema.LinkRequest { Token = request.Token },
-            LinkOffer offer => new Schema.LinkOffer
-            {
-                Token = offer.Token,
-                Port = (uint)offer.Port,
-                Key = ByteString.CopyFrom(offer.Key.Span),
-                Certificate = ByteString.CopyFrom(offer.Certificate.Span),
-            },
             var unknown => throw new WireFormatException($"{unknown.GetType()} is not part of the wire format"),
         };
 

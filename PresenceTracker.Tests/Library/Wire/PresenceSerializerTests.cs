@@ -34,7 +34,7 @@ public sealed class PresenceSerializerTests : IDisposable
                 }
 
                 KnowSender(envelope);
-                var read = _serializer.FromBinary(_serializer.ToBinary(envelope), manifest);
+                var read = _serializer.FromBinary(WireBytes.Of(_serializer, envelope), manifest);
                 Assert.Equal(DeepText.Of(envelope), DeepText.Of(read));
             },
             iter: Suite.SampleSize(5_000)
@@ -133,7 +133,7 @@ public sealed class PresenceSerializerTests : IDisposable
                 byte[] added = [0x80, 0x7D, 0x05, 0x8A, 0x7D, 0x02, 0xFF, 0xFF, 0x91, 0x7D, 1, 2, 3, 4, 5, 6, 7, 8, 0x9D, 0x7D, 1, 2, 3, 4];
                 var manifest = _serializer.Manifest(envelope);
                 KnowSender(envelope);
-                var read = _serializer.FromBinary([.. _serializer.ToBinary(envelope), .. added], manifest);
+                var read = _serializer.FromBinary([.. WireBytes.Of(_serializer, envelope), .. added], manifest);
                 Assert.Equal(DeepText.Of(envelope), DeepText.Of(read));
             },
             iter: Suite.SampleSize(500)
