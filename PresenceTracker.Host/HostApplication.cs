@@ -160,7 +160,13 @@ internal static partial class HostApplication
             app.UsePathBase(pathBase).UseRouting();
         app.UseExceptionHandler(new ExceptionHandlerOptions { ExceptionHandler = HostProblems.WriteAsync });
         app.UseStatusCodePages(context => HostProblems.WriteAsync(context.HttpContext)).UseMiddleware<RequestLimitsMiddleware>();
-        app.UsePage();
+
+        // The page at / comes from the files in wwwroot.
+        var page = new StaticFileOptions
+        {
+            OnPrepareResponse = file => PresencePageEndpoints.SetHeaders(file.Context.Response.Headers, hasImages: true),
+        };
+        app.UseDefaultFiles().UseStaticFiles(page);
         app.UseCors().UseMiddleware<OriginMiddleware>();
         if (settings.Tokens is not null)
             app.UseAuthentication().UseMiddleware<TokenGate>();

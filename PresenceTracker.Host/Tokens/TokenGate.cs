@@ -1,5 +1,6 @@
 using Microsoft.AspNetCore.Authentication;
 using PresenceTracker.Host.Http;
+using PresenceTracker.SignalR.Socket;
 
 namespace PresenceTracker.Host.Tokens;
 
@@ -43,7 +44,8 @@ internal sealed class TokenGate(RequestDelegate next)
             || access == EndpointAccess.Anyone
             || HostAuthorizer.IsBackend(context.User)
             || (access == EndpointAccess.Users && context.User.Identity?.IsAuthenticated == true)
-            || (isPolling && HasSession(context.Request))
+            // phoenix.js does not send its authToken with every request. The endpoint checks the session's own token.
+            || (isPolling && LongPollEndpoint.NamesSession(context.Request))
         )
         {
             await next(context);
@@ -63,11 +65,6 @@ internal sealed class TokenGate(RequestDelegate next)
         context.Response.Headers.WWWAuthenticate = rejected is null ? "Bearer" : "Bearer error=\"invalid_token\"";
         await HostProblems.Of(StatusCodes.Status401Unauthorized, code, reason).ExecuteAsync(context);
     }
-
-    // phoenix.js does not send its authToken with every request. The endpoint checks the session's own token.
-    private static bool HasSession(HttpRequest request) =>
-        (request.Headers["X-Phoenix-LongPoll-Token"].ToString() is { Length: > 0 } header ? header : request.Query["token"].ToString())
-            is not ("" or "null");
 
     private sealed record PollRejection(int Status, string Reason, string Code);
 }

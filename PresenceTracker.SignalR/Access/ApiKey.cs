@@ -15,12 +15,23 @@ internal static class ApiKey
     // Used by SignalR's browser client and by supabase-js.
     private static readonly string[] QueryParameters = ["access_token", "apikey"];
 
+    /// <returns>What follows <c>Bearer</c> in the Authorization header; null for another scheme or no header.</returns>
+    public static string? BearerOf(HttpRequest request) =>
+        request.Headers.Authorization.ToString() is var header && header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
+            ? header[Scheme.Length..]
+            : null;
+
+    /// <returns>The token of phoenix.js, still in base64; null if there is none.</returns>
+    public static string? SubprotocolTokenOf(HttpRequest request) =>
+        request
+            .HttpContext.WebSockets.WebSocketRequestedProtocols.FirstOrDefault(protocol =>
+                protocol.StartsWith(SubprotocolPrefix, StringComparison.Ordinal)
+            )
+            ?[SubprotocolPrefix.Length..];
+
     /// <returns>False if no key is configured.</returns>
-    public static bool IsInHeader(HttpRequest request, PresenceApiOptions options)
-    {
-        var header = request.Headers.Authorization.ToString();
-        return header.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase) && Matches(header[Scheme.Length..], options);
-    }
+    public static bool IsInHeader(HttpRequest request, PresenceApiOptions options) =>
+        BearerOf(request) is { } sent && Matches(sent, options);
 
     public static bool Matches(string credential, PresenceApiOptions options) => KeysOf(options).Any(key => AreEqual(credential, key));
 
@@ -43,11 +54,8 @@ internal static class ApiKey
         if (AreEqual(request.Headers["X-Phoenix-AuthToken"].ToString(), key))
             return true;
 
-        var sent = request.HttpContext.WebSockets.WebSocketRequestedProtocols.FirstOrDefault(protocol =>
-            protocol.StartsWith(SubprotocolPrefix, StringComparison.Ordinal)
-        );
         var expected = Convert.ToBase64String(Encoding.UTF8.GetBytes(key)).TrimEnd('=');
-        return sent is not null && AreEqual(sent[SubprotocolPrefix.Length..].Replace('-', '+').Replace('_', '/'), expected);
+        return SubprotocolTokenOf(request) is { } sent && AreEqual(sent.Replace('-', '+').Replace('_', '/'), expected);
     }
 
     // Comparing hashes takes constant time even if the lengths differ.

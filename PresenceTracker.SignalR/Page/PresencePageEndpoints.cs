@@ -9,11 +9,6 @@ namespace Microsoft.AspNetCore.Builder;
 /// <summary>Maps the admin page.</summary>
 public static class PresencePageEndpoints
 {
-    // No inline code, other origins or framing, so a name that was rendered as markup by mistake could still not run.
-    private const string ContentSecurityPolicy =
-        "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'self'; "
-        + "frame-ancestors 'none'";
-
     /// <summary>
     /// Maps the admin page, which shows every topic, user and node, and can end presences. Requires
     /// <see cref="Microsoft.Extensions.DependencyInjection.PresenceApiServiceCollectionExtensions.AddPresenceApi"/>.
@@ -47,6 +42,20 @@ public static class PresencePageEndpoints
         return page;
     }
 
+    /// <summary>Sets the security and caching headers for a file of this page, or of the standalone server's own page.</summary>
+    internal static void SetHeaders(IHeaderDictionary headers, bool hasImages)
+    {
+        // No inline code, other origins or framing, so a name that was rendered as markup by mistake could still not run.
+        headers.ContentSecurityPolicy =
+            $"default-src 'none'; script-src 'self'; style-src 'self'; {(hasImages ? "img-src 'self'; " : "")}connect-src 'self'; "
+            + "base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
+        headers.XContentTypeOptions = "nosniff";
+        headers["Referrer-Policy"] = "no-referrer";
+
+        // Browsers revalidate each file, so they never mix old and new files after an upgrade.
+        headers.CacheControl = "no-cache";
+    }
+
     private static IResult Send(HttpContext context, string resource, string contentType)
     {
         // The page's relative URLs need a trailing slash. The redirect is relative too, because a proxy may have removed a prefix.
@@ -55,11 +64,7 @@ public static class PresencePageEndpoints
             return TypedResults.Redirect($"./{Uri.EscapeDataString(last)}/{context.Request.QueryString}");
         }
 
-        var headers = context.Response.Headers;
-        headers.ContentSecurityPolicy = ContentSecurityPolicy;
-        headers.XContentTypeOptions = "nosniff";
-        headers["Referrer-Policy"] = "no-referrer";
-        headers.CacheControl = "no-cache";
+        SetHeaders(context.Response.Headers, hasImages: false);
         return TypedResults.Stream(typeof(PresencePageEndpoints).Assembly.GetManifestResourceStream(resource)!, contentType);
     }
 }

@@ -43,6 +43,8 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
     /// <summary>Rejects a connection as Phoenix does, with 403 in the body. The client retries later.</summary>
     public static Task ForbidAsync(HttpResponse response, Refusal refusal) => Reply.Forbidden(refusal).WriteAsync(response);
 
+    public static bool NamesSession(HttpRequest request) => TokenOf(request) is not ("" or "null");
+
     /// <summary>Whether the request has the token of an open session. Only a client that was allowed to connect knows one.</summary>
     public bool BelongsToOpenSession(HttpRequest request) => _sockets.ContainsKey(TokenOf(request));
 
@@ -59,7 +61,7 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
         else if (socket is null)
         {
             // For an unknown token, Phoenix returns 410 with a new one, but phoenix.js before 1.8 then never rejoins its channels.
-            var reply = token is "" or "null" ? await OpenAsync(context).ConfigureAwait(false) : Reply.Reconnect(NoSession);
+            var reply = NamesSession(context.Request) ? Reply.Reconnect(NoSession) : await OpenAsync(context).ConfigureAwait(false);
             await reply.WriteAsync(context.Response).ConfigureAwait(false);
         }
         else
