@@ -13,12 +13,8 @@ public sealed class SqliteTrackerStore : ITrackerStore
 {
     private const int DeletesMax = 10_000;
 
-    // Times are UTC ticks. `stamp` is when the ban or unban was decided, and `until` is when the ban ends. `keep_until` is the highest
-    // `until` that the row ever had, so that it outlives the bans that it replaced. `unstamped_until` identifies a ban from release 0.2.
+    // SqlRows reads and explains these columns.
     private const string BanColumns = "key, iif(all_topics, NULL, topic), stamp, until, reason, keep_until, unstamped_until";
-
-    // `at` is the last-seen time, or 0 if it was erased. `rank` is a time that only orders the writes of one key. `node` is 0 if the key is
-    // offline. Otherwise the key is online there, and was last seen no earlier than that node's heartbeat.
     private const string LastSeenColumns = "key, rank, max(at, coalesce(heartbeat, 0)), node <> 0";
 
     // A call keeps its slot after a timeout, so that a hanging disk cannot block ever more threads.

@@ -8,11 +8,8 @@ namespace PresenceTracker.SignalR.Backplane;
 /// The group, user or connection that is addressed. SignalR copies a large message for each recipient, and messages with the same lane can
 /// use only half of the memory for those copies.
 /// </param>
-internal sealed class OutgoingMessage(EncodedMessage encoded, string lane) : SharedPayload(encoded.Content.Length + OverheadBytes)
+internal sealed class OutgoingMessage(EncodedMessage encoded, string lane) : SharedPayload(encoded.Content.Length + MessageOverheadBytes)
 {
-    // The objects around the payload, so that a queue of tiny messages is bounded too.
-    private const int OverheadBytes = 256;
-
     public SerializedHubMessage Serialized { get; } = new([new SerializedMessage(encoded.Protocol, encoded.Content.Memory)]);
 
     public string Lane => lane;

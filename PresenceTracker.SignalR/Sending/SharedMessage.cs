@@ -3,11 +3,8 @@ using PresenceTracker.Messages;
 namespace PresenceTracker.SignalR.Sending;
 
 /// <summary>A topic's message on its way to the clients of this node. Each wire format is encoded once. Thread-safe.</summary>
-internal sealed class SharedMessage(TopicMessage message, ulong id = 0) : SharedPayload(message.Payload.Length + OverheadBytes)
+internal sealed class SharedMessage(TopicMessage message, ulong id = 0) : SharedPayload(message.Payload.Length + MessageOverheadBytes)
 {
-    // The objects around the payload, so that a queue of tiny messages is bounded too.
-    private const int OverheadBytes = 256;
-
     // Weak, so that a message that waits for a slow client does not keep the encodings that fast clients have finished with.
     private readonly EncodingCache _encodings = new((int)WireFormat.Count, isWeak: true);
 

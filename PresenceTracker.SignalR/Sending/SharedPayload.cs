@@ -6,6 +6,9 @@ internal abstract class SharedPayload(long bytes)
     /// <summary>From this size on, a payload is larger than the buffers that every connection has anyway.</summary>
     public const int LargeBytes = 64 * 1024;
 
+    // The objects around a message's payload, so that a queue of tiny messages is bounded too.
+    protected const int MessageOverheadBytes = 256;
+
     private int _holders;
 
     /// <summary>An estimate of the memory that the payload keeps alive.</summary>

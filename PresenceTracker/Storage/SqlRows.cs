@@ -8,6 +8,8 @@ internal static class SqlRows
 {
     public static string GetText(this DbDataReader row, int column) => Encoding.UTF8.GetString(row.GetFieldValue<byte[]>(column));
 
+    // `stamp` is when the ban or unban was decided, and `until` is when the ban ends. `keep_until` is the highest `until` that the row ever
+    // had, so that it outlives the bans that it replaced. `unstamped_until` identifies a ban from release 0.2.
     public static StoredBan ReadBan(DbDataReader row) =>
         new(
             Key: row.GetText(0),
@@ -19,6 +21,8 @@ internal static class SqlRows
             UnstampedUntil: row.GetInt64(6)
         );
 
+    // `at` is the last-seen time, or 0 if it was erased. `rank` is a time that only orders the writes of one key. `node` is 0 if the key is
+    // offline. Otherwise the key is online there, and was last seen no earlier than that node's heartbeat.
     public static StoredLastSeen ReadLastSeen(DbDataReader row) =>
         new(Key: row.GetText(0), Rank: row.GetInt64(1), At: row.GetInt64(2), IsOnline: row.GetBoolean(3));
 }
