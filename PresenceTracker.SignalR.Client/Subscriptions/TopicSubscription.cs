@@ -5,7 +5,7 @@ using PresenceTracker.SignalR.Client.Connections;
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>Merges the requests of all rooms for one topic, because a connection has one subscription and one presence per topic.</summary>
-internal sealed partial class TopicSubscription(Reconciler reconciler, string topic) : Subscription
+internal sealed class TopicSubscription(Reconciler reconciler, string topic) : Subscription
 {
     private const int WaitingSendsMax = 10_000;
 
@@ -18,6 +18,28 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
     // The presence on the old connection, during a move: the client has switched to another node, but both connections are open.
     private OwnPresence? _previousPresence;
     private bool _isLeavingPrevious;
+
+    private readonly Retry _updateRetry = new(reconciler);
+    private readonly Retry _listenRetry = new(reconciler);
+    private readonly Retry _reduceFeedRetry = new(reconciler);
+    private readonly Retry _removalRetry = new(reconciler);
+
+    // What the server has confirmed.
+    private Feed _feed;
+    private OwnPresence? _presence;
+
+    // False if the hub does not support TrackPresence: it is older than 0.4, or a custom hub. Join is then used, and its list ignored.
+    private bool _canTrack = true;
+
+    // Whether the server sends the topic's messages. Null if unknown, after a rejected Leave.
+    private bool? _isListening = false;
+
+    // Set when listening before the join was rejected, as it is in topics that only members may read.
+    private bool _listensAfterJoin;
+
+    // Set when the server ends the subscription. It may have done so before or after a call that was in flight, so a Leave restores a known
+    // state.
+    private bool _isServerStateUnknown;
 
     public string Topic => topic;
 
@@ -34,6 +56,8 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
             : null;
 
     private bool IsOpeningFirstConnection => reconciler.Connector is { Status: PresenceConnectionStatus.Connecting, Error: null };
+
+    private IEnumerable<RoomRequest> ActiveRequests => _requests.Where(request => !request.Retry.IsBlocked);
 
     public void Add(RoomRequest request)
     {
@@ -85,6 +109,38 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
         var result = new TaskCompletionSource<JsonElement>(TaskCreationOptions.RunContinuationsAsynchronously);
         _waitingSends.Enqueue(([topic, name, payload], result));
         return result.Task;
+    }
+
+    // Returns the next call that brings the confirmed state (the presence, and the feed: list, count or neither) closer to the desired one:
+    //   Watch          selects the list, and removes the presence.
+    //   WatchCount     selects the count, and keeps the presence.
+    //   Join           adds the presence, and selects the list unless the count is selected. It cannot change the key.
+    //   TrackPresence  adds the presence like Join, and selects neither the list nor the count.
+    //   Leave          removes the presence, the list or count, and the message listener.
+    public override Step? Plan()
+    {
+        var feed = ActiveRequests.Select(request => request.Feed).DefaultIfEmpty().Max();
+        var presence = DesiredPresence();
+        var hasUnwantedPresence = _presence is { } confirmed && (presence is null || presence.Value.Key != confirmed.Key);
+        if (hasUnwantedPresence && presence is null && feed == Feed.List && !_isServerStateUnknown)
+            return Watch(StepKind.Removal, Feed.List);
+        if (hasUnwantedPresence || _isServerStateUnknown || (feed == Feed.None && presence is null && _feed != Feed.None))
+            return _removalRetry.IsBlocked ? null : Leave();
+
+        // The listener goes first, so that no message is missed after the join.
+        var joinOrWatch = PlanJoinOrWatch(feed, presence);
+        var wantsMessages = ActiveRequests.Any(request => request.WantsMessages);
+        if (wantsMessages && _isListening != true && !_listenRetry.IsBlocked && (joinOrWatch is null || !_listensAfterJoin))
+            return Listen(isBeforeJoin: joinOrWatch is not null);
+        if (joinOrWatch is not null)
+            return joinOrWatch;
+        if (!wantsMessages && _isListening != false && !_removalRetry.IsBlocked)
+            return Unlisten();
+        if (feed == Feed.Count && _feed == Feed.List && !_reduceFeedRetry.IsBlocked)
+            return Watch(StepKind.Update, Feed.Count) with { Rejected = error => _reduceFeedRetry.Fail(error) };
+        if (feed == Feed.None && _feed != Feed.None && _canTrack && !_reduceFeedRetry.IsBlocked)
+            return SelectFeedKeepingPresence(StepKind.Update, Feed.None, error => _reduceFeedRetry.Fail(error));
+        return presence is { Owner: var owner } && owner.Meta!.Latest != _presence?.Meta && !_updateRetry.IsBlocked ? Update(owner) : null;
     }
 
     public override void Publish(Step? next)
@@ -238,4 +294,214 @@ internal sealed partial class TopicSubscription(Reconciler reconciler, string to
         && !_isServerStateUnknown
         && _feed >= request.Feed
         && (!request.WantsPresence || (_presence is not null && (request.IsFromComponent || request.Meta!.Accepted is not null)));
+
+    private Step? PlanJoinOrWatch(Feed feed, (string? Key, RoomRequest Owner)? presence)
+    {
+        if (feed == Feed.List && _presence is not null && (_feed == Feed.None || (_feed == Feed.Count && _canTrack)))
+        {
+            // Watch would remove the presence. Join selects the list only after TrackPresence has dropped the count.
+            var requests = ActiveRequests.Where(request => request.Feed == Feed.List).ToList();
+            var next = _feed == Feed.None ? Feed.List : Feed.None;
+            return SelectFeedKeepingPresence(StepKind.Addition, next, error => Reject(requests, error));
+        }
+
+        var joinSelectsFeed = presence is not null && feed == Feed.List && _feed == Feed.None;
+        if (_feed < feed && !joinSelectsFeed)
+            return Watch(StepKind.Addition, feed);
+        return presence is var (key, owner) && (_presence is null || owner is { IsFromComponent: false, Meta.Accepted: null })
+            ? Join(key, owner, hasFeed: feed != Feed.None || !_canTrack)
+            : null;
+    }
+
+    /// <summary>If several components join, the last one with a key supplies the key, and the last one with a meta owns the meta.</summary>
+    private (string? Key, RoomRequest Owner)? DesiredPresence()
+    {
+        if (!ActiveRequests.Any(request => request.WantsPresence))
+            return null;
+
+        var joins = _requests.FindAll(request => request.WantsPresence);
+        var owner = joins.FindLast(request => !ClientJson.IsEmptyObject(request.Meta!.Latest.Json)) ?? joins[0];
+        return (joins.FindLast(request => request.Key is not null)?.Key, owner);
+    }
+
+    private Step Watch(StepKind kind, Feed feed)
+    {
+        var snapshotCount = Members.SnapshotCount;
+        var requests = ActiveRequests.Where(request => request.Feed == feed).ToList();
+        return new Step(kind, feed == Feed.List ? "Watch" : "WatchCount", [topic], OnAccepted, error => Reject(requests, error));
+
+        void OnAccepted()
+        {
+            (_feed, _presence) = (feed, feed == Feed.List ? null : _presence);
+            _reduceFeedRetry.Clear();
+            Members.ExpectSnapshotAfter(snapshotCount);
+        }
+    }
+
+    /// <summary>Calls Join or, without a feed, TrackPresence, and records the outcome in the confirmed state.</summary>
+    private Step SetPresence(StepKind kind, OwnPresence presence, bool hasFeed, Action accepted, Action<HubException> rejected)
+    {
+        var snapshotCount = Members.SnapshotCount;
+        return new Step(kind, hasFeed ? "Join" : "TrackPresence", [topic, presence.Key, presence.Meta.Json], OnAccepted, OnRejected);
+
+        void OnAccepted()
+        {
+            reconciler.Connector.OnJoined();
+            _presence = presence;
+            var selected = _feed == Feed.Count ? Feed.Count : Feed.List;
+            _feed = hasFeed ? selected : Feed.None;
+            Members.ExpectSnapshotAfter(snapshotCount);
+            accepted();
+        }
+
+        void OnRejected(HubException error)
+        {
+            if (!hasFeed && error.GetErrorCode() == PresenceErrorCodes.InvalidRequest)
+                _canTrack = false;
+            else
+                rejected(error);
+        }
+    }
+
+    private Step SelectFeedKeepingPresence(StepKind kind, Feed feed, Action<HubException> rejected) =>
+        SetPresence(kind, _presence!.Value, hasFeed: feed != Feed.None, _reduceFeedRetry.Clear, rejected);
+
+    private Step Join(string? key, RoomRequest owner, bool hasFeed)
+    {
+        var (meta, version) = (owner.Meta!, owner.Meta!.Latest);
+        var requests = _requests.FindAll(request => request.WantsPresence);
+        return SetPresence(StepKind.Addition, new(key, version), hasFeed, OnAccepted, OnRejected) with { Sending = meta.OnSending };
+
+        void OnAccepted()
+        {
+            meta.Accept(version);
+            foreach (var request in _requests.Where(request => request.WantsPresence))
+                request.Retry.Unblock();
+            _listenRetry.Unblock();
+        }
+
+        void OnRejected(HubException error)
+        {
+            var hasNoUser = key is null && error.GetErrorCode() == PresenceErrorCodes.Unauthenticated;
+            if (owner.IsFromComponent && hasNoUser && requests.TrueForAll(request => request.Meta!.Accepted is null))
+            {
+                requests.ForEach(request => request.IsAnonymous = true);
+            }
+            else if (!owner.IsFromComponent && meta.Accepted is not null && meta.Accepted != version && !ErrorPolicy.IsTransient(error))
+            {
+                // The server may object only to the new meta, so the next step rejoins with the previous one.
+                meta.RollBack(version, error);
+            }
+            else
+            {
+                Reject(requests, error);
+                if (meta.Latest != version || !_requests.Contains(owner))
+                    OnPresenceChanged();
+            }
+        }
+    }
+
+    private Step Update(RoomRequest owner)
+    {
+        var (meta, version) = (owner.Meta!, owner.Meta!.Latest);
+        return new Step(StepKind.Update, "Update", [topic, version.Json], OnAccepted, OnRejected) { Sending = meta.OnSending };
+
+        void OnAccepted()
+        {
+            _presence = new(_presence?.Key, version);
+            _updateRetry.Clear();
+            meta.Accept(version);
+        }
+
+        void OnRejected(HubException error)
+        {
+            if (version.IsResent && _requests.Contains(owner))
+                owner.Room.RaiseRefused(error);
+            if (!owner.IsFromComponent && !version.IsResent)
+                meta.RollBack(version, error);
+            else if (DesiredPresence()?.Owner.Meta!.Latest == version)
+                _updateRetry.Fail(error);
+        }
+    }
+
+    private Step Listen(bool isBeforeJoin)
+    {
+        return new Step(StepKind.Addition, "ListenToTopic", [topic], OnAccepted, OnRejected) { IsOptional = isBeforeJoin };
+
+        void OnAccepted()
+        {
+            _isListening = true;
+            _listenRetry.Clear();
+        }
+
+        void OnRejected(HubException error)
+        {
+            _listensAfterJoin = true;
+            if (isBeforeJoin)
+                return;
+
+            _listenRetry.Fail(error);
+            OnMessagesMissed();
+        }
+    }
+
+    private Step Unlisten() => Removal("UnlistenToTopic", _ => _isListening = false);
+
+    // A rejected Leave does not remove the listener.
+    private Step Leave() => Removal("Leave", isAccepted => OnUnsubscribed(isAccepted || _isListening == false ? false : null));
+
+    /// <param name="finish">Called when the call is not going to be repeated, with whether the server accepted it.</param>
+    private Step Removal(string method, Action<bool> finish)
+    {
+        return new Step(StepKind.Removal, method, [topic], () => Finish(isAccepted: true), OnRejected);
+
+        void Finish(bool isAccepted)
+        {
+            _removalRetry.Clear();
+            finish(isAccepted);
+        }
+
+        void OnRejected(HubException error)
+        {
+            var isAlreadyRemoved = error.GetErrorCode() == PresenceErrorCodes.NotJoined;
+            if (!isAlreadyRemoved)
+            {
+                _leaveResult?.SetException(error);
+                _leaveResult = null;
+            }
+
+            if (!isAlreadyRemoved && ErrorPolicy.IsTransient(error))
+                _removalRetry.Fail(error);
+            else
+                Finish(isAccepted: false);
+        }
+    }
+
+    private void OnUnsubscribed(bool? isListening, bool hasGap = true)
+    {
+        (_feed, _presence, _isListening, _isServerStateUnknown, _listensAfterJoin) = (Feed.None, null, isListening, false, false);
+        _listenRetry.Clear();
+        if (hasGap)
+            _requests.ForEach(request => request.MarkGap());
+    }
+
+    /// <summary>Ends the requests whose first join or watch is being awaited, and schedules a retry for the others.</summary>
+    private void Reject(List<RoomRequest> requests, HubException error)
+    {
+        foreach (var request in requests.Where(_requests.Contains))
+        {
+            if (request.IsFromComponent || request.WasEverConfirmed)
+            {
+                request.Suspend(error, isRevoked: false);
+            }
+            else
+            {
+                _requests.Remove(request);
+                request.End(error);
+            }
+        }
+    }
+
+    /// <param name="Key">Null for the id of the authenticated user.</param>
+    private readonly record struct OwnPresence(string? Key, MetaVersion Meta);
 }
