@@ -10,8 +10,6 @@ namespace PresenceTracker.SignalR.Http;
 /// </summary>
 internal sealed class PathNamesPolicy : MatcherPolicy, IEndpointSelectorPolicy
 {
-    private const int ShownCharactersMax = 100;
-
     /// <summary>The metadata of the API's own endpoints.</summary>
     public static object Metadata { get; } = new PathNamesPolicy();
 
@@ -61,7 +59,7 @@ internal sealed class PathNamesPolicy : MatcherPolicy, IEndpointSelectorPolicy
                 var sent = RawPath.NameOf(segment, context.Request, parameter);
                 if (RawPath.Decode(sent) is not { } decoded)
                 {
-                    return $"The segment \"{Shortened(sent)}\" of the path is not percent-encoded UTF-8.";
+                    return $"The segment \"{Excerpt.Of(sent)}\" of the path is not percent-encoded UTF-8.";
                 }
 
                 // Use the raw segment only if it matches the routed value. If the application has rewritten the path, its value wins.
@@ -82,8 +80,6 @@ internal sealed class PathNamesPolicy : MatcherPolicy, IEndpointSelectorPolicy
 
     // The server decodes everything except %2F.
     private static string WithSlashes(string name) => name.Replace("%2F", "/", StringComparison.OrdinalIgnoreCase);
-
-    private static string Shortened(string name) => name.Length <= ShownCharactersMax ? name : name[..ShownCharactersMax] + "…";
 
     private static RouteEndpoint Rejecting(RouteEndpoint endpoint, Refusal refusal) =>
         new(

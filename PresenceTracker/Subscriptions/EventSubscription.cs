@@ -35,10 +35,7 @@ public sealed class EventSubscription : IAsyncDisposable
     public IReadOnlyList<TopicView> Snapshot =>
         _snapshot ?? throw new InvalidOperationException("The snapshot is no longer available, because TakeSnapshot was called.");
 
-    /// <summary>
-    /// Returns <see cref="Snapshot"/> and releases the subscription's reference to it, to save memory in a long-lived subscription.
-    /// </summary>
-    /// <exception cref="InvalidOperationException">This method has already been called.</exception>
+    /// <inheritdoc cref="Subscription{TState,TDiff}.TakeSnapshot"/>
     public IReadOnlyList<TopicView> TakeSnapshot()
     {
         var snapshot = Snapshot;
