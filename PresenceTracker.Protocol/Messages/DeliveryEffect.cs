@@ -1,6 +1,10 @@
 namespace PresenceTracker.Protocol.Messages;
 
-/// <summary>An action that the delivery core asks its caller to execute.</summary>
+/// <summary>An action that the delivery core, which carries the application's messages between nodes, asks its caller to execute.</summary>
+/// <remarks>
+/// The caller gives each request (a <see cref="DeliveryInput"/>) a <c>Number</c>, which the answer repeats. A message can be addressed to
+/// groups, such as the listeners of a topic. Readers are this node's subscribers, which queue the delivered messages.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record DeliveryEffect
 {
@@ -13,18 +17,21 @@ public abstract record DeliveryEffect
     public sealed record Deliver(NodeId From, ReadOnlyMemory<byte> Content) : DeliveryEffect;
 
     /// <summary>
-    /// For a send: the message with this number is queued for all recipients, and the sender may continue. For a join: the peers know of
-    /// the group, or the wait for them has timed out.
+    /// Answers <c>Send</c>: the message is queued for all recipients. Answers <c>Join</c> (this node wants a group's messages) or
+    /// <c>Drain</c> (it is stopping): the peers have acknowledged that, or the wait for them has timed out.
     /// </summary>
     public sealed record Accepted(ulong Number) : DeliveryEffect;
 
-    /// <summary>Answers the search with this number: these peers have members of the group.</summary>
+    /// <summary>Answers <c>Find</c>: these peers have members of the group.</summary>
     public sealed record Found(ulong Number, ImmutableArray<NodeId> Members) : DeliveryEffect;
 
-    /// <summary>Encode this as a message, and pass it to <see cref="DeliveryInput.Send"/>, so that it follows earlier ones.</summary>
+    /// <summary>
+    /// A barrier is a marker that a peer echoes, to prove that all earlier messages have arrived. So it must queue behind them: encode it
+    /// as a message, and pass it to <see cref="DeliveryInput.Send"/>. The echo repeats <c>Round</c>, which several requests can share.
+    /// </summary>
     public sealed record SendBarrier(NodeId To, ulong Round, bool IsReply) : DeliveryEffect;
 
-    /// <summary>Answers the barrier with this number. Every other peer's earlier messages were delivered or reported as missed.</summary>
+    /// <summary>Answers <c>Barrier</c>: the earlier messages of all other peers were delivered, or reported as missed.</summary>
     /// <param name="Unconfirmed">The peers that are unreachable, or did not reply in time.</param>
     public sealed record BarrierEnded(ulong Number, ImmutableArray<NodeId> Unconfirmed) : DeliveryEffect;
 
@@ -32,12 +39,12 @@ public abstract record DeliveryEffect
     /// <param name="Groups">The groups concerned; null for all.</param>
     public sealed record MessagesMissed(ImmutableArray<ulong>? Groups = null) : DeliveryEffect;
 
-    /// <summary>No peer gets the message with this number, because the queue for one is full or this node has drained.</summary>
+    /// <summary>No peer gets the message with this number, because the queue for one is full or this node is stopping.</summary>
     public sealed record Rejected(ulong Number) : DeliveryEffect;
 
     /// <summary>
-    /// The backlog has been full for too long. Report the unread messages of each stalled reader as handled. That reader misses new
-    /// messages until it has read all of its queue.
+    /// Unread messages have kept this node from receiving more for too long. Report those of each stalled reader as handled. That reader
+    /// misses new messages until it has read all of its queue.
     /// </summary>
     public sealed record SkipStalledReaders : DeliveryEffect;
 

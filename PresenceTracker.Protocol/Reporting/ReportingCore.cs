@@ -15,6 +15,8 @@ namespace PresenceTracker.Protocol.Reporting;
 /// discard all earlier events, and a join for every presence follows.</para>
 /// <para>The receiver skips event ids that it knows. All nodes derive the same id for a change, so that repeating it is harmless. An event
 /// that must not be skipped gets a <em>unique id</em> instead.</para>
+/// <para>Only a key's sender knows what the receiver has of it. So it <em>follows</em> the key: it sends the key's next first join or last
+/// leave too, in any reporter's topic, until all reporters have seen the key's last change.</para>
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReportingCore
@@ -136,6 +138,9 @@ public sealed class ReportingCore
     private void Start(ReportingInput.Started started, List<ReportingEffect> effects)
     {
         _monitor.Start(started.Registry); // The internal topic in which each reporter publishes its status.
+
+        // The first reporter sends every presence. A later one takes over its topics from this second on. Join times are whole seconds, so
+        // the previous sender leaves all joins of this second to it, including those that are already listed.
         var isFirst = !_reporters.Listed.Any();
         foreach (var topic in started.Topics)
         {
@@ -152,8 +157,8 @@ public sealed class ReportingCore
         if (!isFirst)
             return;
 
-        // Presences of other nodes mean that the cluster is older than this node, and an earlier reporter may have used the ids of their
-        // leaves. So for the next seconds, this node sends every key's first join and last leave itself, with unique ids.
+        // If other nodes have presences, an earlier reporter may have lost contact with those nodes, and sent their leaves.
+        // The receiver would skip the real leaves, which have the same ids. So this node follows all keys for a while, with unique ids.
         if (started.Topics.SelectMany(topic => topic).Any(presence => presence.Node.Address != _reporters.Self.Address))
             _recovery.FollowAllKeys(_options.StabilityWait);
 
@@ -197,7 +202,7 @@ public sealed class ReportingCore
         if (!_hasReadingEnded)
             _keys.Correct();
 
-        // Events must not overtake a reset. StateOf builds the retry of a failed batch from the current presences.
+        // The receiver would discard an event that arrives before the reset, so events wait. StateOf builds retries.
         if (_reset.InFlight is null)
             _dispatch.Send(_clock.Now, _hasReadingEnded ? null : _keys.StateOf, effects);
     }
@@ -214,7 +219,8 @@ public sealed class ReportingCore
     /// <param name="shard">Topics are hashed into shards. Each shard has its own queue, and one batch in flight.</param>
     private void CompleteBatch(int shard, bool isDelivered, List<ReportingEffect> effects)
     {
-        // The batch may have reached the receiver after a later reset, even if its delivery seemed to fail.
+        // A reset does not wait for the batches in flight. If this one arrived after a newer reset, its old joins put users online whose
+        // leaves the reset has replaced. Correct those keys, even if the delivery seemed to fail.
         _keys.PlanCorrectionOfOvertaken(_dispatch.InFlightOf(shard), resetAt: _reset.Latest);
 
         // False means that the keys of failed batches exceeded the memory limit, and will not be retried.
@@ -240,8 +246,8 @@ public sealed class ReportingCore
         foreach (var topic in _topics.Values)
             _dispatch.BacklogOf(topic.Topic).AddJoinsOfAll(topic, _clock.UnixNow, _clock.Now);
 
-        // This node has now sent a join for every key, so it must also send their leaves until all reporters have seen these presences.
-        // In a running cluster, StabilityWait (7 s by default) extends that to the changes that are still replicating.
+        // This node has now sent every key, so it follows them all until the other reporters have caught up with this moment. After any
+        // reset but the cluster's first, it follows them for StabilityWait (7 s by default) longer, because changes are still replicating.
         _recovery.FollowAllKeys(isFirst ? TimeSpan.Zero : _options.StabilityWait);
     }
 }

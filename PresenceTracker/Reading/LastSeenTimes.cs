@@ -7,7 +7,8 @@ namespace PresenceTracker.Reading;
 /// <summary>
 /// The times at which keys were last online. Shards write them, <c>LastSeenActor</c> replicates them, and any thread reads them. Shards
 /// record a leave before they publish it, so a reader never finds a key offline without its time. Thread-safe; the lock is never held
-/// across a wait.
+/// across a wait. It only guards <see cref="LastSeenPart"/>, the state machine that holds the table and exchanges it with other nodes, and
+/// the backlog of rows that wait to be written to the store (a database), if there is one.
 /// </summary>
 internal sealed class LastSeenTimes
 {
@@ -71,6 +72,7 @@ internal sealed class LastSeenTimes
         return at >= RetainedSince ? new DateTimeOffset(at, TimeSpan.Zero) : null;
     }
 
+    /// <summary>Records a shard's changes. A store also gets the joins, to date this node's users if the node crashes.</summary>
     /// <param name="leaves">The leaves in the batch; null if it has none.</param>
     public void Record(ChangeBatch batch, List<PresenceEvent>? leaves)
     {
@@ -107,8 +109,8 @@ internal sealed class LastSeenTimes
     /// <summary>Merges the most recent rows of the store. It locks for each row, so that shards and readers are not delayed.</summary>
     public void Load(List<StoredLastSeen> rows)
     {
-        // A rank is a time that orders the rows of one key. With this many rows, the store may have older ones that were not loaded.
-        // Leave those times to the store, because a peer's outdated copy of one could hide the store's row.
+        // At most KeysMin offline rows are loaded, so the store may have older ones. Reads ask the store only for keys that memory lacks,
+        // so memory must reject a peer's possibly outdated time from before the oldest loaded row. Rank is the time that orders rows.
         var offline = rows.Where(row => !row.IsOnline).Select(row => row.Rank).ToList();
         if (offline.Count >= _options.KeysMin)
         {
@@ -152,7 +154,7 @@ internal sealed class LastSeenTimes
             RequestFlush();
     }
 
-    /// <summary>Returns all keys, with their times in UTC ticks.</summary>
+    /// <summary>Returns the keys of the table that the nodes share, with their times in UTC ticks.</summary>
     public List<(string Key, long At)> ToList()
     {
         lock (_gate)
@@ -170,6 +172,7 @@ internal sealed class LastSeenTimes
         await ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
+    /// <summary>Passes a message or timer of <c>LastSeenActor</c> to the state machine, which responds through the context.</summary>
     public void Receive(object message, IPartContext context)
     {
         lock (_gate)

@@ -20,6 +20,11 @@ namespace PresenceTracker.SignalR.Sessions.Core;
 /// the runner begins and ends attempts. An attempt goes through the phases <c>Queued</c>, <c>Asking</c> (the authorizer), <c>Allowed</c>,
 /// <c>Preparing</c> (opens feeds, and reserves a place within the limits: its admission) and <c>Writing</c> (the presence).
 /// </para>
+/// <para>
+/// A grant can have feeds (<c>List</c>, <c>Messages</c>) and a presence, which lists the client in the topic. It has one if
+/// <c>Spec.Owner</c>, the connection's id in the tracker, is set. A presence that the application has tracked for the client
+/// (<c>IsServerTracked</c>) does not depend on the client's right to read, so losing that right ends only the feeds.
+/// </para>
 /// </remarks>
 internal sealed class Slot(SlotId id, SessionCore core)
 {
@@ -60,7 +65,10 @@ internal sealed class Slot(SlotId id, SessionCore core)
 
     public Attempt? Attempt => Runner.Attempt;
 
-    /// <summary>A meta update that came too soon after the previous one, and waits for the timer.</summary>
+    /// <summary>
+    /// The last of several rapid meta updates. Its call has already returned, possibly unchecked. When the timer fires, the slot queues a
+    /// <see cref="DeferredUpdateCall"/> of its own, which checks and publishes it.
+    /// </summary>
     public DeferredUpdate? DeferredUpdate => Runner.Updates?.Deferred;
 
     public bool IsPublishingDeferredUpdate => _calls.Any(static call => call is DeferredUpdateCall);
@@ -161,8 +169,8 @@ internal sealed class Slot(SlotId id, SessionCore core)
     {
         Content.ReleaseAdmission(attempt.Preparation);
 
-        // A revocation during the write could only end the previous grant, if there was one, so repeat it on the new grant. If that left
-        // the previous grant in place, it only ended the feeds. Otherwise the presence ends too.
+        // A revocation during the write could only affect the previous grant, so repeat it on the new one. Revoke sets Grant to null unless
+        // it keeps the presence, so a remaining grant shows which kind of revocation it was.
         var hasKeptPresence = Grant is not null;
         Runner.Commit(attempt, @ref);
         if (attempt.Revocation is { } reason)
@@ -174,7 +182,7 @@ internal sealed class Slot(SlotId id, SessionCore core)
         // A ban that arrived during the write found no presence to remove.
         TryEnforceBans();
 
-        // Tracking cancels the owner's leave grace, so start that again if the socket was lost meanwhile.
+        // A lost socket starts the leave grace, a countdown that ends the connection's presences. Tracking cancels it, so restart it.
         if (core.HasLostSocket)
             core.Emit(new SessionEffect.StartLeaveGrace(attempt.Change.Next!.Owner!));
     }
@@ -188,10 +196,12 @@ internal sealed class Slot(SlotId id, SessionCore core)
         var isRejection = attempt.Phase == AttemptPhase.Asking && error is PresenceException;
         var reason = error is PresenceException known ? Refusal.Of(known) : Refusal.Internal;
         Runner.EndAttempt();
+
+        // Only the calls of a client have a ReplyTo. For those that the session has queued itself, this only dequeues the call.
         if (attempt.Kind == AttemptKind.Call)
             core.Reply(_calls.Dequeue(), result: null, error);
 
-        // From now on each update is checked before its reply, instead of only the last of a burst, so that the client learns of errors.
+        // From now on even rapid updates are checked before their reply, so that the client learns of their errors.
         if (isRejection && attempt.Change.Write == PresenceWrite.Update)
             Runner.Updates?.WasRejected = true;
 
@@ -207,7 +217,7 @@ internal sealed class Slot(SlotId id, SessionCore core)
                 // The timer retries a deferred update, and a caller can retry its call.
                 break;
             default:
-                // Nothing would retry other work that the session began itself, such as a recheck.
+                // A recheck or other work of the session has failed, and nothing would retry it. The grant may be wrong now, so it ends.
                 Revoke(Refusal.IsTemporary(error) ? reason with { Code = PresenceErrorCode.Unavailable } : reason);
                 break;
         }
@@ -246,14 +256,14 @@ internal sealed class Slot(SlotId id, SessionCore core)
 
     private void StopFeedsIfAccessChanged(Grant grant, AuthorizerAnswer answer)
     {
-        // A client that may not read fails the check, unless the application tracks its presence or the subscription only publishes.
+        // The recheck has allowed the presence that the application tracks, but the client may no longer read the topic.
         if (answer.ReadRefusal is { } lost && grant.Spec is { IsServerTracked: true, Reads: true })
         {
             Revoke(lost, keepsPresence: true);
         }
         else if (!answer.OmitsSame(grant.Answer))
         {
-            // The list must omit other keys or topics now. This attempt's next step reopens it.
+            // The list must omit other keys or topics now. Null stops its feed, and this attempt's next phase opens a new one.
             Content.Replace(grant with { List = null });
         }
     }

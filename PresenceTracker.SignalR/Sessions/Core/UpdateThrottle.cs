@@ -1,6 +1,10 @@
 namespace PresenceTracker.SignalR.Sessions.Core;
 
-/// <summary>Limits the meta updates of one presence. Of several within one interval, only the last is published.</summary>
+/// <summary>Limits the meta updates of one presence. Of several within one interval, only the last is published, by a timer.</summary>
+/// <remarks>
+/// Calls to the authorizer are limited too. If <see cref="TryTakeCheck"/> fails, the update is deferred unchecked, and the authorizer sees
+/// it when it is due. It may be rejected then, so the last update that was authorized is kept as well.
+/// </remarks>
 internal sealed class UpdateThrottle(TimeSpan interval)
 {
     // This many updates in quick succession are authorized at once. After that, one per interval is.
@@ -17,19 +21,31 @@ internal sealed class UpdateThrottle(TimeSpan interval)
     /// <summary>Whether the authorizer rejected the last meta. The next one is then checked before its call returns.</summary>
     public bool WasRejected { get; set; }
 
-    /// <summary>The driver's handle for the call that was last deferred, whose ambient state the authorizer must see.</summary>
+    /// <summary>Identifies the client's last deferred call. The late check runs with that call's <c>AsyncLocal</c> values.</summary>
     public object? Origin { get; set; }
 
     public bool TryTakeCheck(TimeSpan now) => interval == TimeSpan.Zero || _checks.TryTake(now);
 
     public bool MustDefer(TimeSpan now) => Deferred is not null || now - _publishedAt < interval;
 
+    /// <summary>The rest of the current interval. If none is running, as after a failed publish, the timer waits a whole one.</summary>
     public TimeSpan UntilDue(TimeSpan now) => _publishedAt + interval - now is { Ticks: > 0 } left ? left : interval;
 
-    public void Defer(DeferredUpdate update) => (_authorized, _unchecked) = update.Answer is null ? (_authorized, update) : (update, null);
+    public void Defer(DeferredUpdate update)
+    {
+        if (update.Answer is null)
+            _unchecked = update;
+        else
+            (_authorized, _unchecked) = (update, null);
+    }
 
-    /// <summary>Drops <see cref="Deferred"/>. An earlier update that was authorized takes its place.</summary>
-    public void DropDeferred() => (_authorized, _unchecked) = (_unchecked is null ? null : _authorized, null);
+    /// <summary>Drops <see cref="Deferred"/>, which was rejected. An earlier update that was authorized takes its place.</summary>
+    public void DropDeferred()
+    {
+        if (_unchecked is null)
+            _authorized = null;
+        _unchecked = null;
+    }
 
     public void OnPublished(TimeSpan now) => (_publishedAt, _authorized, _unchecked, Origin) = (now, null, null, null);
 }
