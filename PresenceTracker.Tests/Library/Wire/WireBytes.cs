@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using PresenceTracker.Protocol.Messages;
 using Schema = PresenceTracker.Wire.Schema;
 
 namespace PresenceTracker.Tests.Library.Wire;
