@@ -14,7 +14,8 @@ using PresenceTracker.SignalR.Sessions.Inspection;
 
 namespace PresenceTracker.Blazor;
 
-/// <summary>Serves the views, messages and friends list of a page as the hub would. Thread-safe.</summary>
+/// <summary>Stands in for the SignalR hub, for the .NET presence client of a Blazor Server page (circuit). Thread-safe.</summary>
+/// <remarks>Runs its calls for views (live queries), messages and the friends list (watched users) on the page's session.</remarks>
 internal sealed partial class CircuitConnection : IViewClient, IMessageSink
 {
     private readonly CircuitClient _page;
@@ -139,7 +140,7 @@ internal sealed partial class CircuitConnection : IViewClient, IMessageSink
             ("ListenToTopic", [string topic]) => _listeners.ListenAsync(topic),
             ("SendToTopic", [string topic, string name, JsonElement payload]) => SendToTopicAsync(topic, name, payload),
 
-            // The page's presence does not belong to the client, which therefore leaves only its listener.
+            // The page joins topics without this connection. So a Leave only stops the topic's messages, and keeps the presence.
             ("UnlistenToTopic" or "Leave", [string topic]) => _listeners.UnlistenAsync(topic),
             _ => throw new NotSupportedException($"The hub method {method} is not available in a circuit."),
         };

@@ -21,17 +21,17 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
 
     private string? _userIdAtJoin = page.Client.Caller.UserId;
 
-    // A closed session stays until an explicit rejoin. An update must not log in again, and replace the session that replaced this one.
+    // The page's login. If closed, it stays until an explicit rejoin: an update must not log in again and displace the user's newer one.
     private ClientSession? _session;
 
-    // Each topic has its own owner, so that it can be kicked, or left with the leave grace, alone.
+    // Identifies the presence. Each topic has its own, so that a kick, or a leave with a grace period, affects only that topic.
     private Owner.ConnectionOwner? _owner;
     private Meta _meta = Meta.Empty;
 
     // The holder that set the meta; null if none has.
     private object? _metaSetBy;
 
-    // Whether the session has yet to accept the current meta.
+    // Pending: the session has yet to accept the current meta. Removed: the page left, or was kicked or rejected, so nothing is sent.
     private bool _isPending = true;
     private bool _isRemoved;
     private bool _isRetryScheduled;
@@ -52,7 +52,7 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
         Removal?.Code is PresenceErrorCode.Forbidden or PresenceErrorCode.LimitExceeded
         && Holders.Any(holder => holder is ComponentPresence { RetriesRejections: true });
 
-    /// <summary>Whether a join adds a holder, has another meta, or lets the page in again.</summary>
+    /// <summary>Whether <see cref="AddHolder"/> would add a holder, change the meta, or rejoin after a removal.</summary>
     public bool IsChangedBy(object holder, Meta? meta) =>
         !Holders.Contains(holder)
         || (meta is null ? _metaSetBy == holder : !meta.StructurallyEquals(_meta))

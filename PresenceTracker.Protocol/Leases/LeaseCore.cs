@@ -3,9 +3,10 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Leases;
 
 /// <summary>
-/// Sends requests about leases and other presences to the nodes that hold them, and serves such requests from other nodes. The core never
-/// retries a caller's request, and completes it once: on the answer, the loss of the holder, or a timeout. It ignores a later answer. A
-/// lease moves only when a node gets no answer and then tracks the lease itself: see <see cref="PresenceSet.NextTerm"/>.
+/// Sends requests about presences to the node that tracks them (their holder), and serves such requests from other nodes. Most renew or end
+/// a lease, a presence that expires unless it is renewed. The core never retries a caller's request, and completes it once: on the answer,
+/// the loss of the holder, or a timeout. It ignores a later answer. A lease moves only when a node gets no answer and then tracks the lease
+/// itself: see <see cref="PresenceSet.NextTerm"/>. An end that the holder has missed is repeated later: see <c>ResendEnds</c>.
 /// </summary>
 /// <param name="firstToken">Must differ between runs of the process, so that an answer to an earlier run matches no new request.</param>
 /// <remarks>Not thread-safe: one actor owns it.</remarks>
@@ -178,9 +179,9 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
     }
 
     /// <summary>
-    /// Resends the ends that a holder has missed, in two rounds. The first round ends nothing, and its answer carries the holder's clock.
-    /// The second round names the leases that the holder still has, with the time of each end on that clock. A holder that goes away is
-    /// notified when it returns.
+    /// Resends the ends that a holder has missed, in two requests. The first ends nothing, and its answer carries the holder's clock. The
+    /// second names the leases that the holder still has, with the time of each end on that clock. The holder keeps those that were renewed
+    /// after that time, and their ends are then forgotten. A holder that goes away is notified when it returns.
     /// </summary>
     /// <param name="clock">A current or past reading of the holder's clock; null if none is known.</param>
     private void ResendEnds(NodeId at, ImmutableArray<LeaseEnd> ends, MonotonicTime? clock, MonotonicTime now, List<LeaseEffect> effects)
@@ -313,9 +314,7 @@ internal readonly record struct OutstandingLeaseRequest(
 );
 
 /// <summary>Ends of leases that were resent to a holder and are not answered yet.</summary>
-/// <param name="HasEndTimes">
-/// Whether the request gave the time of each end on the holder's clock. Otherwise it only reads that clock.
-/// </param>
+/// <param name="HasEndTimes">Whether the request gave each end's time on the holder's clock. Otherwise it only reads that clock.</param>
 internal readonly record struct RepeatedEnds(NodeId Holder, ImmutableArray<LeaseEnd> Ends, bool HasEndTimes, MonotonicTime SentAt);
 
 /// <summary>A reading of another process's clock, taken between a request and its answer.</summary>

@@ -8,8 +8,9 @@ namespace PresenceTracker.Protocol.Logins;
 public readonly record struct LoginClaim(ClientAttempt Attempt, long Stamp = 0);
 
 /// <summary>
-/// Gives each login of this node its place in the order of logins, and marks those that a later attempt of the same client supersedes.
-/// See "Client IDs" in docs/internals/protocol.md. Not thread-safe.
+/// Gives each login (connection of a user) on this node a stamp, which orders the user's logins for the session limit. A client with an ID
+/// keeps its stamp when it reconnects, and its later connection (attempt) supersedes the earlier one. A login is listed while it has a
+/// presence on any node. See "Client IDs" in docs/internals/protocol.md. Not thread-safe.
 /// </summary>
 /// <param name="onSuperseded">Called once for each superseded login. Send <see cref="LoginInput.Superseded"/>.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -26,7 +27,7 @@ public sealed class LoginIssuer(ulong processId, Action<Login> onSuperseded)
     public static bool IsRelevant(PresenceEvent change) =>
         LoginsPart.AffectsLogins(change) || change.Presence.Attempt != (change.Previous?.Attempt ?? default);
 
-    /// <param name="sessionsMax">0 for a login without a limit, which gets no stamp.</param>
+    /// <param name="sessionsMax">How many sessions the user may have at once; 0 for no limit. Such a login gets no stamp.</param>
     /// <param name="listed">The key's presences. Only a login with a limit needs them.</param>
     public Login Begin(string key, int sessionsMax, LoginClaim claim, IReadOnlyList<Presence> listed, long utcTicks, MonotonicTime now)
     {
@@ -41,7 +42,7 @@ public sealed class LoginIssuer(ulong processId, Action<Login> onSuperseded)
         foreach (var other in local.Where(other => !other.IsReplaced))
             claim = Continue(claim, other.Id);
 
-        // Every node's clock follows the stamps that it sees, so a stamp from the future would affect other users.
+        // A claimed stamp can only lower ours. Every node's clock follows the stamps that it sees, so a future one would affect others.
         if (EarlierStampOf(claim, listed) is { } earlier)
             stamp = Math.Min(stamp, earlier);
 
@@ -96,7 +97,7 @@ public sealed class LoginIssuer(ulong processId, Action<Login> onSuperseded)
         if (claim.Stamp > 0)
             return claim.Stamp;
 
-        // A login without an ID may be this client's own on a node of release 0.4, and would replace a remembered stamp.
+        // Nodes of release 0.4 omit client IDs. So a login without one may be this client's own, and would outrank the remembered stamp.
         var mayRecall = claim.Attempt.Number == 0 && !listed.Any(presence => presence is { LoginStamp: not 0, Attempt.Client: 0 });
         return mayRecall ? _recentStamps.Find(claim.Attempt.Client) : null;
     }

@@ -2,7 +2,8 @@ using PresenceTracker.Protocol.Membership;
 
 namespace PresenceTracker.Protocol.Node;
 
-/// <summary>Runs the membership core, and passes its decisions to the coordinator.</summary>
+/// <summary>Runs the state machine that tracks the cluster's members and detects failures, as one part (actor) of a node.</summary>
+/// <remarks>Its decisions, such as that a node is down, go to the coordinator, which forwards them to the node's other parts.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MonitorPart(MembershipOptions options, NodeId self, Prng prng)
 {

@@ -6,8 +6,8 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// Runs one shard through all its epochs (each restart begins a new epoch). Passes incoming messages to the replication core, and routes
-/// the core's effects to the other parts.
+/// Runs one shard (a share of the topics) as a part: a component of a node with its own mailbox. It passes batches of write requests and
+/// other messages to the replication core, and routes its effects to the other parts. An epoch is one run of the shard, between restarts.
 /// </summary>
 /// <remarks>
 /// If a shard crashes on a request, that request fails, and the other requests of the batch go to the next epoch. If it crashes after
@@ -31,9 +31,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
     /// <summary>The core of the current epoch; null before the first epoch, and once the shard stays down.</summary>
     internal ReplicationCore? Core { get; private set; }
 
-    /// <summary>
-    /// Receives the effects of each batch before the part executes them. The simulator compares them with what readers see.
-    /// </summary>
+    /// <summary>Gets the effects of each batch before they are executed. The simulator compares them with what readers see.</summary>
     internal Action<IReadOnlyList<ReplicationEffect>>? BatchEnding { get; set; }
 
     /// <summary>Begins an epoch: the first, or the next one after <see cref="Crashed"/>.</summary>
@@ -98,7 +96,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         _currentMessage = null;
     }
 
-    /// <summary>Ends the epoch, because it threw this exception or because the node has raised its incarnation.</summary>
+    /// <summary>Ends the epoch, because it threw this exception or because the node has taken a new id (incarnation).</summary>
     public void Crashed(Exception cause, IPartContext context)
     {
         if (Core is null)
@@ -114,7 +112,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
 
         FailMessage(_currentMessage, fault, context);
 
-        // OwnersPart must learn of every answered request, because the next epoch gets its presences back from OwnersPart.
+        // OwnersPart keeps a copy of the local presences for the next epoch, so it must learn of every answered request.
         NotifyOwners(context);
         EndEpoch(fault, context);
     }

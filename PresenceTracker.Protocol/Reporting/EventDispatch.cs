@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// Queues this node's events for the receiver (a webhook or event handler) by shard, forms batches, and retries the keys of batches that
-/// could not be delivered.
+/// Queues this node's events (reports) for a webhook or event handler (the receiver), and sends one batch per shard at a time. A batch that
+/// fails is dropped, and only its keys are remembered. A retry then sends the current state of those keys instead of the old events.
 /// </summary>
 /// <param name="unstable">Records the reported changes that may not have been replicated to the other reporting nodes yet.</param>
 internal sealed class EventDispatch(ReportingOptions options, ulong process, UnstableReports unstable)
@@ -25,9 +25,8 @@ internal sealed class EventDispatch(ReportingOptions options, ulong process, Uns
     public int CountEvents() =>
         _lanes.Sum(lane => lane.Backlog.CountEvents() + (lane.InFlight is { IsRetry: false } sent ? sent.Events.Count : 0));
 
-    /// <summary>
-    /// Whether the reports of one diff may be queued. A diff can be as large as its topic, for example when a node fails.
-    /// </summary>
+    /// <summary>Whether a diff's events fit. If not, the caller coalesces the topic: it merges its diffs into one net change.</summary>
+    /// <remarks>A diff can be as large as its topic, for example when a node fails.</remarks>
     public bool Accepts(List<KeyEvent> reports) =>
         reports.Count == 0 || (!IsFull && reports.Sum(report => (long)report.Bytes) <= options.BytesMax);
 
@@ -64,7 +63,7 @@ internal sealed class EventDispatch(ReportingOptions options, ulong process, Uns
         }
     }
 
-    /// <returns>False if there are too many dropped keys to remember. They are then forgotten.</returns>
+    /// <returns>False if the batch failed and the dropped keys now exceed the size limit. They are then all forgotten.</returns>
     public bool Complete(int shard, bool isDelivered, MonotonicTime now, List<ReportingEffect> effects)
     {
         var lane = _lanes[shard];
@@ -79,6 +78,7 @@ internal sealed class EventDispatch(ReportingOptions options, ulong process, Uns
             return true;
         }
 
+        // Give up a key whose retries keep failing on their own while the receiver accepts other batches: that key is the cause.
         var first = batch.Events[0].Presence;
         var isAlone = batch.IsRetry && batch.Events.All(report => report.Presence.Topic == first.Topic && report.Presence.Key == first.Key);
         var isAbandoned = isAlone && lane.HasReceiverWorked && lane.Dropped.FailedAlone(first);

@@ -1,17 +1,18 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// Checks that this node has seen the last changes that a stopped node reported to the receiver (a webhook or event handler). A change that
-/// was reported but never replicated would otherwise stay in the receiver's records forever.
+/// Checks that this node has seen the last joins and leaves that a stopped node (the reporter) sent to a webhook or event handler (the
+/// receiver). One that was never replicated would stay in the receiver's records forever. <see cref="Begin"/> lists them,
+/// <see cref="Observe"/> removes those that arrive, and <see cref="TryCorrect"/> handles the rest after the <see cref="Deadline"/>.
 /// </summary>
 /// <param name="keys">The keys that this node has recently reported.</param>
 /// <param name="standby">This node's copies of the events that other nodes send.</param>
 internal sealed class HandoverCheck(FollowedKeys keys, StandbyLog standby, IReadOnlyDictionary<string, TopicView> topics)
 {
-    // By the hash of the key. OtherEvent is any event of that key that this node has seen; a correction needs its topic and key.
+    // The reports that have not arrived, by the hash of topic and key. A report has only hashes, so a correction needs an OtherEvent of
+    // that key for the names. If there is none, MustBeKnown makes the check fail, because the receiver may have the key online.
     private readonly SortedDictionary<ulong, (ReportFingerprint Report, bool MustBeKnown, KeyEvent? OtherEvent)> _unseen = [];
 
-    /// <summary>Until when the missing changes may still arrive.</summary>
     public MonotonicTime Deadline { get; private set; }
 
     /// <summary>
@@ -26,7 +27,7 @@ internal sealed class HandoverCheck(FollowedKeys keys, StandbyLog standby, IRead
         // A report is unstable if its change may not have been replicated to the other reporting nodes.
         foreach (var report in ReportFingerprint.Decode(reporter.Status.Unstable))
         {
-            // If two stopped reporters disagree about a key, the receiver may have it online.
+            // If two stopped reporters disagree about a key, the receiver may have it online, so keep the report that says so.
             var mustBeKnown = report.IsOnline && !(report.MayPredateReporter && hasOlderReporter);
             var isListedTwice = _unseen.TryGetValue(report.Key, out var earlier);
             if (report.IsOnline || !isListedTwice)

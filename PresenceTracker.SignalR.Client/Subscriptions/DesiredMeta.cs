@@ -12,7 +12,10 @@ internal sealed class MetaVersion(JsonElement json)
     public bool IsResent { get; init; }
 }
 
-/// <summary>The meta that a room wants to publish, and the updates that wait for the server's reply.</summary>
+/// <summary>
+/// The meta that the application wants to publish in a topic, and the tasks of its pending updates. After <see cref="Set"/>, the client
+/// calls <see cref="OnSending"/> as it sends <see cref="Latest"/>, and <see cref="Accept"/> or <see cref="RollBack"/> on the reply.
+/// </summary>
 internal sealed class DesiredMeta(JsonElement initial)
 {
     // Updates that are sent together share a task, because a game may update sixty times a second while it is disconnected.
@@ -26,7 +29,7 @@ internal sealed class DesiredMeta(JsonElement initial)
 
     public void Set(JsonElement meta) => Latest = new MetaVersion(meta);
 
-    /// <summary>Makes the latest value count as unsent, unless an update is waiting to be sent anyway.</summary>
+    /// <summary>The server has rejected an update after replying. Makes the value count as unsent, unless an update is waiting.</summary>
     public void Resend()
     {
         if (_unsent is null)

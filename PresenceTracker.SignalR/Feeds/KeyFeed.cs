@@ -2,7 +2,7 @@ using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.SignalR.Feeds;
 
-/// <summary>Sends a connection which of the users that it watches are online, and then each change after the previous is written.</summary>
+/// <summary>Sends a connection (the source) which of the users (keys) that it watches are online, and then each change in turn.</summary>
 internal sealed class KeyFeed(Tracker tracker, IReadOnlyCollection<string> keys, PresenceSource source, HiddenKeysSource hiddenKeys)
     : ITopicFollower
 {
@@ -44,14 +44,14 @@ internal sealed class KeyFeed(Tracker tracker, IReadOnlyCollection<string> keys,
                 if (_end.IsCancellationRequested)
                     return;
 
-                // A null diff means that the keys that must appear offline to this client have changed.
+                // Hidden keys, such as blocked users, must appear offline to this client. A null diff means that they have changed.
                 var visible = diff is null ? Between(applied.Filter(online), hidden.Filter(online)) : Without(diff, hidden);
                 var changesLastSeen = diff is null && keys.Except(online).Any(key => applied.Contains(key) != hidden.Contains(key));
                 (online, applied) = (diff is null ? online : _subscription.ReaderState, hidden);
                 if (visible.CameOnline.Count + visible.WentOffline.Count > 0)
                     await source.SendAsync(FeedMessage.KeysDiff(visible)).ConfigureAwait(false);
 
-                // An offline key has no diff, but loses or regains its last-seen time. A state makes clients read the times again.
+                // Hiding an offline key causes no diff, but hides its last-seen time. A full state makes clients read the times again.
                 if (changesLastSeen)
                     await source.SendAsync(FeedMessage.KeysState(applied.Filter(online))).ConfigureAwait(false);
             }

@@ -6,8 +6,8 @@ using PresenceTracker.Wire;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// Forwards lease requests, kicks and refreshes to the node that holds the presence (its holder), and serves such requests from other
-/// nodes. The decisions are in <see cref="LeasesPart"/>.
+/// Forwards lease renewals, kicks and refreshes to the node that holds the presence (its holder), and serves such requests from others.
+/// <see cref="LeasesPart"/> does that work, and calls <see cref="Execute"/> only for I/O: sending, logs, metrics and local events.
 /// </summary>
 internal sealed class LeaseActor(NodeRuntime runtime) : PeerActor(runtime, Part.Leases)
 {

@@ -8,8 +8,8 @@ using PresenceTracker.Wire;
 namespace PresenceTracker.Clients;
 
 /// <summary>
-/// Sends the calls of a <see cref="PresenceClient"/> to a gateway, and renews its leases. One batch is in flight at a time, and is
-/// resent until it is answered. New calls are collected for the next batch.
+/// Sends the calls of a <see cref="PresenceClient"/> to a cluster node (the gateway), and renews its leases: presences that otherwise
+/// expire. One batch is in flight at a time, and is resent until it is answered. New calls are collected for the next batch.
 /// </summary>
 internal sealed class LeasingActor : ReceiveActor, IWithTimers
 {

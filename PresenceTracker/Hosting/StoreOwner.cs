@@ -4,7 +4,7 @@ using PresenceTracker.Storage;
 
 namespace PresenceTracker.Hosting;
 
-/// <summary>Connects the store's loop to the startup of its node.</summary>
+/// <summary>Lets the persistent store load last-seen times into a starting node, or stop that node if the store is invalid.</summary>
 internal sealed class StoreOwner(Tracker tracker, NodeRuntime runtime) : IStoreOwner
 {
     public string ClusterName => runtime.Settings.ClusterName;
@@ -13,7 +13,8 @@ internal sealed class StoreOwner(Tracker tracker, NodeRuntime runtime) : IStoreO
 
     public async Task LoadAsync(List<StoredLastSeen> rows)
     {
-        // The row of a user who is still online is not a departure. Only a synchronized node knows who is.
+        // A row that was written while its user was online is a last-seen time only if the user has left since. Wait for the cluster's
+        // presences to find that out.
         await runtime.Synced.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ForceYielding);
         rows.RemoveAll(row => row.IsOnline && tracker.IsOnline(row.Key));
         runtime.LastSeen.Load(rows);

@@ -3,10 +3,10 @@ using PresenceTracker.Protocol.Reporting;
 
 namespace PresenceTracker.Subscriptions;
 
-/// <summary>The arguments of one call of a handler.</summary>
+/// <summary>What an application's event handler receives: a change, and whether it is the key's first join or last leave.</summary>
 internal readonly record struct HandlerEvent(PresenceEvent Change, KeyChange Key)
 {
-    // KeyEvent's own time is left at 0, here and in Joins, because the private overload sets the real time.
+    // KeyEvent.Of finds the first joins and last leaves. Its time is 0, here and in Joins, because the private overload sets the real one.
     public static IEnumerable<HandlerEvent> Of(TopicDiff diff, DateTimeOffset at) =>
         IsInternal(diff.Topic) ? [] : KeyEvent.Of(diff, at: 0).Select(seen => Of(seen, at));
 

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Views;
 
 /// <summary>
-/// The pages with one filter, indexed by position, so that a change visits only the pages that it touches or shifts. A viewer is the
-/// subscriber of a page, and its hidden keys, such as blocked users, appear offline to it. Not thread-safe.
+/// Keeps the watched pages (row ranges) of a topic's sorted, filtered user list up to date. A change visits only the pages that it touches
+/// or shifts. A viewer is the subscriber of a page, and its hidden keys, such as blocked users, appear offline to it. Not thread-safe.
 /// </summary>
 internal sealed class FilteredPages(PageFilter filter, PageCounter counter)
 {
@@ -26,7 +26,7 @@ internal sealed class FilteredPages(PageFilter filter, PageCounter counter)
         var affected = _withoutHiddenKeys
             .Overlapping(changed)
             .Concat(_withHiddenKeys.Overlapping([.. changed, new(firstMove, int.MaxValue)]));
-        // A viewer with a StateAhead already shows a newer state than the others, and is updated by RefreshAsync.
+        // Skip viewers that already show a newer state (StateAhead). The caller passes them to Refresh once it reaches that state.
         Update([.. affected.Where(viewer => viewer.StateAhead is null)], after, viewer => viewer.AppliedHiddenKeys!, deliveries);
     }
 

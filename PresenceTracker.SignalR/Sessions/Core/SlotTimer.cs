@@ -1,8 +1,9 @@
 namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>
-/// Wakes a <see cref="Slot"/> for the work that no event announces: publishing a deferred meta update, asking the authorizer about
-/// undecided keys once the rate limit allows it, and noticing that the ban from an omitted topic has expired or was lifted.
+/// Wakes a <see cref="Slot"/> (one subscription of a client) for work that no event announces: publishing a meta update that was deferred
+/// by throttling, noticing that a ban from one of its topics has ended, and a continuation. A continuation asks the application's
+/// authorizer about the undecided keys: those that the client wants to see, but that a rate limit has left unchecked so far.
 /// </summary>
 internal sealed class SlotTimer(Slot slot)
 {

@@ -192,7 +192,7 @@ export class PageView<TMeta extends object = AnyMeta> extends View {
   }
 }
 
-/** A view that has at most one item for each name in a list. A name is a key or a topic. */
+/** A view with at most one item for each name (key or topic) in a list. A long list is split into parts, with one query for each. */
 export abstract class LookupView<TItem> extends View {
   #names: readonly string[] = [];
   #parts: string[][] | undefined;
