@@ -7,8 +7,9 @@ using PresenceTracker.SignalR.Sessions.Core;
 namespace PresenceTracker.Blazor;
 
 /// <summary>
-/// Subscribes a <see cref="CircuitConnection"/> to the messages of topics. A slot holds one subscription of a session. Each listener has
-/// its own, because the topic's slot belongs to the page's presence, which can outlive the connection. Thread-safe.
+/// Subscribes the in-process client of a Blazor page (<see cref="CircuitConnection"/>) to the messages of topics. The page's session keeps
+/// each subscription in a slot. A listener gets its own slot, because the topic's slot holds the page's presence, which can outlive the
+/// connection. A listener has a <c>Key</c> only if it is authorized by the page's join under that key. Thread-safe.
 /// </summary>
 internal sealed class CircuitListeners(CircuitPresence page, ClientSession session, IMessageSink sink, Action<string, Refusal> reportEnded)
 {
@@ -27,7 +28,7 @@ internal sealed class CircuitListeners(CircuitPresence page, ClientSession sessi
             spec.Messages is not null && spec.Topic == topic && (spec.Key is not null || ban is not null);
     }
 
-    /// <summary>Listens with the right to list the topic or, if that is denied, with the right of the page's join, as on the hub.</summary>
+    /// <summary>Asks for permission to list the topic. If that is denied and the page has joined, asks as that key, like the hub.</summary>
     public async Task ListenAsync(string topic)
     {
         session.Tracker.Settings.CheckTopic(topic);

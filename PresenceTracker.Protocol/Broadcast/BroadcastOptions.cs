@@ -2,8 +2,8 @@ namespace PresenceTracker.Protocol.Broadcast;
 
 /// <summary>The options of the broadcast, Plumtree (Leitão, Pereira, Rodrigues, SRDS 2007).</summary>
 /// <remarks>
-/// An eager link carries payloads, and a lazy link only announces their ids. Digests are the state summaries that nodes compare
-/// periodically. The defaults are compared with iroh and partisan, two other implementations of Plumtree.
+/// Payloads travel along a tree of eager links. The other (lazy) links only announce their ids, and a node that misses a payload requests
+/// it from an announcer (a graft). Periodic state summaries (digests) repair the rest. iroh and partisan are other implementations.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BroadcastOptions
@@ -53,7 +53,7 @@ public sealed record BroadcastOptions
     public static readonly TimeSpan StoredFor = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// How many origins a node tracks, at 200 bytes each. For each origin it remembers which of the last
+    /// How many origins (nodes that start broadcasts) a node tracks, at 200 bytes each. For each origin it remembers which of the last
     /// <see cref="SequenceWindow.Width"/> broadcasts have arrived. Default 10,000. Beyond that it forgets the least recently seen origin,
     /// and would deliver a late duplicate from that origin again.
     /// </summary>

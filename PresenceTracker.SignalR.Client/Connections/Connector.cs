@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.SignalR;
 
 namespace PresenceTracker.SignalR.Client.Connections;
 
-/// <summary>Keeps a connection open, and reconnects with backoff. Used only within the <see cref="ClientLoop"/>.</summary>
+/// <summary>Keeps a connection (a session) open, and reconnects with backoff. Used only within the <see cref="ClientLoop"/>.</summary>
 internal sealed class Connector
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(15);
@@ -25,7 +25,8 @@ internal sealed class Connector
     private TimeSpan _startedAt;
     private int _failures;
 
-    // The transport whose open connection has sent presence_login.
+    // The transport that has received presence_login, which carries the client's "place": its position among the user's logins. The client
+    // sends it back on a reconnect, so that it does not count as a new login. A server that limits logins closes the oldest.
     private IHubTransport? _loginTransport;
 
     // Explains failures after a sign-out until the server accepts a connection, because a rejected WebSocket carries no code.
@@ -61,16 +62,14 @@ internal sealed class Connector
     /// <summary>Raised when an attempt has failed, or once the reason for a lost connection is known.</summary>
     public event Action<Exception?>? Disconnected;
 
-    /// <summary>Raised when <see cref="StoppedBy"/> has been set.</summary>
     public event Action<HubException>? StoppedByServer;
 
     /// <summary>Changes with each move.</summary>
     public IHubTransport Transport { get; private set; }
 
-    /// <summary>Whether the next connection of a move is open. A server before 0.5 takes it for another login.</summary>
+    /// <summary>Whether a move has opened its connection. Closing notices are then ignored: servers before 0.5 see two logins.</summary>
     public bool HasSuccessor { get; set; }
 
-    /// <summary>Null while there is no connection.</summary>
     public HubSession? Session { get; private set; }
 
     public PresenceConnectionStatus Status { get; private set; }
@@ -134,10 +133,8 @@ internal sealed class Connector
         BeginSession(closed);
     }
 
-    /// <summary>
-    /// Call it after a join. A server before 0.5 sends no <c>presence_login</c>, so the place in the order of logins is forgotten. With an
-    /// outdated place, the client would replace itself.
-    /// </summary>
+    // Called after a join. A server before 0.5 sends no presence_login, so forget the place. With an outdated one, the client's own
+    // connections would count as two logins, and one would close the other.
     public void OnJoined()
     {
         if (_loginTransport != Transport)
@@ -273,7 +270,7 @@ internal sealed class Connector
         session.End(cause);
         SessionEnded?.Invoke();
 
-        // A busy server can take seconds to reject a connection.
+        // Forget a sign-out only if the server evidently accepted this connection. A busy server can take seconds to reject one.
         var lasted = _loop.Now - session.StartedAt;
         if (lasted > (session.HasAcceptedCall ? StableAfter : ConnectTimeout))
             _signedOut = null;

@@ -4,7 +4,10 @@ using PresenceTracker.SignalR.Client.Connections;
 
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
-/// <summary>What one room wants from its topic, from a join or watch until the leave, across any number of connections.</summary>
+/// <summary>
+/// What one <see cref="PresenceRoom"/> wants from its topic, from a join or watch until the leave. A <c>TopicSubscription</c> makes the hub
+/// calls on each new connection, sets the flags, reports the outcome (<c>Confirm</c>, <c>Suspend</c>, <c>End</c>) and calls <c>Publish</c>.
+/// </summary>
 internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room, Feed feed, string? key = null, JsonElement? meta = null)
 {
     // A node that is starting sends the list only when it is ready, and a custom hub may send none.
@@ -27,9 +30,7 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room, Feed
     /// <summary>Null if the room only watches.</summary>
     public DesiredMeta? Meta { get; } = meta is { } json ? new(json) : null;
 
-    /// <summary>
-    /// True for a UI component. It has no caller to report a rejection to, so its request is retried, and is never ended or rolled back.
-    /// </summary>
+    /// <summary>A UI component has no caller to report a rejection to, so its request is retried, and never ended or rolled back.</summary>
     public bool IsFromComponent { get; init; }
 
     /// <summary>Whether a component only watches on this connection, because it has no key and the user is anonymous.</summary>
@@ -70,8 +71,9 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room, Feed
         Retry.Clear();
     }
 
-    /// <summary>Passes the topic's members and the status on to the room.</summary>
-    /// <param name="failure">The retry whose error the room should show, if it has one.</param>
+    /// <summary>Updates the room's members and status. An active room stays active while the client moves to another node.</summary>
+    /// <param name="members">Shared by the topic's rooms, so it can have the whole list although this room wants only the count.</param>
+    /// <param name="failure">The retry state of the join, meta update or listen call whose error, if any, the room should show.</param>
     public void Publish(TopicMembers members, Retry failure)
     {
         IsUpToDate = IsConfirmed && (Feed == Feed.None || members.Covers(Feed));

@@ -64,9 +64,7 @@ internal sealed partial class BackplaneBudget : NodeMeter
     /// <summary>Queued messages. A message counts once, however many clients wait for it.</summary>
     public BytePool Messages { get; }
 
-    /// <summary>
-    /// SignalR copies a message into the output buffer of each recipient. This limits the memory of those copies for large messages.
-    /// </summary>
+    /// <summary>Limits the memory for copies of large messages, which SignalR makes in the output buffer of each recipient.</summary>
     public CopyLimiter Copies { get; }
 
     /// <summary>The timestamp at which the last large message was copied for a client.</summary>
@@ -104,8 +102,8 @@ internal sealed partial class BackplaneBudget : NodeMeter
 
     /// <summary>
     /// Applies backpressure to a sender, so that a burst does not disconnect healthy clients. The sender waits while all recipients have a
-    /// backlog and one of them reads at least 1 MiB per second. It also waits while a recipient is blocked by the <see cref="Copies"/>
-    /// limit, provided that copies are making progress or the recipient's queue is full.
+    /// backlog and one of them reads at least 1 MiB per second (<c>ProgressAt</c> is set after each MiB). A backlogged recipient that is
+    /// not writing is blocked by the <see cref="Copies"/> limit. The sender waits for it if copies make progress or its queue is full.
     /// </summary>
     /// <param name="backlogged">The recipients whose queues are half full.</param>
     /// <param name="areAllRecipients">Whether there are no other recipients on this node.</param>

@@ -10,7 +10,8 @@ namespace PresenceTracker.SignalR.Feeds;
 /// </summary>
 internal sealed class ViewFrame(ViewChange change)
 {
-    // Clients of one application tend to choose the same view ids, and then share the whole hub message too.
+    // A message is the payload plus the id that the client gave its view. Clients tend to choose the same ids, so the messages for the
+    // first few ids are cached, by position in _sharedIds. Only message 0 encodes the payload; the others reuse it.
     private const int SharedIdsMax = 8;
 
     // The punctuation around a name, and the two numbers of a count.

@@ -1,8 +1,8 @@
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>
-/// One connected client, on any endpoint. It passes the endpoint's calls and the node's events to a <see cref="SessionCore"/>, and reports
-/// the core's decisions to the client. Thread-safe.
+/// One connected client, on any endpoint. Its subscriptions are in a state machine without I/O, the <see cref="SessionCore"/>. Calls and
+/// events reach it one at a time through the <see cref="Driver"/>, which calls back here to notify or close the client. Thread-safe.
 /// </summary>
 internal sealed class ClientSession : IOutboxOwner, IDisposable
 {
@@ -147,7 +147,7 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
         Close(Refusal.Internal);
     }
 
-    /// <summary>Executes <see cref="SessionEffect.Unregister"/>.</summary>
+    /// <summary>Cleans up after the connection has ended. The names are the user ids and keys under which it was registered.</summary>
     public void OnDisconnected(string[] names)
     {
         Outbox.Close();
@@ -156,7 +156,6 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
         Registry.Remove(this, names);
     }
 
-    /// <summary>Executes <see cref="SessionEffect.Close"/>.</summary>
     public async Task CloseClientAsync(Refusal reason)
     {
         Outbox.Close();
@@ -186,17 +185,19 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
         return Client.ReportUpdateRejectedAsync(topic, reason);
     }
 
+    /// <summary>Notifies the client that the server has ended a subscription. Closes the connection if its protocol cannot.</summary>
     public async Task ReportEndedAsync(SessionEffect.ReportEnded ended)
     {
         var (_, spec, reason, keepsPresence) = ended;
 
-        // The tracker closes the connection of a banned key that is present. Doing the same gives one outcome, whichever is first.
+        // A ban also makes the tracker close the connections that have the key's presence. Close here too, so either order ends alike.
         var kick = reason.Code == PresenceErrorCode.Banned && spec.Key is { } key ? Tracker.FindBan(spec.Topic!, key) : null;
 
         if (CloseReason is null)
             Registry.Rejections.Ended(this, reason, spec);
 
-        // A client cannot retry what the server has tracked, except by reconnecting. Unless it reads the topic, it knows nothing of it.
+        // IsServerTracked: server code added the presence, so after a transient failure only a reconnect restores it. The client does not
+        // know of such a subscription unless it reads the topic, and so gets no notice otherwise.
         if (spec.IsServerTracked && !keepsPresence && reason.Code is PresenceErrorCode.Unavailable or PresenceErrorCode.InternalError)
             Close(reason);
         else if (spec.ReportEnded is { } report)

@@ -1,12 +1,12 @@
 namespace PresenceTracker.SignalR.Sessions;
 
-/// <summary>Shows whether a session is waiting for the authorizer or for a limit, so that a socket can read ahead. Thread-safe.</summary>
+/// <summary>Counts a session's calls that are waiting for the authorizer or for a presence limit. Thread-safe.</summary>
 internal sealed class SessionWaits
 {
     private TaskCompletionSource? _began;
     private int _count;
 
-    /// <summary>Completes when a wait is in progress. For one caller at a time.</summary>
+    /// <summary>Completes once any call waits. The only caller, a socket's read loop, then goes on to the client's next frame.</summary>
     public Task WhenAny()
     {
         var began = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -14,6 +14,7 @@ internal sealed class SessionWaits
         return Volatile.Read(ref _count) > 0 ? Task.CompletedTask : began.Task;
     }
 
+    /// <summary>Counts the work as a wait until it completes.</summary>
     public ValueTask<T> On<T>(ValueTask<T> work) => work.IsCompleted ? work : CountAsync(work);
 
     private async ValueTask<T> CountAsync<T>(ValueTask<T> work)

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Views;
 
 /// <summary>
-/// This node's indexes of one kind. An index exists while a page uses it and for a short time afterwards, so that repeated reads update it
-/// instead of sorting again. Thread-safe.
+/// Caches the indexes that sort or search a topic by a meta field. An index is kept while a query uses it and briefly afterwards, so that
+/// repeated reads update it instead of sorting again. A definition that reads no metas orders by key, and is not cached. Thread-safe.
 /// </summary>
 internal sealed class IndexCache<TIndex>(TimeProvider time)
     where TIndex : class, ITopicIndex<TIndex>
@@ -26,7 +26,7 @@ internal sealed class IndexCache<TIndex>(TimeProvider time)
     }
 
     /// <summary>Keeps the topic's index until the result is disposed, which must happen exactly once.</summary>
-    /// <returns>Null if the definition needs no index.</returns>
+    /// <returns>Null if the definition is not cached.</returns>
     public IDisposable? Retain(string topic, IndexDefinition definition) => definition.ReadsMetas ? Acquire(topic, definition) : null;
 
     public async ValueTask<TIndex> GetAsync(TopicView state, IndexDefinition definition)

@@ -3,13 +3,14 @@ using System.Runtime.InteropServices;
 namespace PresenceTracker.Views;
 
 /// <summary>
-/// The viewers that watch selected keys of one topic, such as a friends list. They are indexed by key, so that a change visits only the
-/// viewers of that key.
+/// Computes the changes for viewers (subscribers) that watch selected keys of one topic, such as a friends list. They are indexed by key,
+/// so that a change visits only the viewers of that key. A viewer's hidden keys, such as blocked users, must appear offline to it.
 /// </summary>
 internal sealed class KeysViewerIndex : IViewerIndex
 {
     private readonly Dictionary<string, (string Key, HashSet<Viewer> Viewers)> _byKey = [];
 
+    /// <summary>Recomputes all rows of these viewers. One without <c>AppliedHiddenKeys</c> is new: it is added, and gets a reset.</summary>
     public ValueTask RefreshAsync(Viewer[] viewers, TopicView before, TopicView after, ViewDeliveries deliveries)
     {
         foreach (var viewer in viewers)

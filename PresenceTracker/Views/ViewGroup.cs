@@ -3,12 +3,13 @@ using System.Threading.Channels;
 namespace PresenceTracker.Views;
 
 /// <summary>
-/// Serves a topic's viewers from one loop: all that watch selected keys, or all pages or all searches with the same sort order. The loop
-/// reads only the topic's latest state, so nothing queues up or waits while it sorts. Thread-safe.
+/// One loop that sends a topic's changes to viewers (subscribers to a live query) of one kind: selected keys, or pages or searches with the
+/// same sort order. It reads only the latest state, so nothing queues up while it sorts. After a costly delivery it pauses, to batch the
+/// next changes. The total counts of pages are updated separately, on a timer. Thread-safe.
 /// </summary>
 /// <remarks>
-/// A new or refreshed viewer gets the newest state, which the others may not have received yet. It is then ahead
-/// (<c>Viewer.StateAhead</c>), and gets no changes until the group has reached that state.
+/// The group advances from the state it last delivered to the one its subscription last observed. A new or refreshed viewer gets the newest
+/// known state, which can be later than both. It is then ahead (<c>StateAhead</c>), and gets no changes until the group has caught up.
 /// </remarks>
 internal sealed class ViewGroup(ViewGroupKey key, ViewSource source)
 {
@@ -40,7 +41,6 @@ internal sealed class ViewGroup(ViewGroupKey key, ViewSource source)
 
     public ViewGroupKey Key { get; } = key;
 
-    /// <summary>Completes when the group has subscribed to its topic.</summary>
     public Task Subscribed => _subscribed.Task;
 
     public bool HasFailed => _failure is not null;
@@ -58,8 +58,8 @@ internal sealed class ViewGroup(ViewGroupKey key, ViewSource source)
     public void Stop() => _signals.Writer.TryComplete();
 
     /// <summary>
-    /// Call it when a viewer has started or closed, or its hidden keys have changed. The viewer is served even during the pause between two
-    /// deliveries.
+    /// Call it when a viewer has started or closed, or its hidden keys (users who must appear offline to it) have changed. The loop then
+    /// recomputes or removes that viewer, even during a pause.
     /// </summary>
     public void Refresh(Viewer viewer)
     {

@@ -1,9 +1,13 @@
 namespace PresenceTracker.SignalR.Sessions.Core;
 
-/// <summary>A request to change one subscription of a client (a <see cref="Slot"/>), or to act in order with its changes.</summary>
+/// <summary>
+/// An operation on one subscription of a client (a <see cref="Slot"/>), which runs its calls in order. A call only plans a change: the next
+/// subscription, the checks to pass, and the presence write. The slot executes the plan, and keeps the result as its <c>Grant</c>. A new
+/// token or a reauthorization raises the session's <c>Epoch</c>, which invalidates earlier checks. A spec with an owner has a presence.
+/// </summary>
 internal abstract record SessionCall
 {
-    /// <summary>The driver's handle for the reply; null for a call that the session makes itself.</summary>
+    /// <summary>Identifies the caller that awaits the reply; null for a call that the session makes itself.</summary>
     public object? ReplyTo { get; set; }
 
     /// <summary>Describes the change. Called again for each attempt, with the slot's state at that time.</summary>
@@ -15,7 +19,6 @@ internal abstract record SessionCall
         slot.Core.Slots.Values.Sum(other => other == slot ? 0 : Math.Max(measure(other.Grant?.Spec), measure(other.Attempt?.Change.Next)));
 }
 
-/// <summary>Replaces the slot's subscription.</summary>
 internal record SubscribeCall(SubscriptionSpec Spec) : SessionCall
 {
     /// <summary>The epoch in which another slot was granted the same rights, which saves asking twice.</summary>
@@ -23,7 +26,7 @@ internal record SubscribeCall(SubscriptionSpec Spec) : SessionCall
 
     public override Change Plan(Slot slot)
     {
-        // The tracker kicks only the owners of presences, and this key may have none.
+        // Route the key's bans and kicks to this session. The tracker itself kicks only connections with a presence, which this may lack.
         if (Spec.Key is not null)
             slot.Core.Register(Spec.Key);
         return new(
@@ -40,8 +43,7 @@ internal sealed record UnsubscribeCall(bool WithGrace = false) : SessionCall
     public override Change Plan(Slot slot) => new(Next: null, Write: WithGrace ? PresenceWrite.LeaveWithGrace : PresenceWrite.None);
 }
 
-/// <summary>A single read or message. It needs a current answer, but leaves the slot as it is.</summary>
-/// <remarks>Only the driver calls the two functions, and each of them can run more than once.</remarks>
+/// <summary>A one-off read or message, which is authorized but leaves the slot as it is. Both functions can run more than once.</summary>
 /// <param name="Authorize">Receives the slot's subscription, and returns the result, or throws to reject the request.</param>
 /// <param name="Reads">Whether it reads presences, and so must wait for the users who appear offline to the client (hidden keys).</param>
 /// <param name="Read">Runs when the hidden keys are current, and replaces the result.</param>
@@ -55,7 +57,7 @@ internal sealed record RequestCall(
     public override Change Plan(Slot slot) => new(slot.Grant?.Spec, Checks.Request);
 }
 
-/// <summary>Publishes the last update of an interval.</summary>
+/// <summary>Publishes the latest meta update that was held back because it came too soon after the previous one.</summary>
 /// <param name="Origin">The reply handle of the client's last update. The authorizer runs in that call's execution context.</param>
 internal sealed record DeferredUpdateCall(object? Origin) : SessionCall
 {

@@ -47,6 +47,7 @@ internal sealed record ConnectionRow(
     }
 }
 
+/// <summary>One subscription (slot) of a connection. It is listed, invisible or untracked if it has a presence, or else watching.</summary>
 /// <param name="Kind">Topic, View, Friends or Reader.</param>
 /// <param name="Topic">Null for a friends list, and for a view or stream of several topics.</param>
 /// <param name="State">listed, invisible, untracked, watching, or pending until the first call has succeeded.</param>
@@ -63,7 +64,7 @@ internal sealed record SubscriptionRow(
     int Omitted
 )
 {
-    /// <summary>What the slot has or, at first, asks for. Null if it only serves requests.</summary>
+    /// <summary>The granted subscription or, until then, the requested one. Null if the slot only runs one-off requests.</summary>
     public static SubscriptionSpec? SpecOf(Slot slot) => slot.Grant?.Spec ?? slot.Attempt?.Change.Next;
 
     public static SubscriptionRow? Of(Slot slot)

@@ -3,7 +3,8 @@ import type { Log } from "../common/log.js";
 import { interceptWaits, socketOption } from "./signalr-internals.js";
 
 /**
- * Builds a connection that skips negotiation, so that it needs no sticky sessions.
+ * Builds a connection that skips negotiation, so that it needs no sticky sessions. SignalR cannot time out or cancel a WebSocket that is
+ * opening. `socketOption` adds that with a wrapped WebSocket class. Where it cannot (Node.js), `interceptWaits` patches the built hub.
  * @param getSignal Returns a signal that is aborted when the current connection attempt is no longer needed.
  */
 export async function buildHub(url: string, log: Log, getSignal: () => AbortSignal, accessTokenFactory?: () => Promise<string>) {
@@ -16,7 +17,7 @@ export async function buildHub(url: string, log: Log, getSignal: () => AbortSign
   const socket = socketOption({ getSignal, isHandshakeNext: () => true });
   const options = { skipNegotiation: true, transport: HttpTransportType.WebSockets, ...(accessTokenFactory && { accessTokenFactory }) };
 
-  // The client logs failures itself. SignalR would also log every rejected attempt to move, and the URL, which contains the token.
+  // The client logs failures itself. SignalR would also log every rejected attempt to switch nodes, and the URL with its token.
   const hub = new HubConnectionBuilder().withUrl(url, { ...options, ...socket }).configureLogging(LogLevel.None).build();
   if (!socket) {
     interceptWaits(hub, log, getSignal);
