@@ -96,6 +96,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     private async Task WatchAndJoinAsync()
     {
         CheckParameters();
+        // The key to authorize: null to only watch, and "" for the default key of the page.
         var key = WatchOnly ? null : Key ?? "";
         var watched = (Topic, key is "" ? await Circuit.GetKeyAsync() : key);
         if (_watched != watched)
@@ -108,7 +109,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
             await Presence.MoveToAsync(WatchOnly ? null : Topic, Key, Meta, RendererInfo.IsInteractive);
     }
 
-    /// <summary>Asks the page's session for the right to show the topic.</summary>
+    /// <summary>Subscribes through the page's session only for authorization, and then reads the list from the tracker.</summary>
     private async Task WatchAsync((string Topic, string? Key) watched)
     {
         var (topic, key) = (_watched = watched).Value;

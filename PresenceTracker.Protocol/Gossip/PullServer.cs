@@ -1,11 +1,11 @@
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>Answers pulls, the requests of peers for changes that they lack, with data from the shards.</summary>
+/// <summary>Answers pulls: a peer's requests for the changes that it lacks of a replica (one node's presences in one shard).</summary>
 internal sealed class PullServer(GossipState state)
 {
     public void OnPull(Peer peer, GossipMessage.Pull pull, GossipStep step)
     {
-        // Involve the shard only if this node has applied more operations than the peer.
+        // Context is the number of the last applied operation. If we are ahead of the peer, ask the shard, whose answer goes to OnServed.
         if (state.Contexts.PositionOf(pull.Replica) is { } position && position.Context > pull.Position.Context)
         {
             step.Emit(new GossipEffect.ServePull(peer.Id, pull.Token, pull.Replica, pull.Position));
@@ -30,6 +30,7 @@ internal sealed class PullServer(GossipState state)
 
         for (var i = 0; i < parts.Length; i++)
         {
+            // A part can contain writes that the shard has not announced yet. Record that, or a peer that has them would look invalid.
             state.Contexts.RecordServed(replica, parts[i].AsOf);
             step.Send(to, new GossipMessage.PullReply(token, replica, parts[i], Last: i == parts.Length - 1));
         }

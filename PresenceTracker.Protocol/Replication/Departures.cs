@@ -1,13 +1,14 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Tracks removed entries while this node catches up with another node's changes, and does not yet know whether the presence was updated or
-/// has left. The presence stays listed until a later dot (sequence number) of the same id (topic, key and owner) shows an update, or until
-/// the catch-up ends, which means a leave. This class also keeps late messages from restoring older dots. It is empty outside a catch-up.
+/// While this node catches up with another node's changes, an entry can be removed before it is known whether the presence was updated or
+/// has left. Such a departure is awaited: it stays listed until an entry with the same id (topic, key and owner) and a later dot shows an
+/// update, or until the catch-up ends, which means a leave. A dot is the sequence number of a write. Departures that are not awaited only
+/// keep late messages from restoring older dots. Empty outside a catch-up.
 /// </summary>
 internal sealed class Departures
 {
-    // Each sequence is one operation on one presence, so no two departures have the same dot.
+    // Each dot is one operation on one presence, so no two departures have the same dot.
     private readonly SortedDictionary<ulong, Departure> _byDot = [];
     private readonly LookupTable<Presence, Departure> _byId = new(PresenceIdentity.Comparer);
 
@@ -23,21 +24,18 @@ internal sealed class Departures
     /// <summary>Whether a later dot of the same id is known.</summary>
     public bool IsDead(Presence entry) => _byId.TryGet(entry, out var known) && entry.Dot < known.Dot;
 
-    /// <summary>
-    /// Removes the departure with the same id as this presence, because its next dot has arrived. Returns it only if it was awaited.
-    /// </summary>
+    /// <summary>Removes the departure with this presence's id, because a later dot has arrived. Returns it only if awaited.</summary>
     public Departure? Take(Presence presence) =>
         _byId.Remove(presence, out var departure) && _byDot.Remove(departure.Dot) && departure.IsAwaited ? departure : null;
 
-    /// <summary>Removes and returns the awaited departure whose latest known dot is <paramref name="dot"/>.</summary>
     public Departure? TakeByDot(ulong dot) =>
         _byDot.TryGetValue(dot, out var departure) && departure.IsAwaited ? Take(departure.Presence) : null;
 
     public IReadOnlyCollection<Departure> All => _byDot.Values;
 
     /// <summary>
-    /// Removes and returns the presences that readers still see, in dot order, because the replica is being hidden. Their dots stay known
-    /// as dead.
+    /// Returns the presences that readers still see, in dot order, because the other node's presences are being hidden or replaced. They
+    /// are no longer awaited, but their older dots stay known as dead.
     /// </summary>
     public List<Presence> TakeShown()
     {
@@ -60,10 +58,8 @@ internal sealed class Departures
     }
 }
 
-/// <param name="Presence">A presence of the id. All dots of that id below <paramref name="Dot"/> are dead.</param>
-/// <param name="Dot">The latest known dot of the id.</param>
-/// <param name="IsAwaited">
-/// Whether we still wait to learn if the presence was updated or left. If false, the departure only marks older dots as dead.
-/// </param>
+/// <param name="Presence">A presence of the id.</param>
+/// <param name="Dot">The latest known dot of the id. All dots below it are dead.</param>
+/// <param name="IsAwaited">Whether it is still unknown if the presence was updated or has left.</param>
 /// <param name="IsShown">Whether readers still see the presence.</param>
 internal sealed record Departure(Presence Presence, ulong Dot, bool IsAwaited, bool IsShown);

@@ -3,13 +3,13 @@ using PresenceTracker.Protocol.Gossip;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Decides when the shard sends its own operations: the first immediately, then at most one batch per flush window. So a burst becomes a
-/// few messages, and a single change never waits. Unless the window is fixed or the cluster is busy, windows without a change are saved
-/// up as in a token bucket, so that changes that merely happen to be close do not wait either.
+/// Decides when the shard flushes, that is, sends its unsent writes to other nodes as deltas. A flush starts a window, and writes within it
+/// wait for its end. So a burst becomes a few messages, and a single change never waits. If the cluster has a budget of deltas per second,
+/// the window grows under load. Otherwise it is fixed.
 /// </summary>
 internal sealed class FlushWindow(PresenceSet set, ReplicaReports reports, ReplicationOptions options, TokenSource tokens)
 {
-    // With many shards, an equal share would be so small that one busy topic slows down a cluster of three nodes.
+    // The shards split the budget. With many, an equal share would be so small that one busy topic slows down a cluster of three nodes.
     private const int BudgetSharesMax = 8;
 
     // A heuristic. At a quarter of the maximum rate, fewer than 1 in 1,000 random arrivals then wait.
@@ -25,7 +25,7 @@ internal sealed class FlushWindow(PresenceSet set, ReplicaReports reports, Repli
     /// <summary>Call this for each new delta that another node has pushed or broadcast.</summary>
     public void PeerFlushed(ReplicaChanges delta, bool isBroadcast, MonotonicTime now) => _adaptive?.Count(delta, isBroadcast, now);
 
-    /// <summary>Call this after each batch.</summary>
+    /// <summary>Call this after each batch of writes. <c>set.Context</c> numbers the last write, <c>FlushedTo</c> the last sent.</summary>
     public void BatchCompleted(MonotonicTime now, List<ReplicationEffect> effects)
     {
         if (set.Context == set.FlushedTo)
@@ -72,6 +72,7 @@ internal sealed class FlushWindow(PresenceSet set, ReplicaReports reports, Repli
         if (forLoad > options.FlushWindow)
             return now + forLoad;
 
+        // Under low load, unused windows are saved up as in a token bucket, so that writes that merely happen to be close do not wait.
         var earliestStart = now + (-SavedWindowsMax * options.FlushWindow);
         return (_end > earliestStart ? _end : earliestStart) + options.FlushWindow;
     }

@@ -3,10 +3,9 @@ using System.Runtime.InteropServices;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// The removals of one replica with a sequence number in (<see cref="Start"/>, context], without a gap. A node can send a peer the
-/// operations that it lacks (deltas) only from where the log begins. A peer that is further behind gets a snapshot in chunks.
+/// Logs the removals (updates and leaves) of one replica, which is one node's presences in one shard. It has all after <see cref="Start"/>.
+/// A peer that lacks operations gets these removals plus the presences written since; one that is further behind gets a snapshot.
 /// </summary>
-/// <remarks>A context is the sequence number up to which a node has applied all of a replica's operations.</remarks>
 internal sealed class OperationLog(LogBudget budget)
 {
     /// <summary>
@@ -30,7 +29,7 @@ internal sealed class OperationLog(LogBudget budget)
     // collector never reads them.
     private readonly List<Removal> _withText = [];
 
-    /// <summary>The log holds every removal with a sequence above this one.</summary>
+    /// <summary>A sequence number. The log holds every removal above it.</summary>
     public ulong Start { get; private set; }
 
     public int Count { get; private set; }
@@ -61,7 +60,7 @@ internal sealed class OperationLog(LogBudget budget)
         }
     }
 
-    /// <summary>Clears the log and restarts it at a context that was not reached by a delta.</summary>
+    /// <summary>Clears the log, because the replica has skipped to this sequence number without applying each operation.</summary>
     public void RestartAt(ulong context)
     {
         DropOldest(Count);

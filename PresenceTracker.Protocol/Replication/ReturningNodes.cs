@@ -4,8 +4,9 @@ using PresenceTracker.Protocol.Membership;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Finds out how far a shard must catch up before it shows a node that was down. It requests the node's current context (the number of its
-/// latest operation) until it has an answer. That target then stays fixed, so a node that keeps writing is shown too.
+/// When a node that was down returns, our copy of its presences (its replica) may list users who have left, so it is not shown until it has
+/// caught up. This class asks the node for the number of its latest operation (its context), and retries until it has an answer. That
+/// number is the target to catch up to. It then stays fixed, so a node that keeps writing is shown too.
 /// </summary>
 internal sealed class ReturningNodes(PresenceSet set, TimeSpan retryInterval, TokenSource tokens)
 {

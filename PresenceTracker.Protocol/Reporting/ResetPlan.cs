@@ -1,7 +1,11 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>Tracks a reset that this node must send, from planning it until the joins that follow it are delivered.</summary>
-/// <remarks>A reset tells the webhook or handler to discard earlier reports. A join for every current presence follows it.</remarks>
+/// <remarks>
+/// A reset tells the webhook or handler to discard earlier reports, and a join for every current presence follows it. It is planned, then
+/// in flight (<see cref="TakeDue"/>), then complete, and is pending throughout, until <see cref="ClearIfDelivered"/>. Each reporter (a node
+/// that sends to that webhook or handler) announces <see cref="PendingSince"/> to the others as <c>ResetBefore</c>.
+/// </remarks>
 internal sealed class ResetPlan(ReportingClock clock)
 {
     private (MonotonicTime Due, ResetCause Cause, bool IsRetry)? _planned;
@@ -19,7 +23,7 @@ internal sealed class ResetPlan(ReportingClock clock)
 
     public void Plan(ResetCause cause) => Plan(cause, ReportingOptions.ResetDelay, clock.UnixNow, isRetry: false);
 
-    /// <summary>A retry keeps its time, so that a node that cannot deliver does not cancel the resets of the others.</summary>
+    /// <summary>Keeps <see cref="PendingSince"/>, so that a node that cannot deliver does not cancel the resets of the others.</summary>
     public void PlanRetry(ResetCause cause) => Plan(cause, ReportingOptions.RetryInterval, PendingSince ?? clock.UnixNow, isRetry: true);
 
     /// <summary>Returns the reset that the first reporter of a cluster sends without a delay.</summary>
@@ -29,9 +33,7 @@ internal sealed class ResetPlan(ReportingClock clock)
         return TakeDue()!;
     }
 
-    /// <summary>
-    /// Cancels the planned reset if another node plans a later one. If that node ends first, its status makes this node plan again.
-    /// </summary>
+    /// <summary>Cancels our plan if another node plans a later reset. If that node stops before sending it, we plan again.</summary>
     public void Observe(Reporter other, NodeId self)
     {
         if (other.Status.ResetBefore is not { } theirs)
@@ -54,7 +56,6 @@ internal sealed class ResetPlan(ReportingClock clock)
         return InFlight = new ReportingEffect.SendReset(before, cause, isRetry);
     }
 
-    /// <returns>The reset that was in flight.</returns>
     public ReportingEffect.SendReset Complete()
     {
         var reset = InFlight ?? throw new InvariantViolationException("No reset is in flight.");
@@ -62,7 +63,7 @@ internal sealed class ResetPlan(ReportingClock clock)
         return reset;
     }
 
-    /// <param name="oldestUndelivered">When the oldest undelivered event happened.</param>
+    /// <param name="oldestUndelivered">When the oldest undelivered event happened. If null or after the joins, they are delivered.</param>
     public void ClearIfDelivered(MonotonicTime? oldestUndelivered)
     {
         if (_planned is null && InFlight is null && !(oldestUndelivered <= _joinsQueuedAt))

@@ -26,20 +26,20 @@ internal sealed class StatusPublisher(
 
     public void Publish(List<ReportingEffect> effects)
     {
-        // A reset makes the receiver discard its state. It stays pending until the joins after it are delivered, so that another reporter
-        // can repeat it.
+        // A reset tells the webhook or handler to discard its state, and a join for every presence follows it. The status shows it as
+        // pending until those joins are delivered, so that another reporter can repeat it.
         var oldest = dispatch.OldestSince;
         reset.ClearIfDelivered(oldest);
 
-        // The others resend their copies back to the age of the oldest undelivered event, so that must be an upper bound. It is announced
-        // from 5 s on, doubled and rounded up to a power of two, so that the status rarely changes. A stopping node announces it from 1 s
-        // on, because it has no later chance.
+        // The others keep copies of this node's events, and would resend those of the last `behind` seconds. So it must be at least the age
+        // of the oldest undelivered event. It is 0 below 5 s, and then doubled and rounded up to a power of two, so that the status rarely
+        // changes. A stopping node announces it from 1 s on, because it has no later chance.
         var age = (ulong)(clock.Now - oldest ?? TimeSpan.Zero).TotalSeconds;
         var behind = age < (reporters.IsStopping ? 1UL : 5UL) ? 0 : (long)BitOperations.RoundUpToPowerOf2(2 * age);
 
-        // A null BehindSeconds marks this node as new until its first tick, so that the others do not take it for a returning one. Nodes of
-        // release 0.2.0 keep its topics meanwhile, so beside them it stays new until they have reported the leaves that only they see.
-        // The clock starts at zero.
+        // A new node publishes null instead of `behind`, so that the others do not take it for one that returns from a partition. Legacy
+        // reporters (release 0.2.0) assign it no topics meanwhile, so with them it stays new for SettleTime (the clock starts at zero).
+        // That lets them report the leaves that only they see.
         var isNew = !HasTicked || (clock.Now < default(MonotonicTime) + options.SettleTime && reporters.HasLegacyReporter);
 
         // A repair corrects what this node sent while another reporter was unreachable. It lasts until the corrections are delivered.
@@ -53,6 +53,7 @@ internal sealed class StatusPublisher(
         {
             IsStopping = reporters.IsStopping,
             IsCoalescing = dispatch.IsCoalescing,
+            // Hashes of reported changes that may not have replicated yet, an acknowledgement counter, and a checksum of the known nodes.
             Unstable = reporters.IsStopping ? unstable.Encode(stability, members, reporters) : null,
             Round = stability.Round,
             View = stability.View,

@@ -3,7 +3,10 @@ using PresenceTracker.Protocol.Overlay;
 
 namespace PresenceTracker.Protocol.Topology;
 
-/// <summary>An action that the topology core asks its caller to execute.</summary>
+/// <summary>
+/// An action that <see cref="TopologyCore"/> asks its caller to execute. That state machine decides whether this node talks to all others
+/// (full mesh) or, in a large cluster, only to a few neighbors (the overlay), which forward its broadcasts to all nodes.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record TopologyEffect
 {
@@ -21,9 +24,7 @@ public abstract record TopologyEffect
     /// <summary>Schedules a <see cref="TopologyInput.TimerFired"/>. The core never cancels a timer: it ignores a stale one.</summary>
     public sealed record ScheduleTimer(TopologyTimer Timer, TimeSpan After) : TopologyEffect;
 
-    /// <summary>
-    /// Delivers another node's broadcast, which a neighbor forwarded. Each broadcast is delivered once, in no particular order.
-    /// </summary>
+    /// <summary>Delivers another node's broadcast, which a neighbor forwarded. Each is delivered once, in no particular order.</summary>
     public sealed record Deliver(NodeId Origin, NodeId Via, ImmutableArray<byte> Payload) : TopologyEffect;
 
     /// <summary>
@@ -45,17 +46,14 @@ public abstract record TopologyTimer
 {
     private TopologyTimer() { }
 
-    /// <summary>A timer of the overlay core.</summary>
+    /// <summary>A timer of the state machine that chooses the neighbors.</summary>
     /// <param name="Counter">The incarnation counter of the core that scheduled the timer.</param>
     public sealed record OfOverlay(ulong Counter, OverlayTimer Timer) : TopologyTimer;
 
-    /// <summary>Like <see cref="OfOverlay"/>, for the broadcast core.</summary>
+    /// <summary>Like <see cref="OfOverlay"/>, for the state machine that forwards broadcasts.</summary>
     public sealed record OfBroadcast(ulong Counter, BroadcastTimer Timer) : TopologyTimer;
 
-    /// <summary>
-    /// This node has had neighbors for long enough to talk only to them. The core ignores this timer if the node was without neighbors at
-    /// any time meanwhile.
-    /// </summary>
+    /// <summary>This node has had neighbors for long enough to talk only to them. Ignored if it had none at any time meanwhile.</summary>
     public sealed record SettleDue(ulong Token) : TopologyTimer;
 
     /// <summary>It is time to leave the overlay. The core ignores this timer if the cluster has grown again meanwhile.</summary>

@@ -4,10 +4,11 @@ using PresenceTracker.SignalR.Client.Connections;
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>
-/// Merges the messages of consecutive connections, so that each is delivered once and in its sender's order. While two connections
-/// overlap, the new one's messages are held until the previous one has delivered all that came before them.
+/// Delivers each message once and in its sender's order, even if the client changes connections. While the old and the new connection are
+/// both open (an overlap), the new one's messages are held until the old one has delivered all that came before them. Duplicates are
+/// detected by ID or, because older nodes send none, by content for a short time after the change (<see cref="RecentContents"/>).
 /// </summary>
-/// <param name="missed">Reports a gap in a topic or, with null, in all topics.</param>
+/// <param name="missed">Reports a gap (messages may have been lost) in a topic or, with null, in all topics.</param>
 internal sealed class MessageInbox(ClientLoop loop, Action<string, JsonElement> deliver, Action<string?> missed)
 {
     private const int HeldMax = 2_000;
@@ -66,7 +67,7 @@ internal sealed class MessageInbox(ClientLoop loop, Action<string, JsonElement> 
     }
 
     /// <summary>A duplicate is also possible after an ordinary reconnect, if the message reaches the new node late.</summary>
-    /// <param name="gaps">Collects the gaps that are reported later.</param>
+    /// <param name="gaps">During an overlap, collects the topics with a gap, which are reported when it ends.</param>
     private void DeliverOnce(string topic, JsonElement message, HashSet<string>? gaps = null)
     {
         var id = message.TryGetProperty("id", out var member) ? member.GetString() : null;
@@ -76,7 +77,7 @@ internal sealed class MessageInbox(ClientLoop loop, Action<string, JsonElement> 
         if (_recentIds.Count == RecentIdsMax)
             (_olderIds, _recentIds) = (_recentIds, []);
 
-        // A message that is skipped for its content may have been a new one.
+        // A message with the same content as an earlier one may still be a new one, so skipping it counts as a gap.
         if (_contents.TryAdd(topic, message, hasId: id is not null, loop.Now))
             deliver(topic, message);
         else if (gaps is not null)

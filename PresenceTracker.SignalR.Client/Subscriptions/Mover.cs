@@ -30,7 +30,7 @@ internal enum MoveStage
 /// </summary>
 internal sealed class Mover
 {
-    // A draining node closes the old connection 10 seconds after it has asked.
+    // A stopping node closes the old connection 10 seconds after it has sent presence_move.
     private static readonly TimeSpan PauseTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan RestoreTimeout = TimeSpan.FromSeconds(6);
     private static readonly TimeSpan FlushTimeout = TimeSpan.FromSeconds(5);
@@ -38,7 +38,7 @@ internal sealed class Mover
     private readonly Reconciler _reconciler;
     private readonly HashSet<IHubTransport> _askedToMove = [];
 
-    // The second connection: first the next one, and then the previous one.
+    // The connection that is not the current one: the new one until Switch makes that current, and then the old one.
     private IHubTransport? _other;
     private Task<Exception?>? _nextClosed;
     private IDisposable? _timer;
@@ -70,13 +70,14 @@ internal sealed class Mover
 
     private Connector Connector => _reconciler.Connector;
 
-    /// <summary>Called after each pass of the reconciler. After a step, it posts an empty change to cause another pass.</summary>
+    /// <summary>Takes the next step, if due. The reconciler calls it after each change, so an empty post causes another call.</summary>
     /// <param name="isRestored">Whether no join or watch is due, and no previously active subscription awaits its data.</param>
     public void Advance(bool isRestored)
     {
         Action? step = Stage switch
         {
             MoveStage.None when Connector.Session is not null && _askedToMove.Contains(Connector.Transport) => Connect,
+            // The access token was renewed after the new connection had opened with the old one.
             MoveStage.Pausing when _reconciler.Tokens.IsAttemptOutdated => AttemptAgain,
             MoveStage.Pausing when Connector.Session!.IsIdle => Switch,
             MoveStage.Restoring when isRestored => Flush,
@@ -144,7 +145,7 @@ internal sealed class Mover
         Loop.When(closed, _ => IfStillOther(next, OnOtherClosed));
         HubSession.Check(Loop, next, mayBeBusy: true, failure => IfStillOther(next, failure is null ? Pause : () => Fail(failure)));
 
-        // In a later move this is the previous connection, and its flush fails instead.
+        // After Pausing, this connection can only be the old one of a later move. Its flush then fails, which ends that move.
         void OnOtherClosed()
         {
             if (Stage <= MoveStage.Pausing)

@@ -4,8 +4,9 @@ using System.Text.Json;
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>
-/// The members of a topic, built from states and diffs in Phoenix's format. A meta is identified by its <c>phx_ref</c>. An update is a join
-/// whose <c>phx_ref_prev</c> names the meta that it replaces, followed by the leave of that meta.
+/// The members of a topic, built from states and diffs in Phoenix's format. A key (user) has one meta per connection, identified by its
+/// <c>phx_ref</c>. An update is a join whose <c>phx_ref_prev</c> names the meta that it replaces, followed by the leave of that meta. The
+/// new meta inherits <c>FirstRef</c>, which therefore identifies the connection across updates.
 /// </summary>
 internal sealed record RoomState(ImmutableSortedDictionary<string, ListedKey> Keys)
 {
@@ -14,7 +15,7 @@ internal sealed record RoomState(ImmutableSortedDictionary<string, ListedKey> Ke
     /// <summary>The number of keys or, for a count-only client, the count that the server reported.</summary>
     public int Count { get; init; } = Keys.Count;
 
-    /// <summary>The differences between two states: joins and updates first, then leaves.</summary>
+    /// <summary>Lists joins and updates, then leaves. <c>IsOfKey</c> marks a key's first join or last leave.</summary>
     public static ImmutableArray<RoomChange> Changes(RoomState from, RoomState to)
     {
         var changes = ImmutableArray.CreateBuilder<RoomChange>();
@@ -58,16 +59,13 @@ internal sealed record RoomState(ImmutableSortedDictionary<string, ListedKey> Ke
         ListedMeta ReadMeta(JsonElement meta) => new(meta.GetProperty("phx_ref").GetString()!, meta) { Options = options };
     }
 
-    /// <summary>Reads a key's complete entry, with its metas in the order that every viewer uses.</summary>
     public static ListedKey ReadSorted(JsonProperty entry, JsonSerializerOptions options)
     {
         var user = Read(entry.Name, entry.Value, options);
         return user with { Metas = Sorted(user.Metas) };
     }
 
-    /// <summary>
-    /// Replaces all members. Even unchanged metas are not reused, because each would keep the whole message that it came from in memory.
-    /// </summary>
+    /// <summary>Replaces all members. It reuses no meta, because each would keep the message that it came from in memory.</summary>
     public RoomState Replace(JsonElement state, JsonSerializerOptions options) =>
         new(Read(state, options).ToImmutableSortedDictionary(user => user.Key, MatchConnections, StringComparer.Ordinal));
 

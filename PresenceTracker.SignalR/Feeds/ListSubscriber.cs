@@ -13,7 +13,7 @@ internal class ListSubscriber(TopicFeed feed, IFeedClient client, Outbox outbox,
 
     public override bool NeedsPayloads => true;
 
-    // Subtracts the write in progress. The upper bound excludes the queue entry that is reserved for a catch-up diff.
+    // The diffs that wait for the client, not counting the one being written or the queue entry that is reserved for a catch-up diff.
     public override int Queued => Math.Clamp(_source.Pending - 1, 0, QueuedMax);
 
     /// <summary>How many diffs can wait for the client. Subscribers share them, so this bounds what a topic keeps in memory.</summary>
@@ -27,8 +27,8 @@ internal class ListSubscriber(TopicFeed feed, IFeedClient client, Outbox outbox,
 
     protected override TopicView SendSnapshot(FeedSnapshot snapshot, HiddenKeys hidden)
     {
-        // Use the encoding that all clients share, unless it has a key that must appear offline to this client. It can show an earlier
-        // version than the snapshot, so both are checked.
+        // Use the encoding that all clients share, unless it has a hidden key (a user who must appear offline to this client). It can show
+        // an earlier version than the snapshot, so both are checked. The base class computes later diffs from the returned version.
         if (!hidden.PresentIn(snapshot.View).Any() && StateOf(snapshot) is var shared && !hidden.PresentIn(shared.View!).Any())
         {
             _source.Outbox.TrySend(_source, shared);
@@ -45,7 +45,7 @@ internal class ListSubscriber(TopicFeed feed, IFeedClient client, Outbox outbox,
 
     protected override bool TrySendChanges(FeedChanges changes, ref TopicView seen)
     {
-        // Skip a large diff that was filtered for this client alone. The catch-up sends it instead, once the node has memory for it.
+        // Returning false schedules a catch-up. A large diff that was filtered for this client alone is left to it, to wait for memory.
         if (changes.IsUnshared && PhoenixJson.EstimateBytes(changes.Events.Select(change => change.Presence)) > SharedPayload.LargeBytes)
             return false;
 
@@ -75,8 +75,8 @@ internal class ListSubscriber(TopicFeed feed, IFeedClient client, Outbox outbox,
     protected override Task StopSendingAsync() => _source.EndAsync();
 
     /// <summary>
-    /// Queues a payload that no other client shares. It is prepared after the client has read what is queued before it, and a large one is
-    /// not encoded until the node has memory for it.
+    /// Queues a placeholder for a payload that no other client shares, and fills it once the client has read what is queued before it. A
+    /// large payload first waits for memory. If the placeholder finishes before it is filled, it was discarded, and nothing is sent.
     /// </summary>
     private async Task SendUnsharedAsync(Func<Task<UnsharedPayload>> prepare)
     {

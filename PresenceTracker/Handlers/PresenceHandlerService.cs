@@ -4,7 +4,10 @@ using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Handlers;
 
-/// <summary>Runs the application's handlers. Each handler has its own queue for each shard.</summary>
+/// <summary>
+/// Runs the application's handlers. Each subscribes to every shard, and gets all events or only those of this node's presences. A
+/// <c>OneNode</c> handler instead gets an <see cref="EventReporter"/>, which divides the cluster's events among the nodes.
+/// </summary>
 internal sealed class PresenceHandlerService(
     Tracker tracker,
     IEnumerable<IPresenceHandler> handlers,

@@ -24,7 +24,7 @@ internal sealed class RejectedConnectionLog(TimeProvider time)
             || IsInvalidFrame(log)
         );
 
-    /// <returns>The warning to log instead of the event. Null for an unrelated event, or if the remote host was logged recently.</returns>
+    /// <returns>The warning to log instead. Null for an unrelated event, a secondary TLS event, or a host logged recently.</returns>
     public LogEvent? ThrottledWarningFor(LogEvent log)
     {
         if (!IsRejection(log))

@@ -1,12 +1,13 @@
 namespace PresenceTracker.Views;
 
 /// <summary>
-/// Reads a range of words in the order of pages, without sorting the range. Each node of the tree ranks its items (rows or children) by
-/// their first key in that order, and a priority queue merges the nodes. Each row that is read costs O(log n).
+/// Reads search results in display order without sorting them. The search index is a B+ tree with a row for each word of each key's name,
+/// sorted by word, so the candidates are a range of rows. Each tree node also has a <c>Ranking</c>: the indexes of its items (rows or
+/// children), sorted by their first row in display order. A priority queue merges the rankings, at O(log n) per row read.
 /// </summary>
 internal static class RankedRows
 {
-    /// <summary>Ranks the nodes that are new. Call it before other threads can read the tree.</summary>
+    /// <summary>Computes the ranking of each node that has none yet. Call it before other threads can read the tree.</summary>
     public static SortedRows<WordRow> Rank(SortedRows<WordRow> node)
     {
         if (node.Ranking is not null)
@@ -41,6 +42,7 @@ internal static class RankedRows
 
         void Enter(SortedRows<WordRow> node, int start)
         {
+            // Starts with one bit for each item in the range. In a leaf, Screen cheaply drops rows that cannot match.
             var (from, to) = (Math.Clamp(range.Start - start, 0, node.Count), Math.Clamp(range.End - start, 0, node.Count));
             EnqueueNext(node, start, rank: 0, node.IsLeaf ? matcher.Screen(node.Rows[from..to]) << from : ChildrenIn(node, from, to));
         }

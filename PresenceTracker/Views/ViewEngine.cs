@@ -3,8 +3,9 @@ using PresenceTracker.Subscriptions;
 namespace PresenceTracker.Views;
 
 /// <summary>
-/// Computes views and keeps their viewers up to date. The tracker has one engine for server code, and the client endpoints have another.
-/// See "Views" in docs/internals/flow.md. Thread-safe.
+/// Computes views: queries for which of some keys are online, for a sorted or searched page of a topic, or for the sizes of topics. A live
+/// view is updated by a <see cref="ViewGroup"/>, which similar queries share, or for sizes by <see cref="Counts"/>. Server code and client
+/// endpoints each have an engine. See "Views" in docs/internals/flow.md. Thread-safe.
 /// </summary>
 internal sealed class ViewEngine(ViewSource source)
 {
@@ -14,7 +15,7 @@ internal sealed class ViewEngine(ViewSource source)
 
     public CountPoller Counts { get; } = new(source);
 
-    /// <summary>Computes a view once.</summary>
+    /// <summary>Computes a view once, without the <paramref name="hidden"/> keys, which must appear offline to the caller.</summary>
     public async Task<ViewSnapshot> ReadAsync(ViewQuery query, HiddenKeys hidden, CancellationToken cancellationToken)
     {
         if (query.Kind == ViewKind.Counts)

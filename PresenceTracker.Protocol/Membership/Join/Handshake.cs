@@ -7,7 +7,8 @@ namespace PresenceTracker.Protocol.Membership.Join;
 /// Exchanges the first messages between two nodes. They show that the settings agree, and which incarnation of each node is the latest.
 /// </summary>
 /// <remarks>
-/// A node sends a hello, and the response is a welcome. An incarnation is one run of a process, ordered by its start counter.
+/// A node sends a hello, and the response is a welcome. Either admits its sender as a member, unless its <see cref="Precedence"/> shows
+/// that it was removed or superseded. An incarnation is one run of a process, ordered by its start counter.
 /// </remarks>
 internal sealed class Handshake(MembershipState state, PeerContacts contacts, Refuter refuter, UpdateReceiver receiver)
 {
@@ -17,7 +18,7 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
     // An upper bound for the counter, process id, tags and lengths of one node.
     private const int NodeOverheadBytesMax = 32;
 
-    // Until a node has admitted a peer, nothing shows that its settings match the cluster's, however long it has waited for its seeds.
+    // Still joining: it awaits its seeds and has never admitted a peer, so nothing shows that its settings match the cluster's.
     private bool IsJoiner => !state.Members.HasHadMembers && contacts.AwaitsAnswer;
 
     /// <summary>
@@ -129,7 +130,7 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
         state.Members.Admit(welcome.Self, precedence, step);
         if (welcome.KnownCounter >= state.Self.Node.Incarnation.Counter)
         {
-            // The other node has not admitted us yet, so raise the counter and contact it again as the later incarnation.
+            // The sender knows a later incarnation at our address, so it has not admitted us. Raise our counter above it, and retry.
             refuter.RaiseCounterAbove(welcome.KnownCounter, step);
             contacts.SendHello(contact.Address, step);
         }
