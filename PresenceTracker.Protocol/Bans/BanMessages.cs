@@ -1,10 +1,11 @@
 namespace PresenceTracker.Protocol.Bans;
 
 /// <summary>
-/// A request to ban or unban a key. <see cref="BansPart"/> completes or rejects it exactly once, while it handles a message.
+/// A request to ban or unban a key. This file has the messages of <see cref="BansPart"/>, the state machine that replicates the ban table.
+/// Requests and store reads are its inputs; the "effects" are outputs that its actor executes. It answers each request exactly once.
 /// </summary>
 /// <param name="until">When the ban ends, in UTC ticks; 0 for an unban.</param>
-/// <param name="listed">The presences that readers see for the key in the bans topic. The part may not have learned of them yet.</param>
+/// <param name="listed">The key's entries in the topic that lists bans as presences. They may be newer than the ban table.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract class BanRequest(BanKey key, long until, string reason, KeyPresences listed)
 {
@@ -25,28 +26,28 @@ public abstract class BanRequest(BanKey key, long until, string reason, KeyPrese
     public abstract void Reject();
 }
 
-/// <summary>The effect that publishes a register (the latest ban or unban of one key and topic) for readers.</summary>
-/// <param name="Value"><see cref="BanValue.None"/> if the register was removed.</param>
+/// <summary>The effect that passes a changed row of the table (the latest ban or unban of one key and topic) to readers.</summary>
+/// <param name="Value"><see cref="BanValue.None"/> if the row was removed.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BanPublished(BanKey Key, BanValue Value);
 
-/// <summary>The effect that counts a ban for which the table has no room.</summary>
+/// <summary>The effect that counts, in a metric, a ban for which the table has no room.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BanRejected;
 
-/// <summary>An input from the node's store.</summary>
+/// <summary>An input from the node's store, the database in which bans survive a restart.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record BanStoreInput
 {
     private BanStoreInput() { }
 
-    /// <summary>Registers to merge. The first such input has all that the store holds.</summary>
+    /// <summary>Rows to merge into the table. The first such input has all that the store holds.</summary>
     public sealed record Read(ImmutableArray<KeyValuePair<BanKey, BanValue>> Rows) : BanStoreInput;
 
     /// <summary>The store cannot be read for now.</summary>
     public sealed record Unavailable : BanStoreInput;
 }
 
-/// <summary>The effect that lets a starting node disconnect banned users, and then become ready.</summary>
+/// <summary>The effect that ends the initial load of bans. The node can then disconnect banned users and become ready.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BansLoaded;

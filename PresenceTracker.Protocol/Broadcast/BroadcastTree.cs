@@ -1,8 +1,9 @@
 namespace PresenceTracker.Protocol.Broadcast;
 
 /// <summary>
-/// The origin (publishing node) whose broadcasts decide which links are eager, that is, carry payloads. It is the origin with the lowest
-/// address. If it is silent for more than 10 s, the next origin to publish takes its place, until an origin with a lower address publishes.
+/// State for Plumtree broadcast: payloads travel over a tree of "eager" links. Other links carry only announcements, after which a node can
+/// request a missing payload. A duplicate payload prunes its link from the tree, but only if it comes from the root that this class picks:
+/// the origin (publishing node) with the lowest address. After 10 s of silence, the next origin to publish takes its place.
 /// </summary>
 /// <remarks>
 /// Deviation from Plumtree, where the broadcasts of every origin shape the tree. Here all origins share one tree. Concurrent broadcasts
@@ -72,7 +73,7 @@ internal sealed class TreeDelay
     }
 }
 
-/// <summary>A neighbor in the overlay.</summary>
+/// <summary>A node with which this node exchanges broadcasts directly, and the state of that link.</summary>
 internal sealed class BroadcastPeer(NodeId id)
 {
     public NodeId Id { get; } = id;
@@ -83,8 +84,6 @@ internal sealed class BroadcastPeer(NodeId id)
     /// <summary>Whether the neighbor may be dead, or too slow for its messages.</summary>
     public bool IsSuspect { get; set; }
 
-    /// <summary>
-    /// The announcements to send after the next <see cref="BroadcastOptions.AnnounceInterval"/>, even if the link is eager by then.
-    /// </summary>
+    /// <summary>Sent after the next <see cref="BroadcastOptions.AnnounceInterval"/>, even if the link is eager by then.</summary>
     public List<Announcement> Announcements { get; } = [];
 }

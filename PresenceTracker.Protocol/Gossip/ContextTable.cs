@@ -36,7 +36,7 @@ internal sealed class ContextTable(int shardCount)
         return false;
     }
 
-    /// <summary>Null if the replica is not held.</summary>
+    /// <summary>The replica's context, and the progress of any snapshot that is being received. Null if it is not in the table.</summary>
     public PullPosition? PositionOf(ReplicaId replica) => _entries.TryGetValue(replica, out var entry) ? entry.Position : null;
 
     public void Add(ReplicaId replica, PullPosition position)
@@ -65,8 +65,8 @@ internal sealed class ContextTable(int shardCount)
     }
 
     /// <summary>
-    /// Records that a shard has served the replica's writes up to that version. For this node's own replica, that may be more than the
-    /// shard has reported, because the shard reports only when it flushes but serves at any time.
+    /// Records that a shard has sent a peer the replica's operations up to <c>asOf</c>. For this node's own replica, that can exceed the
+    /// context here, because the shard reports its progress only when it flushes a batch, but answers peers at any time.
     /// </summary>
     public void RecordServed(ReplicaId replica, ulong asOf)
     {
@@ -91,7 +91,7 @@ internal sealed class ContextTable(int shardCount)
         return true;
     }
 
-    /// <summary>The hash of each bucket, by shard, then bucket.</summary>
+    /// <summary>Splits <see cref="Root"/> into buckets by shard and address, so that peers can find where their contexts differ.</summary>
     public ulong[] BucketHashes(BucketGrid grid)
     {
         var hashes = new ulong[grid.Count];

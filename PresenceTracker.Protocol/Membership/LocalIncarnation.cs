@@ -1,14 +1,13 @@
 namespace PresenceTracker.Protocol.Membership;
 
-/// <summary>This node itself: its identity, refutation and epochs, and how often another process has made it raise its counter.</summary>
+/// <summary>Holds the record with which this node describes itself to the cluster, and detects a rival process at its address.</summary>
 /// <remarks>
-/// The counter orders the runs of processes at one address. The refutation is a number that the node raises to show that it is alive. An
-/// epoch is one run of a shard, until the shard crashes.
+/// The record has three kinds of rising numbers. The incarnation counter orders the processes that have run at one address; a node raises
+/// it above any rival's. The refutation is raised to disprove a suspicion that the node is dead. An epoch numbers the runs of one shard.
 /// </remarks>
 internal sealed class LocalIncarnation(NodeId self)
 {
-    // A dead process cannot answer a raise with a higher counter. So a process that does this repeatedly within a minute is alive at our
-    // address.
+    // A dead rival forces one raise of our counter. One that outbids us this often within the window is alive, and this node must stop.
     private const int ForcedRaisesMax = 3;
 
     private const int RememberedRaisesMax = 32;
@@ -16,7 +15,7 @@ internal sealed class LocalIncarnation(NodeId self)
 
     private readonly Queue<(ulong ProcessId, MonotonicTime At)> _forcedRaises = [];
 
-    // Refutations start at 1. That reserves 0 for a removal notice that names a newer, live incarnation instead of a removed one.
+    // The refutation starts at 1, because 0 has a special meaning in removal notices. The flags tell peers what this release supports.
     public NodeRecord Record { get; private set; } =
         new(self, 1, [])
         {

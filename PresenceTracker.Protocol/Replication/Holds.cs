@@ -15,7 +15,7 @@ internal sealed class Holds
     public MonotonicTime? NextDeadline => _byDeadline.Count == 0 ? null : _byDeadline.Keys.First().Deadline;
 
     /// <param name="reason">Why the presence leaves at the deadline.</param>
-    /// <param name="hidden">If the presence's node is gone, the state of its unlisting. Its reason at the deadline then applies.</param>
+    /// <param name="hidden">Set if the presence's node is gone. Its <c>Reason</c> can still change, and overrides the one above.</param>
     public void Add(Presence presence, MonotonicTime deadline, LeaveReason reason, Visibility? hidden = null)
     {
         Remove(presence);
@@ -34,12 +34,11 @@ internal sealed class Holds
 
     public bool Contains(Presence presence) => _byPresence.Contains(presence);
 
-    /// <summary>Why the presence is held; null if it is not held.</summary>
     public LeaveReason? ReasonOf(Presence presence) => _byPresence.TryGet(presence, out var hold) ? hold.Reason : null;
 
     public ImmutableArray<Presence> Of(NodeId process) => [.. _byDeadline.Values.Where(presence => presence.Node.IsSameProcess(process))];
 
-    /// <summary>The held presences with this id. There are several only if several nodes held it.</summary>
+    /// <summary>The held presences with this id. There are several only if the id was tracked on several nodes.</summary>
     public KeyPresences WithId(PresenceId id) => _byId.Find(id);
 
     public int CountOf(string topic, string key) => _countByKey.Count > 0 && _countByKey.TryGet((topic, key), out var count) ? count : 0;
@@ -68,8 +67,8 @@ internal sealed class Holds
         return hold.Hidden?.Reason ?? hold.Reason;
     }
 
-    /// <summary>Removes and returns one hold whose grace is over, with the reason for its leave.</summary>
-    /// <param name="extension">Returns a new deadline for a presence of a departed node, or null.</param>
+    /// <summary>Removes and returns one presence whose deadline has passed, with the reason for its leave.</summary>
+    /// <param name="extension">Asked only if the presence's node is gone. Returns a later deadline, or null to let it leave.</param>
     public (Presence Presence, LeaveReason Reason)? TakeExpired(MonotonicTime now, Func<Presence, MonotonicTime?> extension)
     {
         while (NextDeadline <= now)

@@ -1,13 +1,15 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// Turns each change of a topic into events for a shared webhook or handler, the receiver. An event goes into this node's backlog if this
-/// node must report it, and otherwise into the standby log, in case the node that reports it fails.
+/// Every node sees each change of a topic, but only one should report it to the receiver (a webhook or handler). Reporting nodes are ranked
+/// per topic by a hash, and the first, the topic's <em>owner</em>, normally reports. This class puts an event into the backlog (send queue)
+/// if this node must report it, and otherwise keeps a copy in the standby log, in case the responsible node fails.
 /// </summary>
 /// <remarks>
 /// The receiver skips ids that it knows. An event normally has a <em>shared</em> id that all nodes derive, so that it is applied once. If
-/// an earlier event may have used that id, it gets a <em>unique</em> id. A node <em>follows</em> a key that it has reported: it reports the
-/// key's first joins and last leaves, whichever node owns the topic, until all reporting nodes have seen the last one.
+/// an earlier event may have used that id, it gets a <em>unique</em> id. <c>ChangesKey</c> marks a key's first join or last leave. A node
+/// that reports one <em>follows</em> the key: it reports the next ones too, even for another owner, until all reporters have seen the last.
+/// A key is <em>disputed</em> if another node may have reported it too. A <em>correction</em> resends a key's current state.
 /// </remarks>
 internal sealed class EventRouter(
     ReportingOptions options,
@@ -45,8 +47,8 @@ internal sealed class EventRouter(
     }
 
     /// <summary>
-    /// Call this for each topic when this node starts beside other reporters. A presence has its time in whole seconds, so they leave all
-    /// joins of that second to the topic's new owner.
+    /// Call this for each topic when this node starts beside other reporters. If it now owns the topic, it reports the joins of the current
+    /// second: join times are whole seconds, so the others cannot tell that those came before its start, and leave them to it.
     /// </summary>
     public void RouteJoinsOfThisSecond(TopicView topic)
     {
@@ -62,8 +64,8 @@ internal sealed class EventRouter(
     }
 
     /// <summary>Routes the standby copies of a stopped or failed node again, each to the next in rank, which may be this node.</summary>
-    /// <param name="isHandedOver">Whether it has stopped gracefully, and has announced that it has no backlog.</param>
-    /// <returns>False if copies of events since <paramref name="undeliveredSince"/> were discarded for lack of memory.</returns>
+    /// <param name="isHandedOver">Whether that node has stopped gracefully, and has announced that its backlog is empty.</param>
+    /// <returns>False if events may be lost: copies since <paramref name="undeliveredSince"/> were dropped for lack of memory.</returns>
     public bool TakeOver(Reporter reporter, MonotonicTime undeliveredSince, bool isHandedOver)
     {
         var copies = standby.Take(reporter, out var discardedUpTo);
@@ -81,7 +83,7 @@ internal sealed class EventRouter(
                 continue;
             }
 
-            // Older copies are repeated only as a precaution, and must not count towards the age of the backlog that this node announces.
+            // Peers are told how far this node is behind. Copies that were probably delivered already must not increase that figure.
             var since = seenAt < undeliveredSince ? undeliveredSince : seenAt;
             if (!isBackdated)
                 dispatch.Backdate(since);
@@ -124,7 +126,7 @@ internal sealed class EventRouter(
         if (!seen.ChangesKey)
             return report;
 
-        // A large cluster can take long to catch up. It has not settled while presences are still returning.
+        // A key that was presumed gone is back, so the cluster is still recovering from an outage. Extend the period of corrections.
         if (recovery.IsRepairing && ReturningPresences.IsLateJoin(seen) && keys.WasInferredGone(seen.Presence))
             recovery.BeginRepair();
 
@@ -145,13 +147,13 @@ internal sealed class EventRouter(
             keys.PlanCorrection(seen);
     }
 
-    /// <summary>Whether another node may have reported this join before a reset, which made the receiver discard it.</summary>
+    /// <summary>Whether another node may have reported this join before a reset (an order to the receiver to discard its state).</summary>
     private bool MayHaveBeenReset(KeyEvent seen) =>
         seen.Change.Kind == PresenceEventKind.Joined
         && seen.Presence.Node != reporters.Self
         && seen.Presence.SinceUnixSeconds * 1000 < reset.Latest;
 
-    /// <summary>Returns the event with which this node repeats one of a reporter that has disappeared.</summary>
+    /// <summary>Prepares a standby copy for sending. It keeps its id if the vanished reporter may have sent it already.</summary>
     private KeyEvent Inherit(KeyEvent copy, Reporter reporter, bool isHandedOver)
     {
         if (!reporter.MayHaveSeen(copy))

@@ -1,9 +1,9 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// Recognizes a presence that is listed for a second time. The webhook or handler already knows the shared ids of its join and its leave.
+/// Recognizes a presence that returns: it is listed again after it had ended. Events normally have a "shared" id, which all nodes derive
+/// from the change so that a webhook or handler can skip duplicates. It would also skip the second join and leave, so those need other ids.
 /// </summary>
-/// <remarks>A shared id is the event id that all nodes derive for a change, so that the receiver can skip duplicates.</remarks>
 internal sealed class ReturningPresences
 {
     // A join normally reaches every node within milliseconds, and its time is rounded down to a second.
@@ -12,31 +12,28 @@ internal sealed class ReturningPresences
     // Up to twice as many refs are remembered, at about 100 bytes each.
     private const int GenerationSize = 10_000;
 
-    // The refs (version ids) of listed presences whose leave has been reported before, under its shared id.
+    // The refs (version ids) of returned presences that have already left once under the shared id. Their next leave is a repeat.
     private readonly LookupTable<string, bool> _returned = new();
 
-    // The refs that may return, each with whether the shared id of its leave is used.
+    // Refs that may return because they were replaced, moved or only presumed gone. True if their leave may have used its shared id.
     private readonly RecentTable<string, bool> _ended = new(GenerationSize);
 
-    // A restarted shard may load a presence that has since been updated or removed. These are frequent, so they must not displace the refs
-    // above.
+    // The same for ordinary updates and leaves, which a restarted shard may undo. Kept apart, or their number would displace those above.
     private readonly RecentTable<string, bool> _outdated = new(GenerationSize);
 
     /// <summary>Whether the presence was tracked long before this node saw it join, so that it may have been reported already.</summary>
     public static bool IsLateJoin(KeyEvent seen) =>
         seen.Change.Kind == PresenceEventKind.Joined && (seen.At / 1000) - seen.Presence.SinceUnixSeconds >= LateJoinSeconds;
 
-    /// <summary>
-    /// Call this for every event. A replaced presence returns if its successor ends first, or if its node was not really gone.
-    /// </summary>
-    /// <returns>Whether the same event may have happened before.</returns>
+    /// <summary>Call this for every event. A presence returns if its replacement ends first, or its node was not really gone.</summary>
+    /// <returns>Whether the same event may have happened before, so that it must not use its shared id.</returns>
     public bool MayRepeat(KeyEvent seen)
     {
         var (change, presence) = (seen.Change, seen.Presence);
         var ended = change.Kind == PresenceEventKind.Left ? presence : change.Previous;
         var hadSharedLeave = ended is not null && _returned.Remove(ended.Ref);
 
-        // An update can end a presence too: its node differs if its lease has moved.
+        // An update ends the previous version. If it changes the node, a lease (a presence without a connection) has moved there.
         if (ended is not null)
         {
             var hasEnded = seen.IsInferredLeave || change.LeaveReason == LeaveReason.Replaced || ended.Node != presence.Node;

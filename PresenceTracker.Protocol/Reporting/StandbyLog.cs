@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// Copies of the events that other reporting nodes send, so that this node can resend them if such a node disappears. A copy is kept until
-/// its event must have been delivered.
+/// Copies of the events that other reporters (nodes that send events to the same webhook or handler) are responsible for, so that this node
+/// can resend them if one disappears. A copy is kept until its event must have been delivered, or until memory runs out.
 /// </summary>
 internal sealed class StandbyLog(ReportingOptions options)
 {
@@ -33,7 +33,8 @@ internal sealed class StandbyLog(ReportingOptions options)
     {
         foreach (var copies in _byReporter.Values.Where(copies => copies.Reporter.Stopping is null))
         {
-            // A reporter announces a backlog only after some seconds, so keep a copy until that announcement would have arrived.
+            // A copy expires once all reporters have confirmed the changes of its time (it is "stable"), and its reporter has stayed
+            // unsuspected long enough to send it: the delay that it has announced, plus the time in which a new delay would be announced.
             var behind = TimeSpan.FromSeconds(copies.Reporter.Status.BehindSeconds ?? 0);
             var lastTrusted = copies.Reporter.SuspectedSince ?? now;
             while (

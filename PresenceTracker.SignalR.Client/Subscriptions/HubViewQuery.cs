@@ -20,6 +20,7 @@ internal sealed record HubViewQuery(string? Topic, ImmutableSortedSet<string>? N
             ["prefix"] = Page?.Prefix,
             ["search"] = Page?.Search,
             ["group"] = Page?.Group,
+            // Makes the server adjust the offset so that the user in row 0 stays there. A page at offset 0 stays at the top instead.
             ["anchorRow"] = Page is { KeepPlace: true, Offset: > 0 } ? 0 : null,
             ["preview"] = Preview > 0 ? Preview : null,
         };

@@ -3,8 +3,8 @@ using System.Text.Json;
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>
-/// Recognizes a repeat by its content, where an ID is missing. Nodes before 0.5 give none to the messages that they publish or pass on.
-/// Only a new connection can repeat a message, so contents are compared only for a short time after the connection has changed.
+/// Detects messages that a new connection delivers again. Nodes before 0.5 send messages without an ID, so this compares contents, unless
+/// both copies have an ID (the caller compares those). Equal contents can be legitimate, so it does so only briefly after a reconnect.
 /// </summary>
 internal sealed class RecentContents
 {
@@ -17,7 +17,7 @@ internal sealed class RecentContents
     private Dictionary<(int Hash, bool HasId), int> _copies = [];
     private TimeSpan _expectedUntil;
 
-    /// <param name="since">When the new connection opened.</param>
+    /// <summary>Expects repeats of the messages delivered from shortly before <c>since</c>, when the new connection opened.</summary>
     public void ExpectRepeats(TimeSpan since, TimeSpan now)
     {
         _expectedUntil = now + RepeatWindow;

@@ -4,12 +4,12 @@ using PresenceTracker.SignalR.Client.Connections;
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>
-/// Serves all keys views of one topic, or all counts views, so that each row of a list can have a view of its own. Their names (keys or
-/// topics) are spread over as many server views (parts) as the size of a hub call requires. A name never moves to another part, so adding a
-/// name resends only one part's query.
+/// Merges many small views, such as one per row of a list, into few server subscriptions. The views all watch keys of one topic, or all
+/// count topics; a "name" is such a key or topic. A <c>Part</c> is one subscription, with as many names as fit in a hub call. A name never
+/// moves to another part, so adding a name resends only one part's query.
 /// </summary>
-/// <param name="topic">Null for counts.</param>
-/// <param name="preview">The size of the previews; zero for none. Each size has its own shared view.</param>
+/// <param name="topic">The topic whose keys are watched; null if the views count topics.</param>
+/// <param name="preview">How many keys of each counted topic to list; zero for none. Each size has its own shared view.</param>
 internal sealed class SharedView(ViewRegistry registry, string? topic, int preview)
 {
     // The server's limit for the topics of one view.

@@ -17,10 +17,10 @@ internal static class FlatBroadcast
         return content is { } json ? JsonMarshal.GetRawUtf8Value(json).ToArray() : "{}"u8.ToArray();
     }
 
-    /// <summary>Whether a message payload, possibly from another node, is a flat broadcast with this event name.</summary>
+    /// <summary>Whether a message's content is a whole flat broadcast of this event, which is sent on without a new envelope.</summary>
     public static bool IsFlat(ReadOnlyMemory<byte> utf8, string name)
     {
-        // Avoids parsing in the common case.
+        // Messages carry no flag for this, so the shape decides. This test avoids parsing in the common case.
         if (utf8.Span.IndexOf("\"event\""u8) < 0)
             return false;
 

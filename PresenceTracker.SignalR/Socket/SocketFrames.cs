@@ -5,9 +5,9 @@ using PresenceTracker.SignalR.Phoenix;
 namespace PresenceTracker.SignalR.Socket;
 
 /// <summary>
-/// The frames that clients receive. A server push has two parts: a prefix that identifies the join, and a remainder that recipients share.
-/// Phoenix broadcasts without a join ref, so a diff sent before a client left and rejoined is mistaken for a diff of the new join, and the
-/// users in it stay listed forever. Thread-safe.
+/// Encodes and sends Phoenix Channels frames: <c>[joinRef, ref, topic, event, payload]</c> in V2, an object in V1. A push is a prefix per
+/// join plus a suffix that all recipients share. Unlike in Phoenix, a V2 push has the join ref (the client's id for one join). Without it,
+/// a client that rejoins would apply a late diff of its previous join, and list those users forever. Thread-safe.
 /// </summary>
 internal static class SocketFrames
 {
@@ -29,7 +29,7 @@ internal static class SocketFrames
     public static Task SendUpdateRejectedAsync(this SocketConnection connection, SocketChannel channel, Refusal reason) =>
         SendFrameAsync(connection, channel.JoinRef, null, channel.Topic, "presence_update_rejected", reason.WriteTo);
 
-    /// <summary>Sends Supabase's event for an error that is not the reply to a push.</summary>
+    /// <summary>Sends Supabase's event for an error that is not the reply to a client's request.</summary>
     public static Task SendSystemErrorAsync(this SocketConnection connection, SocketChannel channel, Refusal reason) =>
         SendFrameAsync(connection, channel.JoinRef, @ref: null, channel.Topic, "system", json =>
         {

@@ -14,7 +14,7 @@ internal sealed class LastSeenStorage(ITrackerStore store, INodeContext node, La
     private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan BusyInterval = TimeSpan.FromSeconds(4.5);
 
-    // In a shared database, a long transaction would block the other nodes.
+    // In a shared database, a long transaction would block the other nodes. The node id is never 0, which marks a row as offline.
     private readonly int _batchSize = store.IsShared ? 10_000 : 60_000;
     private readonly long _nodeId = (long)node.StartedAs.Incarnation.ProcessId | 1;
     private DateTimeOffset _heartbeat = node.Clock.GetUtcNow();

@@ -21,8 +21,8 @@ internal static class SqlRows
             UnstampedUntil: row.GetInt64(6)
         );
 
-    // `at` is the last-seen time, or 0 if it was erased. `rank` is a time that only orders the writes of one key. `node` is 0 if the key is
-    // offline. Otherwise the key is online there, and was last seen no earlier than that node's heartbeat.
+    // `at` is the last-seen time, or 0 if it was erased. For a key that is stored as online, the query raises it to the latest heartbeat of
+    // the key's node. `rank` is a time that only orders the writes of one key.
     public static StoredLastSeen ReadLastSeen(DbDataReader row) =>
         new(Key: row.GetText(0), Rank: row.GetInt64(1), At: row.GetInt64(2), IsOnline: row.GetBoolean(3));
 }

@@ -8,7 +8,8 @@ namespace PresenceTracker.Transport;
 /// Sends messages to the actor of the same name on other nodes. They go directly to its path and have no sender. This needs no actor
 /// selection, so Akka.Remote's untrusted mode can stay on.
 /// </summary>
-/// <param name="trackerProbe">Set if some of the contacted nodes may have no tracker; otherwise null.</param>
+/// <param name="ports">Tests a peer's port before the first send, as Akka.Remote logs a warning for each failed connection.</param>
+/// <param name="trackerProbe">Asks a peer whether it runs a presence tracker before the handshake. Null if all peers do.</param>
 internal sealed class RemotePeers(
     ExtendedActorSystem system,
     PeerPorts ports,
@@ -56,8 +57,7 @@ internal sealed class RemotePeers(
     {
         if (envelope is MembershipEnvelope { Message: MembershipMessage.Hello })
         {
-            // The peer's release is not known yet, so the handshake goes to both paths. Current nodes ignore the copy at the legacy
-            // path.
+            // Release 0.1 has its actors at the legacy path. The peer's release is not known yet, so try both. Later ones ignore that copy.
             SendHello(Find(address, ActorPaths.Root), envelope);
             SendHello(Find(address, ActorPaths.LegacyRoot), envelope);
         }

@@ -1,14 +1,14 @@
 namespace PresenceTracker.Views;
 
 /// <summary>
-/// Counts the matches and the groups of pages. The keys that appear offline to a viewer (its hidden keys) get a small index of their own,
-/// whose ranges are subtracted from those of the topic. Not thread-safe.
+/// Computes the totals for a paged list of a topic: how many keys match its filter, overall and per group (value of a chosen meta field).
+/// Keys hidden from the viewer, such as blocked users, get a small index of their own, whose counts are subtracted. Not thread-safe.
 /// </summary>
 internal sealed class PageCounter(ViewSource source)
 {
     public const int GroupsMax = 100;
 
-    // A smaller set of hidden keys is indexed or counted from scratch, which is cheaper than comparing two states of a busy topic.
+    // From this many hidden keys on, the last result is updated with the topic's changes. For fewer, starting from scratch is cheaper.
     public const int UpdatedKeysMin = 100;
 
     private readonly HiddenIndexes<SortIndex> _hiddenIndexes = new();
@@ -23,7 +23,7 @@ internal sealed class PageCounter(ViewSource source)
         if (index.Groups is not { } all)
             return new(CountVisible(filter), Groups: null);
 
-        // The limit ignores the prefix, or a search would scan all groups. A group of hidden keys must not use up a place.
+        // Pick the groups without the filter, or a rare prefix would scan them all. Groups with only hidden keys do not count to the limit.
         var listed = all.Where(group => CountVisible(new(group)) > 0).Take(GroupsMax + 1).ToList();
         if (listed.Count > GroupsMax)
             source.OnTooManyGroups?.Invoke(index.State.Topic);

@@ -2,7 +2,10 @@ using System.Collections.Concurrent;
 
 namespace PresenceTracker.Views;
 
-/// <summary>Caches the previews (a topic's first keys) and counts of one poll, so that viewers share that work. Thread-safe.</summary>
+/// <summary>
+/// A timer polls the topics whose count and preview (first keys) are watched. One instance serves all viewers for one tick, and caches what
+/// they have in common. Each viewer can have hidden keys, such as blocked users, which appear offline to it. Thread-safe.
+/// </summary>
 internal sealed class PreviewRound(ViewSource source)
 {
     private readonly ConcurrentDictionary<
@@ -35,10 +38,10 @@ internal sealed class PreviewRound(ViewSource source)
     }
 }
 
-/// <summary>What a viewer sees of one state of a topic. Its hidden keys, such as blocked users, appear offline to it.</summary>
+/// <summary>What a viewer with these hidden keys sees of one state (immutable snapshot) of a topic.</summary>
 internal sealed record PolledTopic(TopicView State, HiddenKeys Hidden, TopicCount Count, TopicPreview Preview)
 {
-    // Each read of an empty topic returns a new object.
+    // States are compared by reference, except empty ones: each read of an empty topic returns a new object.
     public bool IsCurrent(TopicView state, HiddenKeys hidden) =>
         hidden == Hidden && (state == State || state.KeyCount + State.KeyCount == 0);
 }

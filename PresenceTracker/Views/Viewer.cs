@@ -1,14 +1,15 @@
 namespace PresenceTracker.Views;
 
 /// <summary>
-/// One subscriber to a view, and its unread changes. Call <see cref="ConnectAsync"/>, <see cref="Start"/> and finally <see cref="Close"/>.
-/// Thread-safe.
+/// One subscriber to a view (a live query for some keys, a page or topic counts). The engine adds changes, which are merged until the
+/// subclass takes them. Call <see cref="ConnectAsync"/>, <see cref="Start"/> and finally <see cref="Close"/>. Thread-safe.
 /// </summary>
 internal abstract class Viewer(ViewEngine engine, ViewQuery query, HiddenKeysSource hidden)
 {
     private readonly Lock _gate = new();
 
-    // Null for a view of counts, which the CountPoller serves.
+    // Computes the changes for all similar viewers of the topic. Its Refresh adds, rereads or (once closed) removes this viewer. Null for a
+    // view of counts, which the CountPoller serves.
     private ViewGroup? _group;
     private ViewChange? _firstUnread;
 

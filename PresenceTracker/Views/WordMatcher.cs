@@ -3,7 +3,10 @@ using System.Text;
 
 namespace PresenceTracker.Views;
 
-/// <summary>Tests whether rows of a word index match a search, and their keys are not hidden from the viewer. Not thread-safe.</summary>
+/// <summary>
+/// Tests the rows (one per word of a key's name) that a search finds. <see cref="Screen"/> cheaply rules out most by their signature, a
+/// Bloom filter. <see cref="IsMatch"/> is exact, and rejects keys hidden from the viewer, such as blocked users. Not thread-safe.
+/// </summary>
 internal sealed class WordMatcher
 {
     private readonly PageFilter _filter;
@@ -11,7 +14,7 @@ internal sealed class WordMatcher
     private readonly byte[]? _group;
     private readonly uint _requiredBits;
 
-    /// <param name="beginning">The word of the search with which the word of every tested row starts.</param>
+    /// <param name="beginning">The search word by which the candidates were found: each row's own word starts with it.</param>
     public WordMatcher(PageFilter filter, HiddenKeys hidden, byte[] beginning)
     {
         (_filter, _hidden, _group) = (filter, hidden, filter.Group is null ? null : Encoding.UTF8.GetBytes(filter.Group));

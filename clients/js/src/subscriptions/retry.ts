@@ -3,15 +3,15 @@ import { policyOf } from "../connections/error-policy.js";
 import { retryDelay } from "../connections/retry-delay.js";
 import type { Session } from "../connections/session.js";
 
-// After this many new tokens, the client assumes that the user has no access.
+// An "unauthorized" call is tried with this many new tokens; then the user is assumed to have no access. "unauthenticated" has no limit.
 const TOKEN_REQUESTS_MAX = 4;
 
-/** What a `Retry` needs from the reconciler. */
+/** The loop that makes the hub calls. `session` is the open connection, and `run` makes the calls that are due. */
 export interface RetryContext {
   readonly session: Session | undefined;
   run(): void;
 
-  /** See `TokenRenewal.request`. */
+  /** Asks for new credentials; false if it did not. `wasAllowed`: an earlier connection had access, so they may just have expired. */
   requestToken(wasAllowed: boolean): boolean;
 }
 
