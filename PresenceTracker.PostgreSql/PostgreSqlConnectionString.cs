@@ -7,7 +7,7 @@ namespace PresenceTracker.PostgreSql;
 
 /// <summary>
 /// Reads a URL, libpq's keywords or Npgsql's keywords. No error repeats a value, because a misplaced character can move part of a password
-/// into it.
+/// into it. For the same reason, an unknown keyword is not named in an error if it may follow a password (<c>followsPassword</c>).
 /// </summary>
 internal static partial class PostgreSqlConnectionString
 {

@@ -43,7 +43,7 @@ public sealed partial class Tracker
     {
         ArgumentNullException.ThrowIfNull(topic);
         ArgumentNullException.ThrowIfNull(key);
-        // Bans are also listed as leases in BansTopic. Read both, because a lease can arrive before the ban table has its ban.
+        // A ban replicates twice: in the ban table, and as an expiring presence (lease) in BansTopic. The lease can be first, so read both.
         var leases = List(BansTopic);
         var listed = leases.MetaCount == 0 ? default : leases.GetByKey(PresenceBan.KeyPrefix + key);
         var (everywhere, here) = (Find(new BanKey(key, Topic: null)), Find(new BanKey(key, topic)));

@@ -11,9 +11,7 @@ public sealed record GossipOptions
     /// <summary>Shards of the cluster, 1 to 256. Default 8: one per core of a common server, so that merging spreads over all.</summary>
     public int ShardCount { get; init; } = 8;
 
-    /// <summary>
-    /// Whether local changes are pushed immediately. Only tests switch it off, to show what the digests repair on their own.
-    /// </summary>
+    /// <summary>Whether local changes are pushed at once. Only tests switch it off, to show what digests repair on their own.</summary>
     public bool PushEnabled { get; init; } = true;
 
     /// <summary>
@@ -22,9 +20,7 @@ public sealed record GossipOptions
     /// </summary>
     public TimeSpan RoundInterval { get; init; } = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>
-    /// Random peers per round. Default 2: with push-pull, 10 nodes are reached in 3 rounds and 1,000 in 7 (99th percentile).
-    /// </summary>
+    /// <summary>Random peers per round. Default 2: push-pull reaches 10 nodes in 3 rounds and 1,000 in 7 (99th percentile).</summary>
     public int FanOut { get; init; } = 2;
 
     /// <summary>
@@ -68,9 +64,7 @@ public sealed record GossipOptions
     /// </summary>
     public int PullsMax { get; init; } = 16;
 
-    /// <summary>
-    /// Estimated bytes of the contexts in one digest message. Default 56 KB: below the message limit of 64 KB with room for the rest.
-    /// </summary>
+    /// <summary>Estimated bytes of the contexts in one digest. Default 56 KB, which leaves room in a message of at most 64 KB.</summary>
     public int DigestBytesMax { get; init; } = 56 * 1024;
 
     /// <summary>

@@ -1,14 +1,13 @@
 namespace PresenceTracker.Protocol.Presences;
 
-/// <summary>Builds the next view of a topic by applying several changes to the previous view. Not thread-safe.</summary>
+/// <summary>Builds a topic's next view (an immutable snapshot of its presences by key) from the previous one. Not thread-safe.</summary>
 internal sealed class TopicEditor
 {
     private readonly SortedTreeEditor<KeyPresences> _keys = new();
     private string _topic = "";
     private int _metaCount;
 
-    /// <summary>Starts editing another view.</summary>
-    /// <param name="editToken">Passed on to <see cref="SortedTreeEditor{TValue}.Begin"/>.</param>
+    /// <param name="editToken">Marks the tree nodes that this edit creates. See <see cref="SortedTreeEditor{TValue}.Begin"/>.</param>
     public void Begin(TopicView view, object? editToken = null)
     {
         _topic = view.Topic;
@@ -19,7 +18,7 @@ internal sealed class TopicEditor
     /// <summary>The presences of one key, the changes included; empty if it is not here.</summary>
     public KeyPresences GetByKey(string key) => _keys.TryGet(key, out var presences) ? presences : default;
 
-    /// <returns>All presences of its key.</returns>
+    /// <summary>Adds a presence, which then shares the topic and key strings to save memory. Returns all presences of its key.</summary>
     public KeyPresences Add(Presence presence)
     {
         ref var present = ref _keys.GetOrAddRef(presence.Key);

@@ -6,7 +6,8 @@ namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>An action that the replication core asks <see cref="Node.ShardPart"/> to execute. Effects are executed in order.</summary>
 /// <remarks>
-/// A replica is the data that one run of one shard on one node writes. An epoch is one run of a shard, until it restarts.
+/// The core is the state machine, without I/O, that holds one shard (a share of the topics). An epoch is one run of a shard, until it
+/// restarts. A replica is the data that one epoch on one node writes. A lease is a presence that expires unless it is renewed.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ReplicationEffect
@@ -16,25 +17,23 @@ public abstract record ReplicationEffect
     /// <summary>Publishes the new topic views to readers, atomically for each topic, and then sends the diffs to subscribers.</summary>
     public sealed record Publish(ChangeBatch Batch) : ReplicationEffect;
 
-    /// <summary>Readers see this replica up to that context (the sequence number up to which all its operations are applied).</summary>
+    /// <summary>Records for readers that all operations of this replica up to the sequence number <c>Context</c> are applied.</summary>
     public sealed record PublishProgress(ReplicaId Replica, ulong Context) : ReplicationEffect;
 
-    /// <summary>Readers see nothing of this replica any more.</summary>
+    /// <summary>Removes the progress that was published for a replica, because its data was dropped.</summary>
     public sealed record ForgetProgress(ReplicaId Replica) : ReplicationEffect;
 
     /// <summary>Passes an input to the gossip core of this node.</summary>
     public sealed record TellGossip(GossipInput Input) : ReplicationEffect;
 
-    /// <summary>A write is done and published.</summary>
+    /// <summary>Answers the write with this token: it is done and published.</summary>
     /// <param name="Results">In the order of its operations.</param>
     public sealed record Written(ulong Token, ImmutableArray<WriteResult> Results) : ReplicationEffect;
 
     /// <summary>A write was rejected, because too many operations already wait for the shard to recover. Nothing changed.</summary>
     public sealed record WriteRejected(ulong Token) : ReplicationEffect;
 
-    /// <summary>
-    /// A local presence ended without a caller's request, because its leave grace ended or its lease moved to another node.
-    /// </summary>
+    /// <summary>A local presence ended by itself: its grace period after a disconnect ended, or its lease moved to another node.</summary>
     public sealed record EndedAutomatically(PresenceId Id) : ReplicationEffect;
 
     /// <summary>
@@ -48,16 +47,14 @@ public abstract record ReplicationEffect
     /// <summary>Count the outcome of a replication message that the gossip delivered.</summary>
     public sealed record ReportApplyVerdict(ApplyVerdict Verdict, int EntryCount) : ReplicationEffect;
 
-    /// <summary>
-    /// Schedules a <see cref="ReplicationInput.TimerFired"/>. The core never cancels a timer: it ignores a stale token.
-    /// </summary>
+    /// <summary>Schedules a <see cref="ReplicationInput.TimerFired"/>. The core never cancels a timer: it ignores a stale token.</summary>
     /// <param name="After">Zero queues the timer behind the inputs that have already arrived.</param>
     public sealed record ScheduleTimer(ReplicationTimer Timer, TimeSpan After) : ReplicationEffect;
 
-    /// <summary>Send the local presences of the previous epoch as <see cref="ReplicationInput.Replayed"/>.</summary>
+    /// <summary>After a restart, ask for this node's own presences again. They arrive as <see cref="ReplicationInput.Replayed"/>.</summary>
     public sealed record RequestReplay(int Epoch) : ReplicationEffect;
 
-    /// <summary>Notify this shard of every node that is up, and then send <see cref="ReplicationInput.LiveNodesSent"/>.</summary>
+    /// <summary>After a restart, ask which nodes are up. The answer ends with <see cref="ReplicationInput.LiveNodesSent"/>.</summary>
     public sealed record RequestLiveNodes : ReplicationEffect;
 
     /// <summary>
@@ -79,7 +76,7 @@ public abstract record ReplicationTimer(ulong Token)
     /// <summary>A presence's leave grace, or its wait for a replacement, is over.</summary>
     public sealed record DelayedLeaveDue(ulong Token) : ReplicationTimer(Token);
 
-    /// <summary>The request for the context of a node that is reachable again must be retried, unless it was answered.</summary>
+    /// <summary>Ask a node that is reachable again for its sequence number once more. Its presences are shown after catching up.</summary>
     public sealed record ShowReturnedDue(NodeId Node, ulong Token) : ReplicationTimer(Token);
 
     /// <summary>The next slice of the writes that waited for the shard to recover is due.</summary>

@@ -5,8 +5,9 @@ using PresenceTracker.SignalR.Client.Connections;
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>
-/// Keeps the keys of all last-seen views on the friends list, and looks up the time of each one that is offline. A client that has such
-/// views must not use its friends list for anything else.
+/// Supplies the views that show when users (keys) were last seen. It adds their keys to the friends list (<c>Keys</c>), the subscription
+/// that reports who is online, so the client must not use that list for anything else. For each offline key, it asks the server for the
+/// time. The reconciler calls <c>Plan</c> to get the next hub call, and <c>Publish</c> to update the views.
 /// </summary>
 internal sealed class LastSeenTimes(Reconciler reconciler) : Subscription
 {
@@ -76,10 +77,11 @@ internal sealed class LastSeenTimes(Reconciler reconciler) : Subscription
 
     public override void RetryNow() => _retry.Restart();
 
-    // A lookup is valid until this sum changes. States count: the server sends one after a reconnect, and when it hides or reveals a key.
+    // A lookup is valid until the key comes online, or the server resends the full online list (StateCount), which it does after a
+    // reconnect and when it hides or reveals a key. Both numbers only grow, so either event changes the sum.
     private long VersionOf(Entry entry) => entry.TimesOnline + Keys.StateCount;
 
-    // One key that the client may not watch would fail the whole lookup.
+    // Only keys that the server's last online list covered (Reported) and did not reject: one forbidden key would fail the whole lookup.
     private bool NeedsLookup(Entry entry) =>
         entry.Lookup?.Version != VersionOf(entry)
         && Keys.Reported.Contains(entry.Key)

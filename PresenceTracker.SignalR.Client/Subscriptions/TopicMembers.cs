@@ -17,7 +17,7 @@ internal sealed class TopicMembers(JsonSerializerOptions json)
 
     public RoomState State { get; private set; } = RoomState.Empty;
 
-    /// <summary>The kind of the last snapshot on this connection.</summary>
+    /// <summary>The kind of the last snapshot on this connection; <c>None</c> again when the connection has ended.</summary>
     public Feed Received { get; private set; }
 
     public long SnapshotCount { get; private set; }
@@ -25,7 +25,7 @@ internal sealed class TopicMembers(JsonSerializerOptions json)
     /// <summary>Whether <see cref="State"/> is up to date, and has the information of this feed.</summary>
     public bool Covers(Feed feed) => Received >= feed && SnapshotCount > _outdatedSnapshots;
 
-    /// <summary>The server accepted a join or watch. Its snapshot can arrive before or after the reply.</summary>
+    /// <summary>A join or watch was accepted, so older snapshots are outdated. The new one can arrive before or after the reply.</summary>
     /// <param name="snapshotCount">The value of <see cref="SnapshotCount"/> when the call was sent.</param>
     public void ExpectSnapshotAfter(long snapshotCount) => _outdatedSnapshots = snapshotCount;
 

@@ -55,7 +55,7 @@ internal sealed class DrainService(
         _tracker?.DrainAsync = StoppingAsync;
         (lifetime as DrainingLifetime)?.DrainAsync = () => DrainOnceAsync(DrainTimeout, CancellationToken.None);
 
-        // The host skips the drain if a background service fails.
+        // StopApplication drains before this event. If a background service fails, the host skips that, and the connections just close.
         lifetime.ApplicationStopping.Register(() =>
         {
             _interrupted.Cancel();
@@ -91,7 +91,7 @@ internal sealed class DrainService(
         if (timeout <= TimeSpan.Zero || gate.Count == 0 || !Drain.PeersOf(tracker).Any())
             return;
 
-        // An application that has not configured a drain may serve its own routes for a while after SIGTERM.
+        // Stop listening for new connections only if a drain is configured. Other applications may still serve their routes after SIGTERM.
         var listeners = options.Value.DrainTimeout is null ? null : services.GetService<ListenerFactory>();
         var drain = new Drain(gate, tracker, listeners, timeout, options.Value.DrainClock ?? tracker.SystemClock, logger);
         tracker.IsDraining = true;

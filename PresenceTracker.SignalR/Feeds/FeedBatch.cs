@@ -2,7 +2,10 @@ using System.Collections.Frozen;
 
 namespace PresenceTracker.SignalR.Feeds;
 
-/// <summary>The changes of a topic in one batching window. Thread-safe.</summary>
+/// <summary>
+/// The changes of a topic in one batching window, shared by its subscribers. One that subscribed during the window has seen some of them in
+/// its snapshot, so the batch holds one list of changes for each version that a subscriber can be at. Thread-safe.
+/// </summary>
 internal sealed class FeedBatch
 {
     private readonly FeedChanges[] _changes;
@@ -22,7 +25,6 @@ internal sealed class FeedBatch
 
     public FeedMetrics Metrics { get; }
 
-    /// <summary>Every event that any subscriber can receive.</summary>
     public IEnumerable<PresenceEvent> Events => _changes.SelectMany(changes => changes.Events);
 
     /// <summary>Extra fields from <c>IPresenceEnricher</c>, by key. Set before subscribers receive the batch.</summary>

@@ -16,7 +16,7 @@ namespace PresenceTracker.SignalR.Hubs;
 /// SignalR identifies methods by name. A derived hub's own method takes precedence over one that has a <see cref="HubMethodNameAttribute"/>
 /// here. A hub that hides or overloads any other fails at startup.
 /// </remarks>
-// A new method needs such an alias, and a row in PresenceMethods.
+// A new method needs that attribute, so that it cannot clash with a method of an existing derived hub, and a row in PresenceMethods.
 public class PresenceHub(HubPresence presence) : Hub
 {
     // For the calls that send none of our payloads, and so work with any hub protocol.
@@ -132,7 +132,7 @@ public class PresenceHub(HubPresence presence) : Hub
     /// Gives this connection a client ID, if its URL could not carry one. Its presences supersede those of the client's earlier
     /// connections. Hub filters do not see this call.
     /// </summary>
-    /// <param name="identity"><c>ID</c>, <c>ID.ATTEMPT</c> or <c>ID.ATTEMPT.PLACE</c>.</param>
+    /// <param name="identity"><c>ID[.ATTEMPT[.PLACE]]</c>: the ID, a rising number, and the last <c>presence_login</c> value.</param>
     [HubMethodName(MethodAliasProtocol.Prefix + nameof(IdentifyPresenceClient))]
     public Task IdentifyPresenceClient(string identity) =>
         presence.CallAsync(Context, default, () => HubClientIds.IdentifyOpenConnectionAsync(Client, GetType(), identity ?? ""));

@@ -1,6 +1,11 @@
 namespace PresenceTracker.SignalR.Sessions;
 
-/// <summary>Asks the <see cref="AccessPolicy"/> what a client may join, read and publish. Stateless. A null refusal allows it.</summary>
+/// <summary>Asks the <see cref="AccessPolicy"/> what a client may join, read and publish. A null refusal means yes. Stateless.</summary>
+/// <remarks>
+/// An attempt is one try to change a subscription; its spec describes the wanted presence, list and messages. An attempt without a call is
+/// a recheck of an existing subscription, after a new token, a ban or a reauthorization. A <c>RequestCall</c> is a single read or send that
+/// brings its own check. A server-tracked presence was added by the application, not by the client. A spec without an owner only reads.
+/// </remarks>
 internal sealed class SessionAuthorizer(ClientSession session)
 {
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(5);
@@ -8,7 +13,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
     // Shorter than the time after which our clients give up a connection that does not reply.
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(20);
 
-    /// <summary>Runs the <see cref="Checks"/> for a change of a subscription. Without a call, the attempt is a recheck.</summary>
+    /// <summary>Runs the attempt's <see cref="Checks"/> in order: rate limit, rights to join and read, meta, and visibility.</summary>
     /// <exception cref="PresenceException">The attempt is rejected.</exception>
     public async ValueTask<AuthorizerAnswer> AskAsync(Attempt attempt, CancellationToken token)
     {
@@ -25,7 +30,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
             reply.IsCounted = true;
         }
 
-        // Nothing else would report the failure of a recheck or of a Blazor page's join.
+        // No client call would report an exception from a recheck or from a Blazor page's join, so those are logged and time-limited.
         var isUnattended = reply is null || session.Kind == ClientKind.Blazor;
         if ((checks & (Checks.Join | Checks.ServerJoin | Checks.List)) != 0)
             answer = await (isUnattended ? FailClosedAsync(CheckAsync, LogFailure, token) : CheckAsync(token)).ConfigureAwait(false);
@@ -41,7 +46,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
         if (!checks.HasFlag(Checks.Visibility))
             return answer;
 
-        // A sign-out removes the claims that hid the presence, and must not show it.
+        // An invisible presence stays so after a sign-out (no user now, but one earlier), which removes the claims that hid it.
         var staysInvisible = previous.IsInvisible && current.UserId is null && session.Requester.UserIds.Length > 0;
         var isInvisible = await IsInvisibleAsync(caller, spec.Topic!, spec.Key!, token).ConfigureAwait(false) || staysInvisible;
         return answer with { IsInvisible = isInvisible, JoinedBy = joinedBy };
@@ -75,6 +80,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
         }
     }
 
+    // An allowed join also grants reading. A join refusal with the scope PublishOnly allows the presence, but not reading the topic.
     private async ValueTask<AuthorizerAnswer> CheckRightsAsync(Attempt attempt, CancellationToken token)
     {
         var (spec, checks, answer) = (attempt.Change.Next!, attempt.Change.Checks, attempt.Answer);
@@ -87,7 +93,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
             ? await policy.CheckJoinAsync(requester.ForServerTracking(), topic, spec.Key!, token).ConfigureAwait(false)
             : null;
         join?.ThrowUnless(GrantScope.PublishOnly);
-        // A hub's callbacks have no presence and only read. If the key may only publish, they need the right to list.
+        // This spec feeds a hub's OnUserOnline and similar callbacks. If the key may only publish, they need the right to list.
         if (spec is { IsServerTracked: true, Owner: null } && join is not null)
             checks |= Checks.List;
         if (checks.HasFlag(Checks.Join))
@@ -107,13 +113,13 @@ internal sealed class SessionAuthorizer(ClientSession session)
         if (read is not null && !await MayStayWithoutReadingAsync(attempt, join, token).ConfigureAwait(false))
             (join ?? read).Throw();
 
-        // A silent channel can only begin to receive by joining again.
+        // A recheck found that a publish-only WebSocket channel may now read. It can only begin to receive by joining again.
         if (attempt.Call is null && read is null && answer.ReadRefusal is not null && spec.Messages?.PublishOnlyKey is not null)
             throw new PresenceRefusedException("You may now read this topic. Join it again.", PresenceErrorCode.Unavailable);
         return answer with { ReadRefusal = read };
     }
 
-    /// <summary>Whether no right to list is needed: in the recheck of a server-tracked presence, or for a publish-only channel.</summary>
+    /// <summary>Whether reading is optional: in the recheck of a server-tracked presence, or for a publish-only socket channel.</summary>
     private async ValueTask<bool> MayStayWithoutReadingAsync(Attempt attempt, Refusal? join, CancellationToken token)
     {
         var spec = attempt.Change.Next!;

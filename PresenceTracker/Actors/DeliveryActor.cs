@@ -7,8 +7,10 @@ using PresenceTracker.Wire;
 namespace PresenceTracker.Messages;
 
 /// <summary>
-/// Delivers application messages between nodes. The decisions are in <see cref="DeliveryPart"/>. This actor is separate from the
-/// presence actors, so that they never wait for message traffic.
+/// Delivers application messages between nodes, apart from the presence actors so that those never wait for message traffic. It passes
+/// commands to the state machine <see cref="DeliveryPart"/>, which calls <c>Execute</c> with effects, including the numbered answers to
+/// callers. Received messages go to local readers through the exchange. A group is a set of recipients, such as a topic's listeners. A
+/// barrier is a request and reply with each peer, which waits for the messages in transit. A drain flushes the messages before shutdown.
 /// </summary>
 internal sealed class DeliveryActor(NodeRuntime runtime) : PeerActor(runtime, Part.Delivery)
 {
@@ -16,7 +18,7 @@ internal sealed class DeliveryActor(NodeRuntime runtime) : PeerActor(runtime, Pa
     private readonly DeliveryPart _part = new(MessageExchange.Options, runtime.StartedAs);
     private readonly Dictionary<ulong, TaskCompletionSource<ImmutableArray<NodeId>>> _callers = [];
 
-    // Holds callers' requests back until this node knows its peers. Null after that.
+    // Holds Send and Find back until this node has caught up and connected to the expected peers, or has waited too long. Null after that.
     private JoinGate? _gate = new(runtime.StartedAs.Address);
     private ulong _lastRequestNumber;
 

@@ -7,12 +7,13 @@ using PresenceTracker.Wire;
 namespace PresenceTracker.Clients;
 
 /// <summary>
-/// Serves the subscriptions of a <see cref="PresenceClient"/> from a gateway session. If a message is lost or the gateway goes silent,
-/// it starts a new session, possibly on another node. Each reader then gets one diff from its last state to the new snapshot.
+/// Serves the subscriptions (readers) of a <see cref="PresenceClient"/>, a program outside the cluster. It subscribes (<c>Follow</c>) once
+/// per topic at a node's gateway actor, which sends snapshots and changes as one numbered stream (<c>News</c>), called a session. After a
+/// gap or silence, it starts a new session, possibly on another node. Each reader then gets one diff from its last state to the snapshot.
 /// </summary>
 internal sealed class FollowingActor : ReceiveActor, IWithTimers
 {
-    // Acknowledge at half of the window, so that the gateway need not pause.
+    // The gateway pauses at Window unacknowledged messages. Acknowledge at half of that, so that it need not.
     private const ulong UnacknowledgedMax = ClientSessionActor.Window / 2;
 
     private static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);

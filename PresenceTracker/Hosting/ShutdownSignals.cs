@@ -29,7 +29,7 @@ internal sealed partial class ShutdownSignals : IDisposable
             if (!isRepeated)
                 LogSignal(logger, node.Tracker.Self.Address, context.Signal);
 
-            // Supervisors repeat and forward SIGTERM, but another Ctrl+C comes from a user who does not want to wait.
+            // A second Ctrl+C cuts the drain short, through the canceled token. A second SIGTERM does not, because supervisors repeat it.
             if (isRepeated && context.Signal == PosixSignal.SIGINT)
                 _ = node.Tracker.DrainAsync(new CancellationToken(canceled: true));
             if (stopsOnSignal)

@@ -3,8 +3,9 @@ using System.Runtime.InteropServices;
 namespace PresenceTracker.Views;
 
 /// <summary>
-/// Serves the views that show the sizes of topics. One timer reads each watched topic once per interval, so a change costs nothing here,
-/// and a counted topic needs no subscription. It also polls the views with a preview, which shows each topic's first keys. Thread-safe.
+/// Sends the sizes of topics to their subscribers (viewers). One timer reads each watched topic once per interval, so a change costs
+/// nothing here, and a topic needs no subscription. A viewer's counts exclude its hidden keys, such as users that it has blocked. A viewer
+/// that also wants each topic's first keys (a preview) is served by its own <c>PreviewFeed</c>, which the same timer polls. Thread-safe.
 /// </summary>
 internal sealed class CountPoller(ViewSource source)
 {

@@ -5,8 +5,8 @@ namespace PresenceTracker.Wire;
 
 /// <summary>Encodes the messages to and from programs outside the cluster, except topic events: see <see cref="NewsCodec"/>.</summary>
 /// <remarks>
-/// <c>Follow</c> subscribes to a topic, <c>News</c> carries its events, and <c>Heard</c> acknowledges them. A token is a request id. A
-/// proof shows that the client has the cluster's secret.
+/// <c>ClientCalls</c> renews or ends leases and counts topics; its token is a request id. <c>Follow</c> subscribes to a topic, <c>News</c>
+/// carries its events, and <c>Heard</c> acknowledges them. A proof shows that the client has the cluster's secret.
 /// </remarks>
 internal static class ClientCodec
 {

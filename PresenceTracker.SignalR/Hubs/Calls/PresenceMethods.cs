@@ -5,20 +5,19 @@ using PresenceTracker.Views;
 
 namespace PresenceTracker.SignalR.Hubs.Calls;
 
-/// <summary>A call of a <see cref="PresenceHub"/> method.</summary>
 internal sealed record HubCall(string Method, params object?[] Arguments);
 
 /// <summary>How the calls of one <see cref="PresenceHub"/> method are ordered and guarded.</summary>
-/// <param name="Subjects">What a call is about. Calls that share a subject stay in order. Null to wait for all earlier calls.</param>
+/// <param name="Subjects">A call's ordering keys, such as its topic. Calls that share one run in order. Null waits for all calls.</param>
 internal sealed record PresenceMethod(Func<IReadOnlyList<object?>, object?[]>? Subjects)
 {
     /// <summary>Older methods that give the same access. An application written for an earlier release guards only those.</summary>
     public string[] StandsFor { get; init; } = [];
 
-    /// <summary>Translates a call into calls of the older methods.</summary>
+    /// <summary>Translates a call into the equivalent older calls. They never run, and are only shown to the hub's filters.</summary>
     public Func<HubInvocationContext, HubCall[]>? ToOlderCalls { get; init; }
 
-    /// <summary>Whether our clients call the older method after the error <c>InvalidRequest</c>.</summary>
+    /// <summary>Whether our clients retry with the older method if this one fails with <c>InvalidRequest</c>.</summary>
     public bool HasFallback { get; init; }
 
     /// <summary>Whether the call changes a presence.</summary>
@@ -28,7 +27,10 @@ internal sealed record PresenceMethod(Func<IReadOnlyList<object?>, object?[]>? S
     public bool ManagesConnection { get; init; }
 }
 
-/// <summary>Has a row for every method of <see cref="PresenceHub"/>.</summary>
+/// <summary>
+/// The rules for every method of <see cref="PresenceHub"/>. An application's hub filters may know only older methods, so a newer call is
+/// also shown to them as older calls that read as much. A view is a live query for some keys of a topic, a page of it, or topics' counts.
+/// </summary>
 internal static class PresenceMethods
 {
     private static readonly PresenceMethod OfTopic = new(arguments => [arguments[0]]);
@@ -41,7 +43,7 @@ internal static class PresenceMethods
         Token,
         View,
 
-        // A connection holds one large result in memory at a time.
+        // Shared by all List calls, so that a connection holds one large result in memory at a time.
         LargeResult,
     }
 
@@ -95,11 +97,11 @@ internal static class PresenceMethods
             _ => null,
         };
 
-    // A view follows the join of its topic, on which the authorizer's answer may depend.
+    // The first argument is the view's id. A view also waits for an earlier join of its topic, on which its authorization may depend.
     private static object?[] SubjectsOfView(IReadOnlyList<object?> arguments) =>
         TopicOf(arguments) is { } topic ? [(Subject.View, arguments[0]), topic] : [(Subject.View, arguments[0])];
 
-    // A filter of SubscribeKeys expects the whole list, so it sees the earlier parts again with the last one.
+    // A long key list arrives in several calls. A filter of SubscribeKeys expects the whole list, so the last call shows it all keys.
     private static List<string> KeysOfPart(HubInvocationContext call)
     {
         if (call.HubMethodArguments is not [IReadOnlyList<string> keys, int offset, int total])
@@ -114,7 +116,7 @@ internal static class PresenceMethods
         if (TryParse(json) is not { } query)
             return [];
 
-        // A search, a group or an anchor can reach any row, so it must pass a filter that limits the offset.
+        // An extended query (search, prefix, group or anchor row) can reach any row, so filters see it as a page at a huge offset.
         const int FarOffset = 1_000_000_000;
         if (query.Search is { } search)
             return
@@ -128,7 +130,7 @@ internal static class PresenceMethods
         var counts = query.Topics.Select(name => new HubCall(nameof(PresenceHub.WatchCount), name));
         return query.IsExtended ? [.. counts, .. query.Topics.SelectMany(name => PageCalls(name, offset: 0, query.Preview))] : [.. counts];
 
-        // A filter may guard a topic's users in Watch, or only in the views that it knows.
+        // A filter may guard a topic's users in Watch, or only in plain page views, so it sees both calls.
         HubCall[] PageCalls(string name, int offset, int limit)
         {
             var page = JsonElement.Parse($$"""{"topic":"{{JsonEncodedText.Encode(name)}}","offset":{{offset}},"limit":{{limit}}}""");
@@ -136,7 +138,7 @@ internal static class PresenceMethods
         }
     }
 
-    // A filter may check prefixes without knowing searches. Every match has a word that starts with the longest word of the search.
+    // For filters that know prefix queries but not searches. Every match has a word that starts with the longest word of the search.
     private static JsonElement AsPrefix(JsonElement query, string search)
     {
         var prefix = JsonEncodedText.Encode(Words.Split(TypedText.TrimUnfinished(search)).MaxBy(word => word.Length) ?? search);

@@ -2,15 +2,15 @@ import type { HubConnection } from "@microsoft/signalr";
 
 const PARAMETER = "presence_client=";
 
-// Shared by all clients, so that the number also rises when an application passes the same ID to a new one.
+// Numbers connection attempts. Shared by all clients, so that it also rises when an application passes the same ID to a new client.
 let lastAttempt = 0;
 
-// What was added to the URL of each connection.
 const addedQueries = new WeakMap<HubConnection, string>();
 
-/** Lets the server tell a reconnect of this client from another device of the same user. */
+// Builds the value `ID.ATTEMPT.PLACE` that the client sends with each connection. The ID lets the server tell a reconnect from another
+// device of the same user, and the attempt number shows which connection is newer. A login lasts from `start()` through all reconnects.
 export class ClientIdentity {
-  /** The client's place in the order of the user's logins, from `presence_login`. */
+  /** This login's position among the user's logins, from a server that closes the oldest. Sent back so that a reconnect keeps it. */
   place: string | undefined;
   readonly #chosenId: string | undefined;
   #id = "";
@@ -32,7 +32,7 @@ export class ClientIdentity {
     return [this.#id, ++lastAttempt, this.place].filter(Boolean).join(".");
   }
 
-  /** Adds the next attempt to the URL of a connection that is not open, unless it is signed or has the application's own ID. */
+  /** Adds the value to a closed connection's URL, unless that is signed or has an ID. `canMove`: a stopping node may ask it to move. */
   addTo(hub: HubConnection, { canMove }: { canMove: boolean }): void {
     this.removeFrom(hub);
     if (canChangeUrl(hub) && !hasSignedUrl(hub) && !hub.baseUrl.includes(PARAMETER)) {
@@ -50,7 +50,7 @@ export class ClientIdentity {
   }
 }
 
-/** Another parameter would invalidate the signature. */
+/** Whether the URL carries a signature, which another query parameter would invalidate. */
 export const hasSignedUrl = (hub: HubConnection): boolean => /[?&][\w-]*(sig|signature|hmac)=/i.test(hub.baseUrl);
 
 const canChangeUrl = (hub: HubConnection): boolean => Boolean(hub.baseUrl) && ["Disconnected", "Reconnecting"].includes(hub.state);
