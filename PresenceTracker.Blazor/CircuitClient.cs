@@ -42,8 +42,10 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
 
     public PresenceCaller Caller => _caller;
 
+    /// <summary>When the user was authenticated. The session compares it with the time of a recent sign-out.</summary>
     public long? AuthenticatedAt { get; private set; }
 
+    /// <summary>How long the browser had been silent when its connection was lost, for the last-seen time.</summary>
     public TimeSpan Silence { get; private set; }
 
     public bool IsConnected { get; private set; }
@@ -66,7 +68,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
         }
     }
 
-    /// <param name="userId">The page's user when the key was chosen. If that is the key, it needs the user to stay signed in.</param>
+    /// <param name="userId">The page's user when the key was chosen. If that id is the key, the call fails after a user change.</param>
     public SessionCall NewSubscribeCall(SubscriptionSpec spec, string? userId) => new PageCall(spec, this, userId);
 
     public void Revoke(Func<SubscriptionSpec, bool> matches, Refusal reason) =>
@@ -74,7 +76,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
 
     public async Task OnConnectedAsync()
     {
-        // Read the user again after a reconnect, because a provider need not report a lost role or a sign-out.
+        // Read the user again after a reconnect, because a provider need not report a lost role or a sign-out. Stop on a new disconnect.
         var disconnects = Volatile.Read(ref _disconnects);
         while (disconnects > 0 && _session is not null && !await TryReadUserAsync().ConfigureAwait(false))
         {
@@ -144,7 +146,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
         }
     }
 
-    // Every other subscription of a page has its own callback.
+    // Only the subscription to a friends list ends through this method. Every other subscription has its own callback.
     public Task<bool> ReportEndedAsync(SubscriptionSpec spec, Refusal reason)
     {
         FriendsListEnded?.Invoke(reason);

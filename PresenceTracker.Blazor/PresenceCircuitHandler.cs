@@ -11,6 +11,7 @@ internal sealed class PresenceCircuitHandler(CircuitPresence presence) : Circuit
 {
     public override Task OnConnectionUpAsync(Circuit circuit, CancellationToken cancellationToken)
     {
+        // Link the circuit's SignalR connection to its session, so that a stopping node can look up the connection's presences.
         ClientActivity.Current?.Live?.Session = () => presence.Client.Session;
         presence.Background.Observe(nameof(PresenceCircuitHandler), presence.ConnectedAsync());
         return Task.CompletedTask;

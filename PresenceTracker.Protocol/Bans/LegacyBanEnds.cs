@@ -4,13 +4,14 @@ using PresenceTracker.Protocol.Node;
 namespace PresenceTracker.Protocol.Bans;
 
 /// <summary>
-/// Asks nodes of release 0.2 to end the leases that list outdated bans. Those nodes have no ban table, so they cannot notice that
-/// themselves. A request spares a lease that a newer ban has renewed. An ordinary end would also be applied to the lease of the next ban.
+/// Asks nodes of release 0.2 to remove outdated bans. Those nodes list a ban as a lease (a presence that expires), and cannot notice that
+/// it was lifted or replaced. Each request has a cutoff time, and the node that holds the lease keeps it if it was renewed after that. An
+/// unconditional request could remove the user's next ban, whose lease has the same id.
 /// </summary>
 internal sealed class LegacyBanEnds
 {
-    // A lease's holder estimates the time of a lease end too early, by up to a round trip plus clock drift. Without this margin, it would
-    // keep a lease that was written just before the end.
+    // The holder converts the cutoff to its own clock, and errs early by up to a round trip plus clock drift. Without this margin, it would
+    // keep a lease that was written just before the cutoff.
     private static readonly TimeSpan Margin = TimeSpan.FromMilliseconds(250);
 
     private readonly List<(NodeId Holder, LeaseEnd End)> _queued = [];
@@ -27,7 +28,7 @@ internal sealed class LegacyBanEnds
         _queued.Clear();
     }
 
-    // Add the margin only after a delay, so that a new ban that was written within the margin has had time to arrive here.
+    // The margin could also cover the lease of a new ban. So add it only after such a ban has had time to arrive here.
     private static LeaseEnd WithMargin(LeaseEnd end, MonotonicTime now) =>
         now - end.At < 2 * Margin ? end : end with { At = end.At + Margin };
 }

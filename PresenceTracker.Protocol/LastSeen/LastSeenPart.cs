@@ -7,14 +7,14 @@ using PresenceTracker.Protocol.Tables;
 namespace PresenceTracker.Protocol.LastSeen;
 
 /// <summary>
-/// Keeps the last sign of life of each key that has left, as a per-key maximum that merges between nodes. A node reports the leaves of its
-/// own presences, and infers those of a node that is gone or runs release 0.2. A slow or partitioned node sees all other leaves late, so a
-/// node shares the times that it observed for them only if the user's own node sends no report. Before a node leaves, it reports
-/// the presences that it still has, and waits until its neighbors have its whole table.
+/// Keeps when each key (user) was last seen, in a table that all nodes replicate. A node <em>reports</em> a leave of its own presences by
+/// writing it to the table. It also writes the leaves of a node that is gone or runs release 0.2. It may see any other leave late, so it
+/// keeps that time in <c>_unreported</c>, and writes it only if no report arrives. A starting node waits for its neighbors' tables (the
+/// <em>transfer</em>). A stopping node reports its remaining presences and waits until its neighbors have them (the <em>handover</em>).
 /// </summary>
 /// <remarks>
-/// Not thread-safe. Shards call <see cref="Record"/> and readers call <see cref="Find"/>, so callers need a lock. Of two departures, the
-/// one with the higher <em>rank</em> wins: a time at which the key was certainly still listed.
+/// Not thread-safe. Shards call <see cref="Record"/> and readers call <see cref="Find"/>, so callers need a lock. A row (a departure) has
+/// <c>At</c>, the last sign of life, and <c>Rank</c>, a time at which the key was certainly still listed. The higher rank wins a merge.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LastSeenPart
@@ -47,7 +47,7 @@ public sealed class LastSeenPart
 
     /// <param name="self">This node. Only its address and process id are used.</param>
     /// <param name="utcNow">Returns the wall clock in UTC ticks.</param>
-    /// <param name="backlog">Receives the rows for the store; null without a store.</param>
+    /// <param name="backlog">Queues the rows that are to be written to persistent storage (the store); null without a store.</param>
     public LastSeenPart(LastSeenOptions options, NodeId self, Func<long> utcNow, LastSeenBacklog? backlog = null)
     {
         (_options, _process, _utcNow) = (options, self.Incarnation.ProcessId, utcNow);
@@ -94,7 +94,7 @@ public sealed class LastSeenPart
         return Record([], []);
     }
 
-    /// <summary>Leaves earlier departures to the store. A peer's copy of one could hide a later row that was not loaded.</summary>
+    /// <summary>Drops earlier rows, which only the store keeps. A peer's copy of one could hide a later row that was not loaded.</summary>
     public void ForgetBefore(long time) => _table.ForgetBefore(Math.Min(time, _utcNow()));
 
     /// <summary>Keeps track of the keys that are online on this node, for the store. Call it after <see cref="Record"/>.</summary>
@@ -126,7 +126,7 @@ public sealed class LastSeenPart
         foreach (var (id, silence) in timedOut)
             (silences ??= new())[id] = silence;
 
-        // After a pause, a shard may run before the overdue timer does.
+        // Detect a pause of this process (a gap between ticks) here too, because a shard may run before the overdue timer does.
         if (_pauses.IsTicking)
             _pauses.Tick(now);
         foreach (var (_, presence, _, reason) in leaves)
@@ -241,7 +241,7 @@ public sealed class LastSeenPart
         var aliveAt = Math.Clamp(_silentNodes.SilentSince(presence.Node) ?? now, since, now);
         var listedAt = Math.Clamp(now - presence.LeaveGrace.Ticks - _options.SilenceMax.Ticks, since, aliveAt);
 
-        // A node that has handed over its presences knew which connections were already lost.
+        // If the node has just reported this key in its handover, keep that time: it knew which connections were already lost.
         var rank = _table[key].Rank;
         if (reason != LeaveReason.NodeLeft || rank < since || Math.Abs(aliveAt - rank) > HandoverWithin)
             Replace(key, listedAt, aliveAt, hasTimedOut: aliveAt < now, now);
@@ -309,20 +309,20 @@ public sealed class LastSeenPart
         var known = _table[key];
         var at = known.At > aliveAt && known.At <= now ? known.At : aliveAt;
 
-        // A user who was forgotten after their last sign of life stays so, unless the tombstone is from a clock that runs ahead.
+        // A time that was erased after the last sign of life stays erased, unless the tombstone is from a clock that runs ahead.
         if (hasTimedOut && known.ErasesSilenceSince(aliveAt) && known.Rank <= now + SameLeaveWithin)
             at = 0;
         _table.Merge(key, new LastSeenValue(Math.Clamp(known.Rank + 1, listedAt, UtcTicks.Max), at), source: 0, now);
     }
 
-    // Only the user's own node knows the last sign of life, so readers get no time until it has reported one.
+    // The timed-out user may have been erased after their last sign of life. Only their own node knows, so record nothing here.
     private bool IsErasedTimeout(Presence presence, LeaveReason? reason, long now) =>
         reason is LeaveReason.ConnectionLost or LeaveReason.LeaseExpired
         && _table[presence.Key] is { IsErased: true } erased
         && erased.Rank <= now + SameLeaveWithin
         && erased.Rank >= now - presence.LeaveGrace.Ticks - _options.SilenceMax.Ticks;
 
-    /// <summary>Shares the times that this node observed, unless the users' own nodes have reported these leaves.</summary>
+    /// <summary>Writes the times that this node observed to the table, unless the users' own nodes have reported these leaves.</summary>
     private void Share(IEnumerable<KeyValuePair<string, SeenLeave>> leaves, long now)
     {
         foreach (var (key, leave) in leaves)

@@ -1,6 +1,10 @@
 namespace PresenceTracker.Protocol.Logins;
 
-/// <summary>A session of a key on this node. Its presences carry its stamp, a timestamp that orders the key's logins.</summary>
+/// <summary>
+/// A session of a key (user) on this node, with the state that limits the key's sessions across the cluster. Its presences carry its id, so
+/// every node sees (lists) it. <c>LoginsPart</c> opens a <see cref="Conflict"/> when too many newer logins are listed, asks their nodes
+/// whether they are still connected, and if so sets <see cref="IsReplaced"/>, removes the presences and notifies their owner.
+/// </summary>
 /// <param name="sessionsMax">The login ends when the key has this many newer ones. 0 for no limit.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Login(string key, LoginId id, int sessionsMax)
@@ -18,13 +22,14 @@ public sealed class Login(string key, LoginId id, int sessionsMax)
         internal set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>Whether this node has listed a later attempt of the same client, which is final. Any thread can read it.</summary>
+    /// <summary>Whether this node has seen a later connection of the same client, which is final. Any thread can read it.</summary>
     public bool IsSuperseded
     {
         get => Volatile.Read(ref field);
         internal set => Volatile.Write(ref field, value);
     }
 
+    /// <summary>Whether the session is over, so that its connection no longer needs to be closed when it is superseded.</summary>
     internal bool IsEnded
     {
         get => Volatile.Read(ref field);
@@ -42,11 +47,11 @@ public sealed class Login(string key, LoginId id, int sessionsMax)
     public override string ToString() => $"{Key} {Id}";
 }
 
-/// <summary>The position of a login in the total order of logins. The client and process id order those with equal stamps.</summary>
+/// <summary>Orders all logins by their timestamp (<c>Stamp</c>), then by client, then by the process id of their node.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LoginId(long Stamp, ulong ProcessId, ClientAttempt Attempt = default)
 {
-    /// <summary>Equal for the logins that count as one session: those of one client.</summary>
+    /// <summary>Equal for all logins of one client, which count as one session. A login without a client id counts separately.</summary>
     public (long, ulong) Session => Attempt.Client == 0 ? (Stamp, ProcessId) : (0, Attempt.Client);
 
     internal (long, ulong, ulong) Position => (Stamp, Attempt.Client, ProcessId);

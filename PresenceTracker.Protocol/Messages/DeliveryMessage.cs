@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Messages;
 
-/// <summary>A message between the delivery cores of two nodes. Each subtype is part of the wire format.</summary>
+/// <summary>The wire protocol that carries application messages between two nodes, in batches called frames.</summary>
 /// <remarks>
 /// A node numbers the frames that it sends to a peer within a stream. It begins a new stream when it gives up on the frames in flight. The
 /// peer accepts the frames of the latest stream in order, without gaps or duplicates.
@@ -30,12 +30,13 @@ public abstract record DeliveryMessage
     /// <param name="IsMissing">Whether a later frame is missing and must be resent.</param>
     public sealed record Received(ulong Stream, ulong Sequence, bool IsMissing) : DeliveryMessage;
 
-    /// <summary>Acknowledges this version of the receiver's groups. The sender now routes messages by that version.</summary>
+    /// <summary>
+    /// Confirms that the sender knows this version of the receiver's list of groups, and routes messages by it. A message can be addressed
+    /// to a group. Each node reports the groups that it has members of, so that only those nodes get the message.
+    /// </summary>
     public sealed record GroupsKnown(ulong Version) : DeliveryMessage;
 
-    /// <summary>
-    /// Asks whether all frames up to this number have arrived. A node sends this when the peer has been silent for too long.
-    /// </summary>
+    /// <summary>Asks a peer that has been silent for too long whether all frames up to this number have arrived.</summary>
     public sealed record Ask(ulong Stream, ulong Sequence) : DeliveryMessage;
 
     /// <summary>Release 0.2 asks for a separate connection for frames. It gets no response, and so keeps using Akka.Remote.</summary>
@@ -48,6 +49,6 @@ public abstract record DeliveryMessage
 /// <summary>A message, or a part of one that is too long for a frame.</summary>
 /// <param name="StartsAt">How many bytes of the message precede this part; 0 for the first part.</param>
 /// <param name="RestBytes">How many bytes of the message follow this part; 0 for the last part.</param>
-/// <param name="IsGroupNews">Whether the message reports the sender's groups. The delivery core consumes such a message itself.</param>
+/// <param name="IsGroupNews">Whether the message reports which groups the sender has members of. The application never sees it.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct MessagePart(int StartsAt, int RestBytes, ReadOnlyMemory<byte> Content, bool IsGroupNews = false);

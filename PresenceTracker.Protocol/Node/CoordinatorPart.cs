@@ -7,10 +7,10 @@ using PresenceTracker.Protocol.Topology;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// Starts the parts (actors) of a node once the handshake has confirmed its id, forwards membership decisions to them, and lets crashed
-/// shards restart. Each run of a shard is called an epoch.
+/// Starts the parts (actors) of a node once the handshake with the cluster has confirmed its id. Forwards to them the membership changes
+/// that <c>Part.Monitor</c> decides, and lets crashed shards restart. A shard handles a subset of the topics; each run of it is an epoch.
 /// </summary>
-/// <param name="directory">Only this part writes to the directory.</param>
+/// <param name="directory">The known nodes and their states. Only this part writes to it.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
 {
@@ -59,9 +59,7 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         }
     }
 
-    /// <summary>
-    /// Records a crash. Call this before the shard begins its next epoch. A shard that has crashed too often stays down instead.
-    /// </summary>
+    /// <summary>Records a crash. Call it before the shard begins its next epoch. A shard that crashes too often stays down.</summary>
     public void ShardCrashed(int shard, IPartContext context)
     {
         var identity = _shards[shard];
@@ -132,9 +130,7 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         }
     }
 
-    /// <summary>
-    /// Tracks one <c>DepartureHold</c> per departing process. All shards share it to decide how long that node's users stay listed.
-    /// </summary>
+    /// <summary>Keeps one object per departing node, which all shards share to decide how long its users stay listed.</summary>
     /// <returns>Null unless the effect reports a node as suspected, down or removed.</returns>
     private DepartureHold? UpdateHolds(MembershipEffect effect, MonotonicTime now)
     {
@@ -181,7 +177,7 @@ public abstract record CoordinatorMessage
     /// <summary>A restarted shard asks for the list of live nodes.</summary>
     public sealed record LiveNodesRequested(int Shard) : CoordinatorMessage;
 
-    /// <summary>This node is about to leave. The last-seen part answers with <see cref="HandoverEnded"/>.</summary>
+    /// <summary>Before leaving, pass the last-seen times to other nodes. <see cref="HandoverEnded"/> is the response.</summary>
     public sealed record HandoverRequested : CoordinatorMessage;
 
     /// <summary>This node has announced its graceful shutdown to every peer, and can stop.</summary>
@@ -197,9 +193,7 @@ public abstract record CoordinatorEffect
     /// <summary>The node's identity is final: start heartbeat, overlay and shards.</summary>
     public sealed record StartParts(NodeId Self, ImmutableArray<ShardIdentity> Shards) : CoordinatorEffect;
 
-    /// <summary>
-    /// End the shard's epoch as a crash would. The shard begins the next epoch before it handles any message in its mailbox.
-    /// </summary>
+    /// <summary>End the shard's epoch as a crash would. The next epoch begins before the shard handles any queued message.</summary>
     public sealed record RestartShard(int Shard, Exception Cause) : CoordinatorEffect;
 
     /// <summary>The shard has crashed too often: the node is not ready any more.</summary>

@@ -3,8 +3,9 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// When an owner is gone, the shard asks <see cref="OwnersPart"/> for the owner's presences. Until the response arrives, callers may
-/// track more presences for the same owner. This class remembers those presences, so that the response does not end them.
+/// When an owner of presences (such as a connection) is gone, the shard passes an <c>OwnerGone</c> notice to <see cref="OwnersPart"/>,
+/// which responds with <c>OwnerCleanup</c> batches that end its presences. Meanwhile, callers may track (add) more presences for the same
+/// owner. This class remembers those for each pending notice, and removes them from the cleanup so that they stay.
 /// </summary>
 internal sealed class TracksAfterOwnerGone
 {
@@ -39,7 +40,7 @@ internal sealed class TracksAfterOwnerGone
         var notice = cleanup.Notice;
         if (!_byOwner.TryGet(notice.Owner, out var notices) || notices.Find(known => known.Notice == notice).Ids is not { } laterTracks)
         {
-            // The notice is from before a crash. The replay has already marked the lost connections, so drop those operations.
+            // The notice predates a crash of the shard. The restart restored lost connections as already lost, so do not mark them again.
             return notice.IsConnectionLost ? cleanup.Without(_ => true) : cleanup;
         }
 

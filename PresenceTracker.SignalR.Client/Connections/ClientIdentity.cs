@@ -2,7 +2,10 @@ using System.Text.RegularExpressions;
 
 namespace PresenceTracker.SignalR.Client.Connections;
 
-/// <summary>Builds <c>ID.ATTEMPT[.PLACE]</c>, which lets the server tell a reconnect from another device. Thread-safe.</summary>
+/// <summary>
+/// Builds the identity that a client sends with each connection attempt: <c>ID.ATTEMPT[.PLACE]</c>. ID tells a reconnect from another
+/// device, ATTEMPT orders the reconnects, and PLACE keeps a reconnect from counting as the user's newest login. Thread-safe.
+/// </summary>
 internal sealed class ClientIdentity
 {
     // Shared by all clients, so that the number also rises when an application passes the same ID to a new one.
@@ -24,9 +27,10 @@ internal sealed class ClientIdentity
         BeginLogin();
     }
 
+    // Also called after the server has stopped the client, so that its next connection counts as a new login.
     public void BeginLogin() => (_id, _place) = (_chosenId ?? $"{Guid.NewGuid():N}", null);
 
-    /// <param name="place">This login's rank among the user's logins, so that a reconnect is not a newer one. Null forgets it.</param>
+    /// <param name="place">The position of this login among the user's logins, as the server sent it. Null forgets it.</param>
     public void SetPlace(string? place) => _place = place;
 
     public string NextAttempt() => $"{_id}.{Interlocked.Increment(ref _lastAttempt)}{(_place is { } place ? $".{place}" : "")}";

@@ -3,8 +3,8 @@ using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Sessions;
 
-/// <summary>Authorizes and publishes one message of a client, under the connection's key in the topic.</summary>
-/// <param name="fallbackKey">The sender key to use if the connection is not present but may join under it.</param>
+/// <summary>Authorizes and publishes one message of a client. Its sender is the key (user) of the client's presence in the topic.</summary>
+/// <param name="fallbackKey">The sender if the client has no presence in the topic, provided that it may join as that key.</param>
 /// <param name="except">The sender's own listener, if it does not want the message back.</param>
 internal sealed class MessageSend(
     ClientSession session,
@@ -17,7 +17,7 @@ internal sealed class MessageSend(
 {
     private AccessPolicy Policy => session.Policy.ForMessages;
 
-    /// <summary>Publishing starts in the order of the calls. The topic's next call does not wait for other nodes' backpressure.</summary>
+    // CallAsync starts publishing in call order. It returns the task unawaited, so that backpressure does not block the next call.
     public async Task RunAsync()
     {
         // Counted before authorization, so that rejected messages count too.
@@ -30,10 +30,12 @@ internal sealed class MessageSend(
         await ((Task)publishing!).ConfigureAwait(false);
     }
 
-    /// <returns>The message; null if it is withheld because its sender is invisible.</returns>
+    /// <param name="grant">The client's current subscription to the topic, if any.</param>
+    /// <returns>The message; null if it is withheld because its sender is invisible (appears offline).</returns>
     private async Task<object?> AuthorizeAsync(Grant? grant, CancellationToken token)
     {
-        // A presence that the authorizer has not allowed for this client supplies the sender's key only if the client could join with it.
+        // Use the key of the client's presence, even if its newer connection has taken that over. If the server chose the key, or joins
+        // skip the authorizer (the two policies differ), first check that the client could join with it.
         var presence =
             grant is not null && (session.Registry.IsListed(grant.Spec) || session.Logins.IsTakenOver(grant.Spec)) ? grant : null;
         var key =

@@ -5,7 +5,7 @@ using PresenceTracker.Wire;
 
 namespace PresenceTracker.Clients;
 
-/// <summary>Executes a batch of calls from a <see cref="PresenceClient"/> on this node's tracker.</summary>
+/// <summary>Executes a batch of calls from a <see cref="PresenceClient"/>. Its presences are leases, which expire unless renewed.</summary>
 internal sealed class ClientCallExecutor(Tracker tracker)
 {
     private readonly RequestCheck _check = new(tracker.Settings);
@@ -71,10 +71,7 @@ internal sealed class ClientCallExecutor(Tracker tracker)
         }
     }
 
-    /// <summary>
-    /// Ends leases that are held by a node that did not respond. This node takes them over with the minimum lease duration, so that they
-    /// expire soon instead of staying listed for their full duration.
-    /// </summary>
+    // Ends leases whose node did not respond: this node takes them over with the minimum duration, so that they expire soon.
     private Task ExpireOrphanedAsync(IEnumerable<TrackRequest> ends) =>
         tracker.TrackOrUpdateManyAsync([
             .. from end in ends
@@ -88,7 +85,7 @@ internal sealed class ClientCallExecutor(Tracker tracker)
             },
         ]);
 
-    // The leave grace equals the lease duration. If this node fails, the presence stays listed while the client fails over.
+    // LeaveGrace keeps the presence listed for one lease duration if this node fails, while the client fails over.
     private static TrackRequest RequestOf(LeaseCall call) =>
         new(
             call.Id.Topic,

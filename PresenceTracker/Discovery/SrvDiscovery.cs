@@ -37,6 +37,7 @@ internal sealed class SrvDiscovery(string service, ILookupClient dns, DiscoveryC
 
         var overLimit = DiscoveryFault.IfOverLimit(context.CountMax, nodes.Length, "records");
         var valid = nodes.Take(context.CountMax).Where(node => NodeAddress.IsValid(node));
+        // A node responds only at the address that it advertises. Assume that the others advertise what this one does: a name or an IP.
         if (context.OwnIp is null)
         {
             return new DiscoveryResult([.. valid], overLimit);

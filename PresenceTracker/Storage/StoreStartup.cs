@@ -1,6 +1,6 @@
 namespace PresenceTracker.Storage;
 
-/// <summary>Lets a starting node wait for the first attempt to read its store, and for the last-seen times from there.</summary>
+/// <summary>Lets a starting node wait until its persistent store has first been read, and its last-seen times are in memory.</summary>
 internal sealed class StoreStartup(INodeContext node)
 {
     private readonly TaskCompletionSource<Exception?> _firstAttempt = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -21,7 +21,7 @@ internal sealed class StoreStartup(INodeContext node)
         EndFirstAttempt(failure: null);
     }
 
-    /// <summary>Waits until the store has been read or has failed, and throws if it is invalid.</summary>
+    /// <summary>Waits for the first attempt. Throws only for an invalid store; the node starts despite any other failure.</summary>
     public async Task WaitForFirstAttemptAsync(CancellationToken cancellationToken)
     {
         if (await FirstAttempt.WaitAsync(cancellationToken).ConfigureAwait(false) is InvalidStoreException invalid)
@@ -37,7 +37,7 @@ internal sealed class StoreStartup(INodeContext node)
     }
 }
 
-/// <summary>What the store's loop needs from the layers above it while the node starts.</summary>
+/// <summary>What the background task that reads and writes the store needs from the node during startup.</summary>
 internal interface IStoreOwner
 {
     string ClusterName { get; }

@@ -1,6 +1,9 @@
 namespace PresenceTracker.Views;
 
-/// <summary>Reads pages from one state of a topic, without each viewer's hidden keys, such as blocked users. Not thread-safe.</summary>
+/// <summary>
+/// Reads pages of a topic's sorted keys, skipping each viewer's hidden keys, such as blocked users. A position counts all keys, an offset
+/// only the visible ones, and a row is an index within the page. It caches results for one state of the topic. Not thread-safe.
+/// </summary>
 internal sealed class PageReader(KeyOrder order)
 {
     // Exceeds the size of any topic, and leaves room to add to it.
@@ -48,7 +51,8 @@ internal sealed class PageReader(KeyOrder order)
         }
     }
 
-    /// <summary>Returns the offset that keeps the anchor in its row. If it has left or moved, the nearest other row stays put.</summary>
+    // Returns the offset at which the key in anchorRow stays in that row, so that the page does not scroll when keys above it change. If
+    // that key has left or moved, another row is kept in place. A new page puts the key query.Anchor in that row.
     private int FollowAnchor(ViewQuery query, int anchorRow, HiddenKeys hidden, PageContent? shown)
     {
         if (shown is not { } page)

@@ -1,6 +1,10 @@
 namespace PresenceTracker.Views;
 
-/// <summary>The searches of one topic with one sort order. A search is repeated only if a change can affect its matches.</summary>
+/// <summary>
+/// Updates the viewers (subscribers) of word searches in one topic with one sort order. Viewers with the same filter and hidden keys, such
+/// as blocked users, share one search. <c>RefreshAsync</c> adds viewers and computes their whole pages, possibly for a newer state of the
+/// topic than the others show. <c>AdvanceAsync</c> moves the others to the next state, and repeats a search only if a change can affect it.
+/// </summary>
 internal sealed class SearchViewerIndex(ViewSource source, IndexDefinition definition) : IViewerIndex
 {
     private readonly Dictionary<(PageFilter Filter, HiddenKeys Hidden), SharedSearch> _searches = [];

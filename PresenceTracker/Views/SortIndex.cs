@@ -2,7 +2,10 @@ using System.Runtime.InteropServices;
 
 namespace PresenceTracker.Views;
 
-/// <summary>The keys of one state of a topic in the order of pages: all together, and for each group. Immutable.</summary>
+/// <summary>
+/// The keys of one snapshot of a topic, sorted for paging. A row is a key with the value of the meta field that <c>definition</c> sorts by.
+/// There is one list of all rows, and one for each value of the field that it groups by. Immutable.
+/// </summary>
 /// <param name="allRows">Null for a whole topic that is sorted by key, because its state already has that order.</param>
 internal sealed class SortIndex(
     TopicView state,
@@ -48,7 +51,7 @@ internal sealed class SortIndex(
     public SortIndex Subset(IEnumerable<string> keys) =>
         Build(State, _definition, [.. keys.Select(RowOf).Where(row => row is not null).Select(row => row!.Value)], listsAllRows: true);
 
-    /// <param name="changedKeys">The keys that differ between the states. For a subset, only its own keys.</param>
+    /// <summary>Returns the index of another state, given the keys that differ. For a subset, pass only its own keys.</summary>
     public SortIndex At(TopicView other, IEnumerable<string> changedKeys)
     {
         var (rows, groups) = (allRows, rowsByGroup.ToBuilder());
@@ -105,7 +108,7 @@ internal sealed class SortIndex(
         }
     }
 
-    // No key is empty, so each search ends before the first row that has at least this value.
+    // Finds the rows whose value has the prefix. No key is empty, so both searches miss, and ~ gives the first row at or above the value.
     private static RowRange RangeOf(byte[] prefix, SortedRows<IndexRow> rows) =>
         new(~rows.BinarySearch(new("", prefix, Group: null)), ~rows.BinarySearch(new("", SortValue.After(prefix), Group: null)));
 
@@ -134,7 +137,7 @@ internal sealed class SortIndex(
 
     private IndexRow? RowOf(string key) => _definition.RowOf(State.GetByKey(key));
 
-    /// <param name="ranges">In ascending order.</param>
+    /// <summary>Presents ascending ranges of the rows, one for each prefix of the filter, as one continuous list.</summary>
     private sealed class Matches(SortIndex sorted, SortedRows<IndexRow> rows, RowRange[] ranges) : KeyOrder(sorted.State)
     {
         public override int Count { get; } = ranges.Sum(range => range.Length);

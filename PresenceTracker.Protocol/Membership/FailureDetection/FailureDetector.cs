@@ -3,13 +3,13 @@ namespace PresenceTracker.Protocol.Membership.FailureDetection;
 /// <summary>
 /// SWIM §3.1: in each protocol period a node probes one member. If the member does not answer in time, the node asks k others (helpers) to
 /// probe it. If no direct or indirect response has arrived by the end of the period, the node suspects the member. The cost per node is the
-/// same at any cluster size.
+/// same at any cluster size. A <c>ProbeRound</c> is one such probe. Its timeouts grow while this node's own health is poor (Lifeguard).
 /// </summary>
 /// <remarks>
-/// In a large cluster a node probes all its overlay neighbors in each period, and asks a silent neighbor's own neighbors to probe it. So
-/// the few nodes that notice a silent node confirm each other immediately, whatever the cluster size. Deviation: in every tenth period
-/// the node also probes one more member, in round-robin order, to detect a node whose neighbors died with it. It also does so in each of
-/// the ten periods after a failure, because nodes in one rack die together.
+/// In a large cluster each node talks to only a few others (<c>state.Neighbors</c>, otherwise null). It probes them all in each period, and
+/// asks a silent one's own neighbors to probe it, so that the few nodes that notice confirm each other immediately. Deviation: in every
+/// tenth period the node also probes one more member, in round-robin order, to detect a node whose neighbors died with it. It also does so
+/// in each of the ten periods after a failure, because nodes in one rack die together.
 /// </remarks>
 internal sealed class FailureDetector(MembershipState state, Dissemination dissemination, Suspicions suspicions)
 {
@@ -151,6 +151,7 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
 
     private void OnProbeFailed(ProbeRound round, MembershipStep step)
     {
+        // While the server that carries this node's traffic (such as Redis) is unreachable, a member's silence proves nothing.
         if (state.Outage.Holds(step.Now))
             return;
 
