@@ -17,13 +17,13 @@ internal static class RootCertificates
         return settings.RootCertificate ?? Environment.GetEnvironmentVariable("PGSSLROOTCERT") ?? (File.Exists(file) ? file : null);
     }
 
-    /// <summary>Npgsql takes <see cref="Machine"/> for a file name. It uses the machine's authorities only if it finds no file.</summary>
+    /// <summary>Makes <see cref="Machine"/> work. Npgsql reads it as a file name, and trusts the machine only if no file is set.</summary>
     public static void Configure(NpgsqlDataSourceBuilder builder)
     {
         if (SourceOf(builder.ConnectionStringBuilder) != Machine)
             return;
 
-        builder.ConnectionStringBuilder.RootCertificate = null;
+        builder.ConnectionStringBuilder.RootCertificate = null; // Npgsql may now fall back to PGSSLROOTCERT or root.crt.
         if (SourceOf(builder.ConnectionStringBuilder) is not null)
             builder.UseRootCertificatesCallback(ReadMachineAuthorities);
     }

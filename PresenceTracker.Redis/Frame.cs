@@ -4,7 +4,7 @@ using PresenceTracker.Protocol.Identity;
 
 namespace PresenceTracker.Redis;
 
-/// <summary>What a frame means. The values are part of the wire protocol.</summary>
+/// <summary>Part of the wire protocol. Open, Data, Ack and Close apply to one association: an Akka.Remote connection over Redis.</summary>
 internal enum FrameKind : byte
 {
     /// <summary>The sender is running.</summary>

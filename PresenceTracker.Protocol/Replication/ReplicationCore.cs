@@ -5,26 +5,27 @@ using PresenceTracker.Protocol.Membership;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// One epoch of one shard. Applies callers' writes, peers' messages and membership decisions to the presence set, and decides what to
-/// send to readers, peers and callers, and when.
+/// The state machine of one shard (a share of a node's topics) for one epoch (a run until it crashes). Applies callers' writes, peers'
+/// messages and membership decisions to the presence set, and decides what to send to local readers, peers and callers, and when.
 /// </summary>
 /// <remarks>
-/// Not thread-safe: one actor owns it. After an exception only <see cref="ReplicationInput.Ended"/> may follow. An epoch is one run of a
-/// shard. A shard that crashes restarts in the next epoch.
+/// Not thread-safe: one actor owns it. After an exception only <see cref="ReplicationInput.Ended"/> may follow. The next epoch begins with
+/// a rebuild: it gets the node's own presences back (the replay), learns which nodes are up, and catches up with them. Until that completes
+/// or times out, writes are queued and readers keep the old state.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReplicationCore
 {
     private readonly ReplicationOptions _options;
     private readonly TokenSource _tokens;
-    private readonly ReplicaReports _reports;
-    private readonly FlushWindow _flush;
+    private readonly ReplicaReports _reports; // Reports to gossip and readers how much of each node's data this shard has.
+    private readonly FlushWindow _flush; // Decides when local changes are sent to peers.
     private readonly EpochRebuild _rebuild;
-    private readonly ReturningNodes _returning;
-    private readonly OwnLeases _leases;
-    private readonly InvisibleRepublisher _republisher;
-    private readonly PausedLeaveGraces _pausedGraces;
-    private readonly SilentOwners _silentOwners = new();
+    private readonly ReturningNodes _returning; // Finds how far to catch up with a node that was down before showing its users.
+    private readonly OwnLeases _leases; // The local presences that expire unless they are renewed.
+    private readonly InvisibleRepublisher _republisher; // Resends invisible presences, which nodes of old releases drop.
+    private readonly PausedLeaveGraces _pausedGraces; // Ends the delays before a leave that ran out while the process was paused.
+    private readonly SilentOwners _silentOwners = new(); // The last sign of life of lost connections and expired leases.
     private ulong? _visibilityTimer;
     private ulong? _queuedWritesTimer;
     private ulong? _rebuildTimer;
@@ -53,9 +54,7 @@ public sealed class ReplicationCore
     /// <summary>The replica that this epoch writes.</summary>
     public ReplicaId Self => Set.Self;
 
-    /// <summary>
-    /// The token of the write in progress, or null. Code that catches an exception reads it to find the write that caused it.
-    /// </summary>
+    /// <summary>The token of the write in progress, or null. After an exception, it identifies the write that caused it.</summary>
     public ulong? CurrentWrite { get; private set; }
 
     internal PresenceSet Set { get; }
@@ -90,6 +89,7 @@ public sealed class ReplicationCore
                 break;
             case ReplicationInput.FromMembership(var effect) change:
                 _republisher.OnMembershipChanged(effect);
+                // A hold keeps a departing node's users listed while they reconnect to other nodes. It ends if the node responds again.
                 if (change.Hold is { } hold)
                     Set.Listing.BeginHold(hold);
                 else if (DepartureHold.EndedBy(effect) is { } responding)
@@ -184,7 +184,7 @@ public sealed class ReplicationCore
         if (result.Status == TrackStatus.NotTracked)
             return new WriteResult(result, null, default);
 
-        return new WriteResult(result, own, own.Term > 0 ? _leases.RenewedAt(operation.Id) : default);
+        return new WriteResult(result, own, own.Term > 0 ? _leases.RenewedAt(operation.Id) : default); // Only a lease has a term.
     }
 
     private TrackResult Write(WriteOperation operation, MonotonicTime now) =>
@@ -264,7 +264,7 @@ public sealed class ReplicationCore
                 Apply(delivery, now, effects);
                 break;
             case GossipEffect.ServePull(var to, var token, var replica, var position):
-                // A peer that has not seen the node go down would show a stale copy at once.
+                // Send nothing from an outdated copy: a peer that has not seen the replica's node go down would show it at once.
                 var isStale = Set.Replicas.Get(replica) is { Visibility.IsStale: true };
                 var parts = isStale ? [] : Set.Serve(replica, position, _options.PullPartsMax);
                 effects.Add(new ReplicationEffect.TellGossip(new GossipInput.PullServed(to, token, replica, parts)));

@@ -4,10 +4,10 @@ using static PresenceTracker.Protocol.Reporting.ReporterTable;
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// Decides which reporter sends an event. A reporter is a node that sends presence events to a shared webhook or handler. The owner of the
-/// topic normally does. But while reporters start and stop, the owner may never see the event, and another one must send it.
+/// Decides which reporter (a node that sends presence events to a shared webhook or handler) sends an event. A hash ranks the reporters for
+/// each topic, and the first, the topic's owner, normally sends. While reporters start and stop, it may miss an event, so another one must.
 /// </summary>
-/// <remarks>In all parameters and results, a null reporter stands for this node.</remarks>
+/// <remarks>A null reporter stands for this node. <c>reporters.Listed</c> has the other reporters that this node currently sees.</remarks>
 internal sealed class ReporterChoice(
     ReportingOptions options,
     MemberHistory members,
@@ -31,7 +31,7 @@ internal sealed class ReporterChoice(
         if (owner is not null || !stability.IsAgreed || reporters.RecentlyVanished.Any(vanished => MayHaveSent(vanished, seen)))
             return true;
 
-        // The older reporters still report the presences that are older than this node.
+        // Until all reporters have caught up with this node's start, the others still report the keys that have presences older than it.
         var startSecond = reporters.StartedAtUnix / 1000;
         return !stability.IsStableThrough(reporters.StartedAt + options.ReplicationLagMax)
             && reporters.Listed.Any()
@@ -40,8 +40,8 @@ internal sealed class ReporterChoice(
 
     /// <summary>
     /// The last changes on a stopping node may never reach the other reporters, which then could not report the matching leaves. So a
-    /// stopping node reports no changes of its own presences, and no replacements, which those may have caused. After it has stopped, the
-    /// others report the changes that did reach them.
+    /// stopping node reports no changes of its own presences, nor the leaves of replaced presences, which its own may have replaced. After
+    /// it has stopped, the others report the changes that did reach them. This rule is off while a reporter runs release 0.2.0.
     /// </summary>
     /// <returns>A reporter that stays; null if this node must decide as usual.</returns>
     public Reporter? SuccessorFor(KeyEvent seen) =>
@@ -52,8 +52,8 @@ internal sealed class ReporterChoice(
             : null;
 
     /// <summary>
-    /// Returns a leave for each key that only this node lists. Its presences belong to ended nodes and wait for their leave grace, and all
-    /// other reporters joined too late to learn of them.
+    /// Returns the leaves that this node must send before it stops: those of the keys (users) that only it still shows. Their nodes have
+    /// ended, their leaves are still delayed by the grace period, and all other reporters joined too late to learn of them.
     /// </summary>
     public IEnumerable<KeyEvent> LeavesThatOnlyThisNodeKnows(IEnumerable<TopicView> topics, long at)
     {
@@ -70,8 +70,9 @@ internal sealed class ReporterChoice(
     }
 
     /// <summary>
-    /// A new reporter does not report changes that it had received before it started, and this node may see such a change later. So until
-    /// this node has caught up, both report the changes of presences that are older than the new reporter, under the same ids.
+    /// A new reporter skips changes that it received before it started, which may reach this node later. So for presences older than it,
+    /// it is not relied on for a key's first join or last leave until this node has those changes (<c>CaughtUpSince</c>), nor for other
+    /// events until a tick after it was first assigned events (<c>ActiveSince</c>). Both may then send an event, under the same id.
     /// </summary>
     private bool IsSureToSee(Reporter reporter, KeyEvent seen, MonotonicTime seenAt)
     {
@@ -82,9 +83,9 @@ internal sealed class ReporterChoice(
     }
 
     /// <summary>
-    /// Whether the reporter can be relied on for a leave that the end of a node causes. Each node derives those leaves by itself. The
-    /// reporter may never have met the departed member, or may have sent the leaves before this node last reported every key. Both are
-    /// ruled out only if all reporters have listed that member since the reporter joined and since that full report.
+    /// Whether the reporter can be relied on for a leave that the end of a node causes; true for other events. Each node derives those
+    /// leaves itself. The reporter may never have met the ended node, or may have sent the leaves before this node last resent every key.
+    /// Both are ruled out if all reporters had that node as a member at some time after both the reporter's join and that resend.
     /// </summary>
     private bool SeesEndOfNode(Reporter reporter, KeyEvent seen)
     {
@@ -93,7 +94,7 @@ internal sealed class ReporterChoice(
         return !isEndOfNode || members.WasAgreedSince(seen.Presence.Node, since);
     }
 
-    // It may have seen the event before this node did.
+    // A reporter that has just stopped or failed may have seen the event first, and sent it if it outranks this node for the topic.
     private bool MayHaveSent(Reporter vanished, KeyEvent seen) =>
         vanished.MayHaveSeen(seen) && ActingNode.Choose([vanished.Node, reporters.Self], seen.Presence.Topic) == vanished.Node;
 

@@ -2,7 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace PresenceTracker.SignalR.Connections;
 
-/// <summary>Admits the connections of every endpoint, and knows those that are open. Thread-safe.</summary>
+/// <summary>Throttles new client connections during a reconnect storm, and closes the open ones at shutdown. Thread-safe.</summary>
 internal sealed class ConnectionGate(IServiceProvider services)
 {
     private static readonly TimeSpan RoundMin = TimeSpan.FromMilliseconds(20);
@@ -36,14 +36,14 @@ internal sealed class ConnectionGate(IServiceProvider services)
     // Resolved on first use, because the gate is created when a hub is mapped, and the node must not start before the host.
     private Tracker Tracker => field ??= services.GetRequiredService<Tracker>();
 
-    // The joins of a round are replicated together, so smaller rounds cost more CPU time per client.
+    // Admits waiting clients in batches, one per round. A batch's joins replicate together, so smaller ones cost more CPU time per client.
     private AdmissionQueue Admission =>
         LazyInitializer.EnsureInitialized(ref _admission, () =>
             new(perRound: 16 * Environment.ProcessorCount, NextRoundAsync, Tracker.SystemClock)
         );
 
-    /// <summary>Waits until the node can serve another connection.</summary>
-    /// <param name="needsBans">False for a hub that does not serve presence, and so stays available while the store is down.</param>
+    /// <summary>Waits until the node has loaded the list of banned users, and has capacity for another connection.</summary>
+    /// <param name="needsBans">False for a hub that does not serve presence, and so works while the bans cannot be loaded.</param>
     /// <returns>Null if the connection is admitted.</returns>
     public async ValueTask<Refusal?> AdmitAsync(CancellationToken aborted, bool needsBans = true)
     {
@@ -115,8 +115,8 @@ internal sealed class ConnectionGate(IServiceProvider services)
         }
     }
 
-    // A round ends when the thread pool has caught up. The delay of a work item would not show that, because socket events wait in a
-    // queue of their own, which is a single work item however long it is.
+    // Waits between two batches until the thread pool's queue is empty, within RoundMin and RoundMax. Timing a work item would not show
+    // the load, because socket events wait in a queue of their own, which is a single work item however long it is.
     private async Task NextRoundAsync()
     {
         var time = Tracker.SystemClock;

@@ -6,6 +6,7 @@ using PresenceTracker.Subscriptions;
 namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>An event for any number of clients. Each wire format is encoded once. Thread-safe.</summary>
+/// <remarks>A state is a topic's full list of presences, and a diff is a change to it. A view is a client's live query.</remarks>
 internal sealed class FeedMessage : SharedPayload
 {
     private const string StateName = "presence_state";
@@ -21,7 +22,7 @@ internal sealed class FeedMessage : SharedPayload
     private FeedMessage(string name, string? topic, PresenceWriter write)
         : this(name, topic, Encode(write, MetaExtras.None), write) { }
 
-    /// <summary>Writes a payload with presences, which clients can need in several forms. See <see cref="ListFormat"/>.</summary>
+    /// <summary>Writes presences with the optional fields (extras) that a client has requested. See <see cref="ListFormat"/>.</summary>
     public delegate void PresenceWriter(Utf8JsonWriter json, MetaExtras extras, bool escapesKeys);
 
     public string Name { get; }
@@ -40,7 +41,7 @@ internal sealed class FeedMessage : SharedPayload
     /// <summary>Encodes a <see cref="ChunkedState"/>; null for other messages.</summary>
     public Func<MetaExtras, IEnumerable<ReadOnlyMemory<byte>>>? Chunks { get; private init; }
 
-    /// <summary>The payload with its keys escaped for Phoenix clients.</summary>
+    /// <summary>The payload for Phoenix clients. Keys such as <c>constructor</c> are escaped, because they break old phoenix.js.</summary>
     public PresencePayload EscapedPayload => NeedsEscaping ? Encode(_write!, MetaExtras.None, escapesKeys: true) : Payload;
 
     /// <summary>Whether it is a state, a diff or a view's change, to which <see cref="MetaExtras"/> apply.</summary>
@@ -52,7 +53,7 @@ internal sealed class FeedMessage : SharedPayload
 
     private bool NeedsEscaping { get; init; }
 
-    /// <param name="fields">The enricher's fields, by key.</param>
+    /// <param name="fields">Extra data that the application has looked up for each key (user), such as a display name.</param>
     public static FeedMessage State(TopicView view, IReadOnlyDictionary<string, Meta> fields) =>
         new(StateName, view.Topic, (json, extras, escapesKeys) => PhoenixJson.WriteState(json, view, new(fields, extras, escapesKeys)))
         {
@@ -60,7 +61,7 @@ internal sealed class FeedMessage : SharedPayload
             NeedsEscaping = view.Keys.Any(PrototypeNames.NeedsEscaping),
         };
 
-    /// <summary>A state that is encoded as each client reads it. Its <see cref="Payload"/> is empty.</summary>
+    /// <summary>A large state that is encoded piece by piece as each client reads it. Its <see cref="Payload"/> is empty.</summary>
     public static FeedMessage ChunkedState(TopicView view, IReadOnlyDictionary<string, Meta> fields) =>
         new(StateName, view.Topic, PresencePayload.Empty)
         {
@@ -68,7 +69,6 @@ internal sealed class FeedMessage : SharedPayload
             Chunks = extras => PhoenixJson.StateChunks(view, new(fields, extras)),
         };
 
-    /// <param name="fields">The enricher's fields, by key.</param>
     /// <returns>Null if the changes cancel out.</returns>
     public static FeedMessage? Diff(TopicView after, IReadOnlyList<PresenceEvent> changes, IReadOnlyDictionary<string, Meta> fields)
     {

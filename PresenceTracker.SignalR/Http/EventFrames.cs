@@ -10,14 +10,14 @@ internal static class EventFrames
 {
     public static ReadOnlyMemory<byte> KeepAlive { get; } = ": keep-alive\n\n"u8.ToArray();
 
-    /// <summary>Returns the start of a state or diff event, up to its data.</summary>
+    /// <summary>Returns the lines before the data of an event with a topic's full list (a state) or a change to it.</summary>
     /// <param name="id">
     /// Counts the events of one stream. The topic's version would reveal the activity of users who must appear offline to this client.
     /// </param>
     public static string PresenceHead(FeedMessage message, long id) =>
         string.Create(CultureInfo.InvariantCulture, $"{(message.IsState ? "retry: 1000\n" : "")}event: {message.Name}\nid: {id}\ndata: ");
 
-    /// <summary>Returns the pieces that follow <see cref="PresenceHead"/>. Streams with the same extras share a single piece.</summary>
+    /// <summary>Returns the data: chunks for a large state, else bytes cached for each combination of optional fields (extras).</summary>
     public static IEnumerable<ReadOnlyMemory<byte>> Presence(FeedMessage message, MetaExtras extras) =>
         message.Chunks is { } chunks
             ? chunks(extras).Append("\n\n"u8.ToArray())

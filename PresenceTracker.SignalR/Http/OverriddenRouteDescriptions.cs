@@ -6,8 +6,8 @@ using Microsoft.Extensions.Options;
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>
-/// Removes the <see cref="OverridableRoutes"/> that the application has replaced from its API description. Swashbuckle fails on two
-/// operations with one method and path, and other generators would describe the wrong one.
+/// Removes this library's <see cref="OverridableRoutes"/> (ours) from the API description if an application route (theirs) replaces them.
+/// Swashbuckle fails on two operations with one method and path, and other generators would describe the wrong one.
 /// </summary>
 /// <param name="routes">Null in an application without routing.</param>
 internal sealed class OverriddenRouteDescriptions(IOptions<PresenceApiOptions> options, EndpointDataSource? routes = null)
@@ -29,7 +29,7 @@ internal sealed class OverriddenRouteDescriptions(IOptions<PresenceApiOptions> o
             return false;
 
         var ours = RoutePatternFactory.Parse(description.RelativePath!);
-        var yieldsToAny = BackendOnlyRoutes.RejectsAll(metadata, options.Value);
+        var yieldsToAny = BackendOnlyRoutes.RejectsAll(metadata, options.Value); // An unusable route also yields to less specific ones.
         return (routes?.Endpoints ?? [])
             .OfType<RouteEndpoint>()
             .Any(other =>

@@ -6,7 +6,7 @@ namespace PresenceTracker.SignalR.Sessions;
 /// <summary>The rate limits of one connection. At a limit, they throw a <see cref="LimitExceededException"/>. Thread-safe.</summary>
 internal sealed class SessionLimits(PresenceHubOptions options, TimeProvider time)
 {
-    // Each counted topic costs an authorizer call, so their rate is limited to this multiple of the call limits.
+    // One call can request the user counts of many topics, and each is authorized. Their rate limit is this multiple of that for calls.
     private const int CountedTopicsPerCall = 100;
     private const string CallOptions = $"{nameof(PresenceHubOptions.CallsBurst)}, {nameof(PresenceHubOptions.CallsPerSecond)}";
 
@@ -22,7 +22,7 @@ internal sealed class SessionLimits(PresenceHubOptions options, TimeProvider tim
             throw new LimitExceededException(limit, $"{count}", $"at most {max}", option) { Code = PresenceErrorCode.LimitExceeded };
     }
 
-    /// <summary>Counts a join, a list, a lookup or a token.</summary>
+    /// <summary>Counts a rate-limited call of the client, such as a join, a request for a list, or a new access token.</summary>
     public void TakeCall() => Take(ref _calls, "calls of a connection", scale: 1, count: 1);
 
     public void TakeCountedTopics(int count) => Take(ref _countedTopics, "topics in new counts views", CountedTopicsPerCall, count);

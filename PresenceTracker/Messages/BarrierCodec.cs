@@ -5,8 +5,8 @@ using PresenceTracker.Wire;
 namespace PresenceTracker.Messages;
 
 /// <summary>
-/// Encodes the requests and replies of a barrier, which waits until the messages in transit to and from a node have been delivered.
-/// They travel as channel messages, behind those messages. Nodes before 0.5 ignore these channels.
+/// Encodes a barrier: a request to a node and its reply, which echoes the request's number (round). Both use the same ordered streams as
+/// application messages, so the reply proves that earlier messages in both directions have arrived. Nodes before 0.5 ignore the channels.
 /// </summary>
 internal static class BarrierCodec
 {

@@ -1,6 +1,7 @@
 namespace PresenceTracker.Views;
 
-/// <summary>The difference between two states of a view. Viewers that need the same difference share one instance.</summary>
+/// <summary>The difference between two states of a view. Subscribers (viewers) that need the same difference share one instance.</summary>
+/// <remarks>A view is a live query: chosen keys (users) or a sorted page of a topic, with a row per key; or the sizes of topics.</remarks>
 internal sealed class ViewChange
 {
     private object? _encoding;
@@ -15,7 +16,7 @@ internal sealed class ViewChange
 
     public CountChange[] Counts { get; init; } = [];
 
-    public PageChange Page { get; init; }
+    public PageChange Page { get; init; } // Changes to a page's order, position and totals; default if there are none.
 
     public bool IsEmpty => this is { IsReset: false, Rows: [], Counts: [] } && Page == default;
 
@@ -65,7 +66,7 @@ internal readonly record struct RowChange(string Key, KeyPresences Before, KeyPr
     public bool IsEmpty => Before == After || (Before.Count == After.Count && Before.SequenceEqual(After, ByRef));
 }
 
-/// <summary>A topic's size and preview before and after a change. A view's first change has no earlier ones.</summary>
+/// <summary>A topic's size and preview (its first few keys) before and after a change. A first change has no earlier values.</summary>
 internal readonly record struct CountChange(
     string Topic,
     TopicCount? Before,

@@ -1,9 +1,10 @@
 namespace PresenceTracker.Views;
 
-/// <summary>The search index of one state of a topic: a sorted row for each word in each key's sort field. Immutable.</summary>
+/// <summary>Finds the users (keys) of one snapshot of a topic by word prefix, in the field that its list is sorted by. Immutable.</summary>
+/// <remarks>A key has a record (its sort value, group and words as bytes) and a row per word. Rows sort by word, then list order.</remarks>
 internal sealed class WordIndex : ITopicIndex<WordIndex>
 {
-    private const int BlockBytes = 4 * 1024;
+    private const int BlockBytes = 4 * 1024; // Records are packed into shared arrays of up to this size.
 
     private readonly IndexDefinition _definition;
     private readonly SortedRows<WordRow> _rows;
@@ -13,11 +14,11 @@ internal sealed class WordIndex : ITopicIndex<WordIndex>
 
     public TopicView State { get; }
 
-    /// <summary>Sorts the words of all keys. O(n log n).</summary>
     public static WordIndex Of(TopicView state, IndexDefinition definition) => Build(state, definition, state.Keys);
 
     public WordIndex Subset(IEnumerable<string> keys) => Build(State, _definition, keys);
 
+    /// <summary>Returns the index of another snapshot of the topic, by replacing the rows of the keys that differ.</summary>
     public WordIndex At(TopicView other, IEnumerable<string> changedKeys)
     {
         var rows = _rows;
@@ -42,17 +43,17 @@ internal sealed class WordIndex : ITopicIndex<WordIndex>
 
     public WordRow RowAt(int position) => _rows.RowsIn(new(position, position + 1)).First();
 
-    /// <summary>Returns the rows of a range that match, lazily and in the order of pages.</summary>
+    /// <summary>Lazily returns the matching rows of a range in list order, which <c>RankedRows.Rank</c> has precomputed.</summary>
     public IEnumerable<WordRow> Read(RowRange range, WordMatcher matcher) => RankedRows.Read(_rows, range, matcher);
 
-    /// <summary>Adds the totals to the matches of a page.</summary>
+    /// <summary>Counts the matches of a search that is limited to a group (null for all), in total and for each group.</summary>
     public SearchResult ResultOf(string? group, PageMatches matches)
     {
         var rows = matches.Own.Rows;
         GroupCounts? groups = null;
         if (_definition.GroupBy is not null)
         {
-            // The page's own group can have more matches than are among those of all groups.
+            // Both lists hold only the first matches, so the search's own group is counted from its own list, which can have more of it.
             var names = matches.OfAllGroups.Rows.Select(row => row.Group).Where(name => name != group);
             var counts = names.Concat(rows.Select(_ => group)).OfType<string>().CountBy(name => name);
             groups = new([.. counts.OrderBy(count => count.Key, StringComparer.Ordinal).Select(count => (count.Key, count.Value))]);
@@ -90,7 +91,7 @@ internal sealed class WordIndex : ITopicIndex<WordIndex>
     }
 }
 
-/// <summary>The first matches of a search that one viewer may see, in the order of pages.</summary>
+/// <summary>The first matches of a search that one viewer may see, in the order of the topic's sorted list.</summary>
 internal sealed class SearchResult(TopicView state, IndexDefinition definition, string[] keys, PageTotals totals) : KeyOrder(state)
 {
     public PageTotals Totals => totals;

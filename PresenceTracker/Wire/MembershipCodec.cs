@@ -4,8 +4,8 @@ namespace PresenceTracker.Wire;
 
 /// <summary>Encodes and decodes membership messages, with <see cref="HandshakeCodec"/> and <see cref="ProbeCodec"/>.</summary>
 /// <remarks>
-/// A node raises its refutation number to prove that it is alive when it is suspected. A shard's epoch counts its restarts, and
-/// <c>CompleteAt</c> is the operation number at which the restarted shard had restored its presences.
+/// A node describes itself in a record: its id, a refutation number that it raises when suspected of being down, feature flags, and for
+/// each restarted shard its restart count (epoch) and the operation number at which it had restored its presences (<c>CompleteAt</c>).
 /// </remarks>
 internal static class MembershipCodec
 {
@@ -29,12 +29,12 @@ internal static class MembershipCodec
             var probe => ProbeCodec.Encode(probe, envelope.MemoryMib),
         };
 
-        // The receiver of a brief probe takes the address from the sender's record.
+        // These messages contain the sender's record, so the separate address is omitted if the receiver accepts that.
         var isBrief = envelope is { AcceptsBriefEncoding: true, Message: Ping or PingRequest or Ack or Nack or Announcement };
         return SenderCodec.Prepend(isBrief ? "" : envelope.FromAddress, body);
     }
 
-    /// <param name="name">What error messages call the message.</param>
+    /// <summary>Maps a type's Akka.NET manifest to its decoder. <paramref name="name"/> is what error messages call the type.</summary>
     public static MessageKind Kind<T>(string manifest, string name, FieldIndex.Decoder<T> decode)
         where T : MembershipMessage =>
         MessageKind.Of<T, MembershipEnvelope>(manifest, (in fields) => EnvelopeOf(fields, name, decode(fields)));

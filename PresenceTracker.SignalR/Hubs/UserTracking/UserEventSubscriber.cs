@@ -8,6 +8,7 @@ namespace PresenceTracker.SignalR.Hubs.UserTracking;
 /// Runs the callbacks of <see cref="UserTrackingOptions"/> for one connection. Every node sees every change and serves only its own
 /// clients, so each client gets each event once. The callbacks run in a loop of their own, so a slow one delays no other client.
 /// </summary>
+/// <remarks>The feed supplies a topic's users, then batches of changes. <c>_source</c> buffers and writes what callbacks send.</remarks>
 /// <param name="batchesMax">How many batches can wait for the callbacks. After that, they receive only the net change.</param>
 internal sealed class UserEventSubscriber(
     TopicFeed feed,
@@ -61,8 +62,8 @@ internal sealed class UserEventSubscriber(
 
     protected override bool TrySendChanges(FeedChanges changes, ref TopicView seen)
     {
-        // The queue limits the number of batches, not their size. A large batch that was filtered for this client alone would take extra
-        // memory, so skip it. TakeBatch computes the net change later.
+        // False sets IsBehind: batches are skipped until TakeBatch has emptied the queue and computed the net change. The queue does not
+        // limit a batch's size, so also skip a large one that was filtered for this client alone, which would take extra memory.
         if (changes is { IsUnshared: true, Keys.Length: > UnsharedBatchKeysMax })
             return false;
 
@@ -126,7 +127,7 @@ internal sealed class UserEventSubscriber(
 
     private async Task WaitForCallbackAsync(Task call)
     {
-        // Earlier events must not wait for this callback.
+        // Send the buffered messages of earlier callbacks, which must not wait for this one.
         var write = _source.FlushAsync();
         while (true)
         {
@@ -135,7 +136,7 @@ internal sealed class UserEventSubscriber(
             if (call.IsCompleted || _source.IsEnded)
                 return;
 
-            // A callback that has sent something meanwhile may only have been waiting for its client.
+            // Restart the timeout if the callback has sent something meanwhile, because it may only have been waiting for a slow client.
             if (write == _source.LastWrite)
                 break;
 

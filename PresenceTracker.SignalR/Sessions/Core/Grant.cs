@@ -3,9 +3,10 @@ using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Sessions.Core;
 
-/// <summary>A client's subscription that is in effect: what it asked for, what the authorizer allowed, and its open feeds.</summary>
-/// <param name="Epoch">The session's epoch at the time of the answer. A new token, a ban or a reauthorization raises it.</param>
-/// <param name="Ref">The ref of the presence; null if there is none.</param>
+/// <summary>A client's subscription that is in effect: what it asked for, and what the application's authorizer allowed.</summary>
+/// <param name="Epoch">A session counter, as of the answer. A new token, ban or reauthorization raises it, outdating the answer.</param>
+/// <param name="Ref">The version id of the client's presence; null if it has none.</param>
+/// <param name="List">The feed (open stream) that sends presences to the client, if any. <c>Messages</c> is the one for messages.</param>
 internal sealed record Grant(
     SubscriptionSpec Spec,
     AuthorizerAnswer Answer,
@@ -18,12 +19,12 @@ internal sealed record Grant(
     /// <summary>The topics that the client receives through a feed of several topics.</summary>
     public IEnumerable<string> SentTopics() => List is null ? [] : Spec.List!.Topics.Where(topic => !Answer.Omitted.ContainsKey(topic));
 
-    /// <summary>The topics that such a feed omits because of a ban.</summary>
+    /// <summary>The topics that such a feed omits because of a ban. The session polls them, to add them when the ban ends.</summary>
     public IEnumerable<string> BannedTopics() =>
         Spec.List is { CanOmitTopics: true } ? Answer.Omitted.Where(topic => topic.Value.IsTrackerBan).Select(topic => topic.Key) : [];
 }
 
-/// <summary>What the authorizer has allowed.</summary>
+/// <summary>What the authorizer has allowed for one subscription or request. A key identifies a user.</summary>
 internal sealed record AuthorizerAnswer
 {
     public static AuthorizerAnswer Empty { get; } = new();
@@ -31,9 +32,9 @@ internal sealed record AuthorizerAnswer
     /// <summary>The client's meta, with the trusted fields that the authorizer has added.</summary>
     public Meta Meta { get; init; } = Meta.Empty;
 
-    public bool IsInvisible { get; init; }
+    public bool IsInvisible { get; init; } // Whether the client's presence is hidden from other clients.
 
-    public bool JoinGrantsRead { get; init; }
+    public bool JoinGrantsRead { get; init; } // Whether the join was allowed in full, so that reading needs no check of its own.
 
     /// <summary>Why the client may not read the topic, although it may have its presence there.</summary>
     public Refusal? ReadRefusal { get; init; }
@@ -41,7 +42,7 @@ internal sealed record AuthorizerAnswer
     /// <summary>The requested keys or topics that the client may not see.</summary>
     public ImmutableDictionary<string, Refusal> Omitted { get; init; } = ImmutableDictionary<string, Refusal>.Empty;
 
-    /// <summary>The omitted keys that the authorizer has yet to decide on in this epoch, in the order in which it will be asked.</summary>
+    /// <summary>The keys that are omitted until the rate-limited authorizer decides on them, in the order it will be asked.</summary>
     public string[] Undecided { get; init; } = [];
 
     /// <summary>The other omitted keys, from the oldest answer to the latest.</summary>
@@ -50,7 +51,7 @@ internal sealed record AuthorizerAnswer
     /// <summary>The user who joined. The presence remains theirs even if a later token identifies no user.</summary>
     public PresenceCaller? JoinedBy { get; init; }
 
-    /// <summary>The result of a request's own check.</summary>
+    /// <summary>For a one-off request rather than a subscription, the value that its authorization callback returned.</summary>
     public object? Result { get; init; }
 
     public bool OmitsSame(AuthorizerAnswer other) =>

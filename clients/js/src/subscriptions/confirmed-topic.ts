@@ -10,22 +10,22 @@ export interface Membership {
   metaJson: string;
 }
 
-/** A connection that has joined without a list has the feed `none`. */
+/** What the server sends about a topic's users: their `list`, their `count`, or `none` after a join with `TrackPresence`. */
 export type ServerFeed = Feed | "none";
 
-/** What the server has for a topic on one connection. Each method calls the hub, and records the effect if the call succeeds. */
+/** The server's confirmed state of a topic on one connection. Each method calls the SignalR hub, and records the effect on success. */
 export class ConfirmedTopic {
   feed: ServerFeed | undefined;
   membership: Membership | undefined;
-  isListening = false;
+  isListening = false; // Whether the server also sends the topic's messages.
 
   /** False once the hub has turned out not to offer `TrackPresence`, as before 0.4. */
   canTrack = true;
 
-  /** The server may have less than this, so everything must be removed and added again. */
+  /** The server may have dropped some of this state, so the caller must leave the topic and set everything up again. */
   isUncertain = false;
 
-  /** The server has rejected an update after its reply, so it may have another meta than `membership`. */
+  /** Set by the caller when the server rejects an update that it had already acknowledged. Its meta may differ from `membership`. */
   isMetaUncertain = false;
   readonly #name: string;
 
@@ -33,7 +33,7 @@ export class ConfirmedTopic {
     this.#name = name;
   }
 
-  /** Returns the ref of the presence. */
+  /** Lists this client in the topic, and returns the ref (version id) of its presence. */
   async join(session: Session, membership: Membership, feed: ServerFeed): Promise<string> {
     if (feed === "none") {
       return this.#track(session, membership, () => this.join(session, membership, this.feed === "count" ? "count" : "list"));
@@ -49,7 +49,7 @@ export class ConfirmedTopic {
 
   /** Changes what the server sends. A member stays listed, unless it goes from the count to the list on a hub without `TrackPresence`. */
   async setFeed(session: Session, feed: ServerFeed): Promise<void> {
-    // `Join` would keep the count, so the way from the count to the list leads through `TrackPresence`.
+    // For a member, `Watch` would end the presence and `Join` would keep the count. So first drop the feed with `TrackPresence`.
     if (this.membership && feed !== "count" && this.feed !== "none") {
       await this.#track(session, this.membership, async () => {});
     }
