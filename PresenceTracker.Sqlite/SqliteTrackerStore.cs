@@ -13,7 +13,9 @@ public sealed class SqliteTrackerStore : ITrackerStore
 {
     private const int DeletesMax = 10_000;
 
-    // SqlRows reads and explains these columns.
+    // Times are UTC ticks. A ban's stamp is when it was decided, and keep_until is how long the row must remain to cancel earlier bans.
+    // A last-seen row has the time (at) and a rank that orders the writes of its key. Its node is the process on which the key is online,
+    // or 0. An online key counts as seen at that node's last heartbeat, which dates it after a crash. SqlRows reads these columns.
     private const string BanColumns = "key, iif(all_topics, NULL, topic), stamp, until, reason, keep_until, unstamped_until";
     private const string LastSeenColumns = "key, rank, max(at, coalesce(heartbeat, 0)), node <> 0";
 

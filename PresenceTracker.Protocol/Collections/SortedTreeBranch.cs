@@ -1,16 +1,16 @@
 namespace PresenceTracker.Protocol.Collections;
 
-/// <summary>An inner node, which holds its children in key order.</summary>
+/// <summary>An inner node of a copy-on-write B+ tree, which holds its children in key order.</summary>
+/// <param name="editor">Identifies the edit that created the node. Only that edit changes it in place; later ones change a copy.</param>
 internal sealed class SortedTreeBranch<TValue>(object editor, SortedTreeNode<TValue>[] children, int count)
     : SortedTreeNode<TValue>(editor, count)
 {
     private SortedTreeNode<TValue>[] _children = children;
 
-    // Reset to null when children are added or removed. Several readers may build the index concurrently, and they all build the same
-    // one.
+    // Searches the children's first keys. Null after children are added or removed. Concurrent readers may each build the same index.
     private KeyIndex? _keyIndex;
 
-    // 0 until a reader needs it, so that writers do not pay for access by position.
+    // 0 until a reader needs it, so that writers do not pay for it. Never reset, because it is read only after the edit has ended.
     private int _keyCount;
 
     public override int KeyCount => _keyCount > 0 ? _keyCount : _keyCount = KeysBefore(Count);

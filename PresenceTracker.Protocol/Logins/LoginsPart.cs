@@ -4,12 +4,14 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Logins;
 
 /// <summary>
-/// Limits the sessions of a key. All nodes order logins alike, and each node ends its own logins that have too many newer ones. No node
-/// ends a login of another, so the newest always survives. See "Logins" in docs/internals/protocol.md.
+/// Limits the concurrent sessions of a key (a user). A login is a session on one node, and its presences carry a timestamp by which all
+/// nodes order logins alike. Each node ends only its own logins, so the newest always survives. See "Logins" in docs/internals/protocol.md.
 /// </summary>
 /// <remarks>
-/// A presence stays listed for a while after its connection or its node is lost, and must not replace anything then. The nodes of the newer
-/// logins therefore have to confirm that those are active: listed and connected.
+/// <para>A login with too many newer ones listed gets a <c>Conflict</c>. Those may only be lingering after a lost connection or node, so
+/// each check queries their nodes whether they are active: listed and connected. Once enough are confirmed, the login is <em>replaced</em>:
+/// its presences are untracked, and then their owner (such as a connection) is notified.</para>
+/// <para>A login is <em>superseded</em> if the same client has reconnected. Both then count as one session.</para>
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource source)

@@ -4,10 +4,10 @@ using PresenceTracker.Protocol.Membership.Join;
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// The state machine that tracks the members of the cluster: handshakes, failure detection and removals. Not thread-safe: one actor owns
-/// it.
+/// The state machine that tracks the cluster's members with SWIM and Lifeguard. It routes each input to the helper for handshakes, probes,
+/// suspicions, spreading updates, or refuting claims that this node is down. It does no I/O. Not thread-safe: one actor owns it.
 /// </summary>
-/// <remarks>An epoch is one run of a shard. A shard that crashes restarts in the next epoch.</remarks>
+/// <remarks>A node's record also lists each shard's epoch: the number of its current run, which rises when the shard restarts.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MembershipCore
 {
@@ -27,9 +27,7 @@ public sealed class MembershipCore
     private bool _isStarted;
     private bool _hasEnded;
 
-    /// <exception cref="ArgumentException">
-    /// An option or the address is outside its limits. The message names every invalid option.
-    /// </exception>
+    /// <exception cref="ArgumentException">An option or the address is invalid. The message names every invalid option.</exception>
     public MembershipCore(MembershipOptions options, NodeId self, Prng prng)
     {
         options.Validate();
@@ -185,6 +183,7 @@ public sealed class MembershipCore
             case MembershipTimer.SuspicionOver over:
                 _suspicions.OnTimer(over, step);
                 break;
+            // This periodic timer also drives the housekeeping. OnContactDue returns false if the timer is outdated.
             case MembershipTimer.ContactDue when _contacts.OnContactDue(timer.Token, step):
                 _state.Members.RemoveOverdue(step);
                 _suspicions.NotifySuspects(step);
@@ -257,6 +256,7 @@ public sealed class MembershipCore
     private bool TryAccept(NodeRecord sender, ImmutableArray<MemberUpdate> updates, bool willReply, MembershipStep step) =>
         IsAcceptable(sender, step) && _receiver.Receive(sender, updates, willReply, step);
 
+    // The link is to the server that carries all node traffic, such as Redis. When it is back, a new node restarts its wait for others.
     private void ChangeLink(bool isUp, MembershipStep step)
     {
         var wasDown = _state.Outage.IsDown;
@@ -308,10 +308,7 @@ public sealed class MembershipCore
         }
     }
 
-    /// <summary>
-    /// Reports a member whose root hash (the hash of all its replicated state) differs from ours. A node has a root hash here only while
-    /// its gossip is idle.
-    /// </summary>
+    /// <summary>Reports a member whose hash of all replicated state differs from ours. A hash is null while its state changes.</summary>
     private void CompareStateHash(NodeId member, ulong? root, MembershipStep step)
     {
         if (root is not null && _state.Root is not null && root != _state.Root)

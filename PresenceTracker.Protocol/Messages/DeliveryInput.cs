@@ -1,6 +1,10 @@
 namespace PresenceTracker.Protocol.Messages;
 
-/// <summary>An input to the delivery core.</summary>
+/// <summary>An input to <see cref="DeliveryCore"/>, the state machine that carries application messages between nodes (peers).</summary>
+/// <remarks>
+/// Messages travel to each peer in a stream: a numbered sequence of acknowledged frames. A group is the hash of a name, such as a topic,
+/// and its members are its subscribers. The caller gives each request a <c>Number</c>, which the effect that answers it repeats.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record DeliveryInput
 {
@@ -19,15 +23,10 @@ public abstract record DeliveryInput
     public sealed record PeerEnded(NodeId Peer) : DeliveryInput;
 
     /// <summary>A peer is down or removed, or has taken a new incarnation.</summary>
-    /// <param name="MayReturn">
-    /// Whether the same process may come back. If not, the core keeps only the peer's stream position and groups.
-    /// </param>
+    /// <param name="MayReturn">Whether the same process may come back. If not, only its stream position and groups are kept.</param>
     public sealed record PeerGone(NodeId Peer, bool MayReturn) : DeliveryInput;
 
-    /// <summary>
-    /// This node has raised its incarnation, which changes its node id. Its peers have no streams (numbered sequences of frames) for the
-    /// new id, so all streams restart.
-    /// </summary>
+    /// <summary>This node has changed its node id. Its peers have no streams for the new id, so all streams restart.</summary>
     public sealed record SelfRenamed : DeliveryInput;
 
     /// <summary>
@@ -41,8 +40,7 @@ public abstract record DeliveryInput
 
     /// <summary>
     /// This node has its first member of a group. The next <see cref="Flush"/> tells the peers. The core answers with
-    /// <see cref="DeliveryEffect.Accepted"/> and the same number once every responsive peer knows, so later messages to the group reach
-    /// this node.
+    /// <see cref="DeliveryEffect.Accepted"/> once every responsive peer knows, so later messages to the group reach this node.
     /// </summary>
     public sealed record Join(ulong Number, ulong Group) : DeliveryInput;
 
@@ -55,9 +53,7 @@ public abstract record DeliveryInput
     /// </summary>
     public sealed record Find(ulong Number, ulong Group) : DeliveryInput;
 
-    /// <summary>
-    /// The peer has missed a direct probe. The core tests the link to it, so that a broken link is found even if no messages are sent.
-    /// </summary>
+    /// <summary>The peer has missed a liveness probe. The core tests the link, to find a broken one even if no messages are sent.</summary>
     public sealed record CheckLink(NodeId Peer) : DeliveryInput;
 
     /// <summary>
@@ -67,18 +63,18 @@ public abstract record DeliveryInput
     public sealed record Drain(ulong Number) : DeliveryInput;
 
     /// <summary>
-    /// Waits for the messages in transit to and from this node. The core answers with <see cref="DeliveryEffect.BarrierEnded"/> and the
-    /// same number.
+    /// Waits for the messages in transit to and from this node, by sending each peer a request that it replies to. Both queue behind those
+    /// messages. The core answers with <see cref="DeliveryEffect.BarrierEnded"/>.
     /// </summary>
     public sealed record Barrier(ulong Number) : DeliveryInput;
 
-    /// <summary>A delivered message was a peer's <see cref="DeliveryEffect.SendBarrier"/>.</summary>
+    /// <summary>A peer's request or reply for a <see cref="Barrier"/> has arrived. The round matches a reply to its request.</summary>
     public sealed record BarrierReceived(NodeId From, ulong Round, bool IsReply) : DeliveryInput;
 
     /// <summary>All messages of the batch are queued, so the core can send them together.</summary>
     public sealed record Flush : DeliveryInput;
 
-    /// <summary>The caller has handled this many bytes of delivered messages.</summary>
+    /// <summary>The caller has handled this many bytes of delivered messages, which makes room to receive more.</summary>
     public sealed record Handled(int Bytes) : DeliveryInput;
 
     /// <summary>A message from another node.</summary>

@@ -3,10 +3,9 @@ using PresenceTracker.Protocol.Leases;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Tracks, renews and ends the leases that one epoch of a shard holds. Also remembers which leases of other nodes were ended through this
-/// node, so that a node that was unreachable at the time can be notified later.
+/// Applies a shard's writes to leases: presences that expire unless they are renewed. The node that wrote a lease is its holder. A lease
+/// can be ended through any node, and an unreachable holder misses that. So this class remembers the ends, and resends them to the holder.
 /// </summary>
-/// <remarks>An epoch is one run of a shard. A shard that crashes restarts in the next epoch.</remarks>
 internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
 {
     private readonly LookupTable<PresenceId, MonotonicTime> _renewedAt = new();
@@ -18,10 +17,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
 
     public void Forget(PresenceId id) => _renewedAt.Remove(id);
 
-    /// <summary>
-    /// Tracks or renews a lease. The lease's term is a number that decides which node keeps it if several hold it: the highest wins. A
-    /// renewal keeps the term. A lease that is new on this node gets a term above all its known terms.
-    /// </summary>
+    /// <summary>Tracks or renews a lease. If several nodes hold it, the highest term wins. A renewal keeps its term.</summary>
     public TrackResult Track(WriteOperation.Track track, MonotonicTime now)
     {
         _renewedAt[track.Id] = now;
@@ -49,6 +45,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
         return Track(track, now);
     }
 
+    /// <summary>Ends an expired lease. Returns <c>AlreadyTracked</c> instead if it was renewed after the expiry timer was set.</summary>
     public TrackResult Expire(WriteOperation.Expire expire) =>
         set.GetLocal(expire.Id) is { } own && RenewedAt(expire.Id) > expire.RenewedAt
             ? new TrackResult(TrackStatus.AlreadyTracked, own.Ref)
@@ -67,12 +64,13 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
     /// <summary>Forgets the end of a lease that some node holds again. If two nodes hold it, the term decides.</summary>
     public void ForgetEnd(LeaseEnd end) => _ended.Forget(end);
 
+    /// <summary>Applies an end that another node resent. Returns <c>AlreadyTracked</c> instead if the lease was renewed since.</summary>
     public TrackResult EndAgain(WriteOperation.EndLeaseAgain end) =>
         set.GetLocal(end.Id) is { } own && RenewedAt(end.Id) >= end.UnrenewedSince
             ? new TrackResult(TrackStatus.AlreadyTracked, own.Ref)
             : set.Untrack(end.Id, RemovalCause.Untracked);
 
-    /// <summary>Lists a presence of the previous epoch again.</summary>
+    /// <summary>Lists a presence again after the shard has crashed and restarted. Only a lease has a term above 0.</summary>
     public void Replay(Presence presence, MonotonicTime renewedAt)
     {
         var track = new WriteOperation.Track(presence.Id, presence.Ref, presence.Meta, presence.LeaveGrace, OrUpdate: false)
@@ -100,9 +98,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
             ResendEnds(holder, set.Replicas.PresencesAt(holder.Address, _ended.Ids(now)), now, effects);
     }
 
-    /// <summary>
-    /// If this batch listed a lease that was ended here, asks its holder to end it, unless it has been renewed or tracked again since.
-    /// </summary>
+    /// <summary>Resends the ends of leases that reappeared in this batch. Reports how many ends were forgotten for lack of room.</summary>
     public void BatchCompleted(ChangeBatch batch, MonotonicTime now, List<ReplicationEffect> effects)
     {
         if (!_ended.IsEmpty)

@@ -6,7 +6,8 @@ namespace PresenceTracker.Protocol.Replication;
 /// context: the number up to which all operations are applied. A removal names the dots that it deletes, so there are no tombstones.
 /// </summary>
 /// <remarks>
-/// Not thread-safe: one shard owns it. Changes accumulate in a batch, and <see cref="CompleteBatch"/> returns them for readers.
+/// Not thread-safe: one shard owns it. Changes accumulate in a batch, and <see cref="CompleteBatch"/> returns them for readers. A presence
+/// whose connection or node is lost is <em>held</em>: it stays listed for its leave grace. A <em>lease</em> is one that expires by itself.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PresenceSet
@@ -17,9 +18,7 @@ public sealed class PresenceSet
     private readonly List<PresenceId> _endedAutomatically = [];
     private readonly SortedSet<ulong> _ownInvisibleDots = [];
 
-    /// <param name="version">
-    /// The initial version of the topic views: the last version of the shard's previous epoch (run), if there was one.
-    /// </param>
+    /// <param name="version">The initial version of the topic views: the last one before the shard restarted, if it did.</param>
     public PresenceSet(ReplicaId self, PresenceSetOptions options, ulong version = 0)
     {
         _options = options;
@@ -74,7 +73,7 @@ public sealed class PresenceSet
     /// </summary>
     /// <remarks>
     /// If another node has a newer presence of the same lease, the local presence ends in the same batch, and
-    /// <see cref="ChangeBatch.EndedAutomatically"/> reports it. The same applies if a later attempt of the client is listed. In that case
+    /// <see cref="ChangeBatch.EndedAutomatically"/> reports it. So it does if a later connection (attempt) of the client is listed. Then
     /// nothing is written, and the status is <see cref="TrackStatus.NotTracked"/>.
     /// </remarks>
     /// <param name="term">For a lease that is new here, <see cref="NextTerm"/> or its term before a crash. Otherwise 0.</param>
@@ -228,15 +227,11 @@ public sealed class PresenceSet
         return replica.IsCaughtUp ? ApplyVerdict.Applied : ApplyVerdict.Incomplete;
     }
 
-    /// <summary>
-    /// The messages that a peer at this position lacks, at most <paramref name="partsMax"/>; empty if this set has nothing newer.
-    /// </summary>
+    /// <summary>Up to <paramref name="partsMax"/> messages that a peer at this position lacks; empty if nothing here is newer.</summary>
     public ImmutableArray<ReplicaChanges> Serve(ReplicaId replica, PullPosition position, int partsMax) =>
         Replicas.Get(replica) is { } state ? ChangesBuilder.Build(state, position, _options.MessageBytesMax, partsMax) : [];
 
-    /// <summary>
-    /// The local operations after <paramref name="from"/>, to be pushed; empty if there are none, or more than the log still holds.
-    /// </summary>
+    /// <summary>The local operations after <paramref name="from"/>, to be pushed; empty if the log no longer has them all.</summary>
     public ImmutableArray<ReplicaChanges> OwnOperationsAfter(ulong from) =>
         from < _self.Log.Start
             ? []

@@ -13,6 +13,9 @@ namespace PresenceTracker.Protocol.Reporting;
 /// <c>Ended</c> if its process has exited, <c>WrittenOff</c> if it stays away too long, or <c>Listed</c> again if it returns.</para>
 /// <para>There are two repairs. A <em>correction</em> resends the current state of one key. If the affected keys are unknown, a
 /// <em>reset</em> makes the receiver discard its state, and a join for every presence follows.</para>
+/// <para>Each topic is assigned to one reporter, its owner. This node also <em>follows</em> the keys that it has recently reported: it
+/// reports their changes in any topic until all reporters have seen them. A key is <em>disputed</em> if another may have reported it too.
+/// A reporter's <em>view</em> is the set of reporters and members that it knows. <c>recovery</c> times the periods of extra caution.</para>
 /// </remarks>
 internal sealed class ReporterMonitor(
     ReportingOptions options,
@@ -83,7 +86,7 @@ internal sealed class ReporterMonitor(
     }
 
     /// <summary>Compares the reporters with the cluster's members, to find those that have crashed.</summary>
-    /// <param name="probes">Receives a probe for each reporter that may have crashed; null to send none.</param>
+    /// <param name="probes">Receives a request to test the port of each reporter that may have crashed; null to test none.</param>
     public void CheckMembership(List<ReportingEffect>? probes)
     {
         AddFailedMembers();
@@ -109,7 +112,7 @@ internal sealed class ReporterMonitor(
     /// <summary>Looks for failed reporters, and forgets the reported keys whose changes all reporters have seen.</summary>
     public void Tick(List<ReportingEffect> effects)
     {
-        // The clock runs ahead of this machine's to match the fastest reporter. Shrink that lead only while statuses are exchanged,
+        // The event clock runs ahead of this machine's to match the fastest reporter. Shrink that lead only while statuses are exchanged,
         // because they restore it if the other clock is still ahead.
         if (!stability.IsIdle)
             clock.Decay();
@@ -123,8 +126,7 @@ internal sealed class ReporterMonitor(
             keys.ForgetStable(stability, members, reporters);
     }
 
-    /// <summary>Plans a reset if a reported key was forgotten for lack of memory while the receiver may have it wrong.</summary>
-    /// <param name="wasDisputed">Whether another reporter may have reported the key too.</param>
+    /// <summary>Plans a reset if a followed key was forgotten for lack of memory while the receiver may have it wrong.</summary>
     public void OnKeyEvicted(string topic, bool neededCorrection, bool wasDisputed)
     {
         // While this node reports the changes of all keys, it reports this key's next change itself, even though it has forgotten the key.
@@ -230,14 +232,14 @@ internal sealed class ReporterMonitor(
         if (!isGraceful)
             return;
 
-        // The older reporters may have known a failed node that this one has never met, and whose users no node has reported as gone. This
-        // node cannot report those leaves, so the receiver needs a reset.
+        // Reporters that started before this node (no JoinedAt) may have known a failed node that this one has never met, and whose users
+        // no node has reported as gone. A reset is also needed if this node lacks copies of undelivered events, or a repair was unfinished.
         var isLastOlder = reporter.JoinedAt is null && !reporters.Listed.Any(other => other.JoinedAt is null);
         var hasUncopiedEvents = (isLastOlder && !_views.HasAgreedWithOlder) || !hasAllCopies || reporter.BacklogSince < reporters.StartedAt;
         if (hasUncopiedEvents || reporter.Status.IsRepairing || reporter.Status.ResetBefore is not null)
             reset.Plan(ResetCause.BacklogLost);
 
-        // Since release 0.4.0, a reporter waits for its stop notice to arrive. If that was lost, so were its last changes.
+        // Since release 0.4.0 (which added Clock), a reporter waits for IsStopping to arrive. If that was lost, so were its last changes.
         if (reporter.Status is { Clock: not null, IsStopping: false })
             reset.Plan(ResetCause.ReporterLost);
         reporters.Remove(reporter);

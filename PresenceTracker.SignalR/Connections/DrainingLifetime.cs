@@ -6,9 +6,9 @@ using Microsoft.Extensions.Logging;
 namespace PresenceTracker.SignalR.Connections;
 
 /// <summary>
-/// Drains the node in <c>StopApplication</c>, before <c>ApplicationStopping</c> ends the application's workers and makes SignalR close its
-/// connections. Signals, systemd, Windows services and IIS all stop a host through that method. The host accepts only a lifetime that
-/// derives from its own, so this class reimplements the interface.
+/// Moves this node's clients to other nodes (the drain) in <c>StopApplication</c>, before <c>ApplicationStopping</c> ends the application's
+/// workers and makes SignalR close its connections. Signals, systemd, Windows services and IIS all stop a host through that method. The
+/// host accepts only a lifetime that derives from its own, so this class reimplements the interface.
 /// </summary>
 internal sealed class DrainingLifetime(ILogger<ApplicationLifetime> logger) : ApplicationLifetime(logger), IHostApplicationLifetime
 {

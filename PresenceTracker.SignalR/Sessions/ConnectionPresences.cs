@@ -10,6 +10,10 @@ namespace PresenceTracker.SignalR.Sessions;
 /// Turns the calls of a hub or socket connection about topics into calls of its session, which holds all their state. Thread-safe. Joins
 /// take effect at once. Reads wait until the node is ready, because they would be incomplete.
 /// </summary>
+/// <remarks>
+/// The session keeps each subscription in a slot. In an <c>Attempt</c>, it authorizes a call and runs the call's <c>FeedSource</c> to open
+/// a feed, which sends the topic's list, count or messages to the client. The resulting <c>Grant</c> is the subscription now in effect.
+/// </remarks>
 internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds feeds, AccessPolicy policy, IPresenceClient client)
 {
     private ConnectionKeys? _keys;
@@ -71,7 +75,7 @@ internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds f
         if (subscribe is null)
             return null;
 
-        // A slot of their own, so that the callbacks continue if the connection leaves or joins the topic.
+        // The callbacks get their own slot, so they continue if the client leaves or joins the topic. They may reuse the join's permission.
         var list = new FeedSource(async (_, _) => subscribe(await feeds.AcquireAsync(topic).ConfigureAwait(false)));
         var spec = new SubscriptionSpec(topic)
         {

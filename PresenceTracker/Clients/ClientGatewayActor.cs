@@ -7,8 +7,9 @@ using PresenceTracker.Wire;
 namespace PresenceTracker.Clients;
 
 /// <summary>
-/// Serves <see cref="PresenceClient"/> programs through Akka.Cluster's receptionist, once the node is ready. A client sends one batch
-/// of calls at a time, so a batch that arrives while the previous one is running is ignored.
+/// Serves <see cref="PresenceClient"/> programs through Akka.Cluster's receptionist, once the node is ready. A client sends one batch of
+/// calls at a time, so a batch that arrives while the previous one is running is ignored. Its topic subscriptions live in a session: a
+/// child actor, numbered by the client, that gets its <c>Follow</c> (subscribe), <c>Unfollow</c> and <c>Heard</c> (acknowledge) messages.
 /// </summary>
 internal sealed class ClientGatewayActor : ReceiveActor
 {
@@ -114,10 +115,8 @@ internal sealed class ClientGatewayActor : ReceiveActor
         }
     }
 
-    /// <summary>
-    /// Stops the receptionist, which makes its clients connect to another node. Otherwise, calls to a shard that is down would block their
-    /// clients forever. If the whole tracker has stopped, the receptionist would have to relay every message to another node.
-    /// </summary>
+    // Called when a shard is down or the tracker has stopped. Stopping the receptionist makes its clients connect to another node.
+    // Otherwise, calls to that shard would block their clients forever, or the receptionist would have to relay every message.
     private void RedirectClients()
     {
         if (!_hasRedirected)

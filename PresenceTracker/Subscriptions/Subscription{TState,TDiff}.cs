@@ -156,7 +156,8 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
         return reservations is not null;
     }
 
-    /// <param name="reserve">Called for a diff that waits behind another. Returns null if the reader must fall behind instead.</param>
+    /// <summary>Limits the queue's size in memory: reserves room for each diff that waits behind another, until it is read.</summary>
+    /// <param name="reserve">Returns the reservations, or null if there is no room, which counts as an overflow.</param>
     internal void ReserveWith(Func<TDiff, IDisposable[]?> reserve) => _reserve = reserve;
 
     /// <summary>Requests a snapshot of the current state, followed by every later diff.</summary>
@@ -212,10 +213,7 @@ internal interface ISubscription
     /// <summary>How many diffs wait to be read.</summary>
     int Queued { get; }
 
-    /// <summary>
-    /// Handles a snapshot request that failed because the shard crashed or is down. A new subscriber gets the error. For an established
-    /// reader, the request is retried if the shard restarts.
-    /// </summary>
+    /// <summary>A snapshot request has failed. A new subscriber gets the error. An established one retries if the shard restarts.</summary>
     void RequestFailed(Exception cause);
 
     void Fail(Exception cause);

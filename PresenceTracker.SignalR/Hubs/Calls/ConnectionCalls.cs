@@ -12,7 +12,7 @@ namespace PresenceTracker.SignalR.Hubs.Calls;
 /// </remarks>
 internal sealed class ConnectionCalls(HubClient client)
 {
-    // A further call keeps the slot, so SignalR stops reading from the client.
+    // With this many calls overlapping, the next one keeps the slot until one ends, so SignalR stops reading from the client.
     public const int OverlappingMax = 32;
 
     private readonly List<(object?[] Subjects, Task Ended)> _overlapping = [];
@@ -26,11 +26,11 @@ internal sealed class ConnectionCalls(HubClient client)
 
     public HubClient Client => client;
 
-    /// <summary>The rate limits of each <see cref="OlderCallCheck"/>. The session's own limits count the call itself.</summary>
+    /// <summary>Rate limits for the extra authorizer calls of <see cref="OlderCallCheck"/>, so that a call is not counted twice.</summary>
     public SessionLimits CheckLimits =>
         LazyInitializer.EnsureInitialized(ref _checkLimits, () => new(client.Session.Registry.Options, client.Session.Registry.Time));
 
-    /// <summary>Whether the client has declared that it relies only on the order within a subject.</summary>
+    /// <summary>Whether the client has opted in to overlapping calls. If not, the hub bypasses the methods below.</summary>
     public bool MayOverlap { get; set; }
 
     public static ConnectionCalls Of(HubCallerContext connection) => connection.Features.GetRequiredFeature<ConnectionCalls>();
@@ -76,7 +76,7 @@ internal sealed class ConnectionCalls(HubClient client)
         }
     }
 
-    /// <summary>SignalR disposes a call's services after it has written the result, so unread results count against the limit.</summary>
+    /// <summary>A scoped service that SignalR disposes once a call's result is written, so unread results count as overlapping.</summary>
     internal sealed class CallScope : IDisposable
     {
         private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);

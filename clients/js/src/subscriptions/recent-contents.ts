@@ -5,8 +5,8 @@ const REPEAT_WINDOW_MS = 10_000;
 const DELIVERED_MAX = 4000;
 
 /**
- * Recognizes a repeat by its content, where an ID is missing. Nodes before 0.5 give none to the messages that they publish or pass on.
- * Only a new connection can repeat a message, so contents are compared only for a short time after the connection has changed.
+ * Detects duplicate messages by their content, because nodes before 0.5 send no message ID. Only a new connection can repeat a message, so
+ * `expectRepeats` then counts the recent deliveries by hash in `#copies`. For a short time, each copy cancels one equal message.
  */
 export class RecentContents {
   readonly #delivered: { key: number; at: number }[] = [];
@@ -22,8 +22,9 @@ export class RecentContents {
     }
   }
 
-  /** Returns false if an earlier connection may have delivered the message. Each earlier message rules out one at most. */
+  /** Records a message to deliver. Returns false instead if an earlier connection may have delivered it. */
   tryAdd(topic: string, { id, name, sender, payload }: TopicMessage): boolean {
+    // The lowest bit of a key records whether the message had an ID. Two messages that both have one are never matched by content.
     const withoutId = 2 * hashOf(JSON.stringify([topic, name, sender, payload]));
     const [withId, at] = [withoutId + 1, performance.now()];
     if (at < this.#expectedUntil && (this.#takeCopy(withoutId) || (id === undefined && this.#takeCopy(withId)))) {

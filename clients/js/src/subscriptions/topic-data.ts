@@ -2,10 +2,13 @@ import type { Diff, Entries } from "../common/types.js";
 import type { Feed, TopicRequest } from "./topic-request.js";
 import { type Change, TopicState } from "./topic-state.js";
 
-// Our hub sends the state first. If diffs overtake it anyway, the latest ones are kept, because the state may not include them.
+// Our hub sends the full list first. If diffs overtake it anyway, the latest ones are kept, because the list may not include them.
 const PENDING_DIFFS_MAX = 1000;
 
-/** The list or count of a topic, shared by all its requests. It keeps its last value while the server sends nothing. */
+/**
+ * The client's copy of a topic's user list or user count. Each consumer of the topic (a `Presence` or React hooks) has a request, whose
+ * `feed` says which of the two it needs, if any. The `take` methods apply what the server sends, and notify the requests' observers.
+ */
 export class TopicData {
   readonly #getRequests: () => readonly TopicRequest[];
   #state = new TopicState<any>();
@@ -13,7 +16,7 @@ export class TopicData {
   // Undefined if the count follows from the list.
   #count: number | undefined;
 
-  // What the server is keeping up to date.
+  // Which of the two the server is sending; a list also serves counts. While undefined, the last value stays readable.
   #live: Feed | undefined;
   #pendingDiffs: Diff<any>[] = [];
 

@@ -1,7 +1,7 @@
 import type { Entries, Entry, PageRange, PresenceUser, TopicCount, TopicSummary } from "../common/types.js";
 import { byRef } from "./topic-state.js";
 
-/** The second argument of `WatchPresenceView`. Its members decide the kind of view. */
+/** What the hub's `WatchPresenceView` keeps up to date: a page of a `topic`, some of its `keys` (users), or the counts of `topics`. */
 export interface ViewQuery extends Partial<PageRange> {
   topic?: string;
   keys?: readonly string[];
@@ -9,7 +9,7 @@ export interface ViewQuery extends Partial<PageRange> {
   preview?: number;
 }
 
-/** The payload of `presence_view`. An absent member is unchanged. */
+/** An update of a query's result, sent as `presence_view`. An absent member is unchanged. After `reset`, the caller starts from empty. */
 export interface ViewFrame {
   reset?: boolean;
   set?: Record<string, Entry | TopicCount>;

@@ -9,7 +9,7 @@ import type { ViewRouter } from "./view-router.js";
 const QUERY_INTERVAL_MS = 100;
 const FIRST_FRAME_TIMEOUT_MS = 30_000;
 
-/** A view on the server, on the current connection. */
+/** A view that is open on the current connection. The server sends frames for it: all content (`reset`) for each query, then changes. */
 interface ServerView {
   readonly id: string;
 
@@ -21,7 +21,7 @@ interface ServerView {
   firstFrameTimer?: ReturnType<typeof setTimeout>;
 }
 
-/** One query that fits in a SignalR message. */
+/** A slice of the application's view whose query fits in one SignalR message. It has its own view on the server. */
 interface Part {
   desired: ViewQuery | undefined;
   server?: ServerView | undefined;
@@ -35,11 +35,14 @@ export interface ViewObserver {
   statusMayHaveChanged(): void;
 }
 
-/** The subscription behind one of the application's views. A long list of keys or topics needs several views on the server. */
+/**
+ * Keeps a view up to date: a live query for a page of a topic, for some keys, or for the counts of topics. The reconciler runs the hub
+ * calls that `nextStep` returns until the server has accepted the desired queries. It calls `reset` when the connection has ended.
+ */
 export class ViewSubscription implements Subscription {
   readonly retries: readonly Retry[];
 
-  /** Whether the content is that of the desired queries, and is up to date or being restored by a move. */
+  /** Whether the content matches the desired queries and is live. It stays true while the client moves to another node. */
   isActive = false;
   readonly #reconciler: Reconciler;
   readonly #router: ViewRouter;
