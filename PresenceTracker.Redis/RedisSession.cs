@@ -42,13 +42,13 @@ internal sealed class RedisSession : IDisposable
     /// <param name="onOwn">Receives the messages of this node's channel, in order.</param>
     public async Task SubscribeAsync(Action<RedisValue> onOwn)
     {
-        // Only a queue keeps the order. The senders' windows limit its size.
+        // Only a queue keeps the order. It stays small, because each sender limits its unacknowledged bytes.
         var queue = await _subscriber.SubscribeAsync(ChannelOf(_self), OnPrimary).ConfigureAwait(false);
         queue.OnMessage(message => onOwn(message.Message));
         await _subscriber.SubscribeAsync(ChannelOf(AllNodes), _onShared, OnPrimary).ConfigureAwait(false);
 
-        // Since 2.9, StackExchange.Redis spreads messages over the servers of a Redis Cluster, which reorders them. In a failover, any
-        // version can publish on the new primary while the subscriptions are still on the previous one.
+        // Publish on the server that has our subscription. Since 2.9, StackExchange.Redis spreads messages over a Redis Cluster, which
+        // reorders them. In a failover, any version can publish on the new primary while the subscriptions are still on the previous one.
         if (_subscriber.SubscribedEndpoint(ChannelOf(_self)) is { } endPoint)
             _server = _connection.GetServer(endPoint);
     }

@@ -13,7 +13,8 @@ internal sealed class RedisSource
 
     public RedisSource(ConfigurationOptions options)
     {
-        // RedisLink retries with a new connection. The backlog stays on, because version 3 returns before it can subscribe.
+        // Fail fast: RedisLink retries with a new connection. Do not disable the library's queue of unsent commands (BacklogPolicy),
+        // because in StackExchange.Redis 3, ConnectAsync completes before the connection for subscriptions is up.
         options.AbortOnConnectFail = true;
         options.ConnectRetry = 1;
 

@@ -2,10 +2,12 @@ using PresenceTracker.Protocol.Tables;
 
 namespace PresenceTracker.Protocol.LastSeen;
 
-/// <summary>The latest departure of each key. Above twice <paramref name="keysMin"/> keys, it forgets the half that left first.</summary>
+/// <summary>When each key (user) last left, merged among all nodes. Above twice <c>keysMin</c> keys, it forgets the older half.</summary>
+/// <remarks>In a departure, <c>At</c> is the user's last sign of life, and <c>Rank</c> is a time that decides merges: later wins.</remarks>
+/// <param name="backlog">Queues changed rows for the persistent store; null if there is none.</param>
 internal sealed class LastSeenTable(int keysMin, LastSeenBacklog? backlog = null)
 {
-    /// <summary>Stands for the store, in place of a peer's process id.</summary>
+    /// <summary>The source of a departure that was loaded from the persistent store.</summary>
     public const ulong StoreSource = ulong.MaxValue;
 
     // Forgotten keys must not come back from peers, or the nodes would pass them around forever.
@@ -24,11 +26,11 @@ internal sealed class LastSeenTable(int keysMin, LastSeenBacklog? backlog = null
         var known = this[key];
         Rows.Merge(key, departure, source);
 
-        // One device timed out after another had left normally on a different node. Combine the higher rank, which decides merges, with the
-        // later sign of life.
+        // The higher rank may come with the earlier sign of life, if one device timed out after another had left normally on a different
+        // node. Keep the higher rank and the later sign of life.
         if (departure.MasksLaterSignOfLife(known) || known.MasksLaterSignOfLife(departure))
             Rows.Merge(key, new LastSeenValue(Math.Max(known.Rank, departure.Rank), Math.Max(known.At, departure.At)), 0);
-        // A tombstone (At = 0) also erases a later timeout of an owner that was already gone when the key was erased.
+        // An erased key has a tombstone (At = 0). It also beats the later timeout of a client that was already gone at the erasure.
         if (departure.ErasesLaterTimeout(known) || known.ErasesLaterTimeout(departure))
             Rows.Merge(key, new LastSeenValue(Math.Max(known.Rank, departure.Rank), At: 0), 0);
         if (backlog is not null && this[key] is var merged && merged != known)

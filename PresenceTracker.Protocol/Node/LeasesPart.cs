@@ -5,8 +5,10 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// Forwards callers' requests about leases, or about presences with any owner, to the nodes that hold them. Passes the requests of other
-/// nodes to this node's shards.
+/// The logic of the actor that sends callers' requests to the holder of a presence, the node that tracks it. As a holder, it splits each
+/// request among this node's shards and merges their results. A <see cref="LeaseCall"/> renews, updates or ends a lease (a presence that
+/// expires unless renewed). A <see cref="HolderCall"/> acts on any presence, as a kick does. <see cref="LeaseCore"/> matches responses to
+/// requests and times them out, and this class executes its effects.
 /// </summary>
 /// <param name="self">This node. Only its address and process id are used.</param>
 /// <param name="nextRef">Returns a ref (unique version id) that no presence has yet.</param>
@@ -120,6 +122,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
     private static LeaseOutcome OutcomeOf(ImmutableArray<TrackResult> results) =>
         results.IsDefault ? LeaseOutcome.Unanswered : LeaseOutcome.Answered;
 
+    // With an action, the calls only supply the ids of the presences to apply it to.
     private void Ask(NodeId holder, ImmutableArray<LeaseCall> calls, HolderCall? action, OnCompleted onCompleted, IPartContext context)
     {
         var call = action is null ? null : action with { Ids = [.. calls.Select(lease => lease.Id)] };
@@ -134,10 +137,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
         Handle(call is null ? new LeaseInput.Asked(number, holder, calls) : new LeaseInput.HolderAsked(number, holder, call), context);
     }
 
-    /// <summary>
-    /// Asks all holders in parallel, but sends each holder one message at a time to avoid flooding it. A holder that does not answer gets
-    /// no further messages for this step.
-    /// </summary>
+    // Asks all holders in parallel, but sends each one message at a time to avoid flooding it. One that does not answer gets no more.
     private void Forward(ForwardedStep forwarded, IPartContext context)
     {
         var step = forwarded.Step;
@@ -192,8 +192,8 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
     {
         if (!_haveShardsStarted && request.From.Address != self.Address)
         {
-            // The sender mistakes this process for the previous one at this address. This response makes the sender track the lease
-            // itself.
+            // The shards have not started, so the sender mistakes this process for the previous one at this address. NotTracked makes the
+            // sender track the lease itself.
             request.Respond([.. request.Operations.Select(_ => new TrackResult(TrackStatus.NotTracked, null))]);
             return;
         }
@@ -267,8 +267,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
 }
 
 /// <summary>
-/// A step of a caller's request. <see cref="LeasesPart"/> fills in the responses, then completes or rejects the step once, while it
-/// handles a message.
+/// The calls of a write request that go to holders. <see cref="LeasesPart"/> fills in the responses, then completes or rejects it once.
 /// </summary>
 /// <param name="IsAwaited">Whether the caller is still waiting. If not, the remaining calls are not sent.</param>
 /// <param name="Reject">Gets the limit on requests that wait for other nodes, if some calls were not sent because of it.</param>

@@ -4,22 +4,19 @@ using System.Text;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// The presences of this node by owner, as the shards last reported them. Used to end presences with their owners and to restore a crashed
-/// shard.
+/// The presences of this node, as the shards last reported them, by owner: the connection, actor or lease that keeps them alive. Used to
+/// end presences with their owners and to restore a crashed shard.
 /// </summary>
 internal sealed class OwnedPresences(int shardCount)
 {
-    // A slot holds all presences of one owner in one shard: usually a single presence, otherwise a MultiSlot. The table reads owner and
-    // shard from the presence, so nothing is stored twice. The key is the owner's id, because a lease may be renewed with a different
-    // duration. There may be millions of presences, so a presence is wrapped in an OwnedPresence only if it needs extra state.
+    // A slot holds all presences of one owner in one shard: usually a single entry, otherwise a MultiSlot. There may be millions, so an
+    // entry is a bare Presence, or an OwnedPresence if it needs extra state, and the set reads owner and shard from the entry itself. The
+    // key has the owner's id rather than the whole owner, because a lease may be renewed with a different duration.
     private readonly LookupSet<object> _slots = new(new SlotComparer());
 
     public bool Has(string owner) => Enumerable.Range(0, shardCount).Any(shard => FindSlot(new SlotKey(owner, shard)) is not null);
 
-    /// <summary>
-    /// Returns the presences in the order in which the shard tracked or updated them. Some are temporary wrappers, so changes to them may
-    /// be lost.
-    /// </summary>
+    /// <summary>In the order in which the shard last wrote them. Some are temporary wrappers, so changes to them may be lost.</summary>
     public List<OwnedPresence> OfShard(int shard) =>
         _slots.Sorted(slot => KeyOf(slot).Shard == shard ? EntriesIn(slot).Select(Wrap) : [], owned => Order(owned.Presence));
 

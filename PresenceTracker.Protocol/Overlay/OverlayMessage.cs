@@ -1,17 +1,16 @@
 namespace PresenceTracker.Protocol.Overlay;
 
-/// <summary>A message between the overlay cores of two nodes. Each subtype is part of the wire format.</summary>
+/// <summary>A message that maintains the overlay, the sparse graph of links that broadcasts follow. Part of the wire format.</summary>
 /// <remarks>
-/// The protocol is HyParView: a node's active view holds its neighbors, and its passive view holds possible replacements.
+/// The protocol is HyParView: a node's active view holds its neighbors (the nodes it has links to), and its passive view holds possible
+/// replacements. A reply repeats the <c>Token</c> of its request.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record OverlayMessage
 {
     private OverlayMessage() { }
 
-    /// <summary>
-    /// A newcomer asks its contact for a link. A contact that takes part in the overlay always grants it, with <see cref="NeighborReply"/>.
-    /// </summary>
+    /// <summary>A new node asks a known one for a link. If that one is in the overlay, it always grants it.</summary>
     public sealed record Join(ulong Token) : OverlayMessage;
 
     /// <summary>A random walk that finds another neighbor for the newcomer.</summary>
@@ -21,10 +20,7 @@ public abstract record OverlayMessage
     /// <summary>Asks the receiver to become a neighbor.</summary>
     public sealed record NeighborRequest(ulong Token, NeighborPriority Priority) : OverlayMessage;
 
-    /// <summary>
-    /// The response to <see cref="NeighborRequest"/> or <see cref="Join"/>. If the sender grants it, the sender has already added the
-    /// link.
-    /// </summary>
+    /// <summary>Answers <see cref="NeighborRequest"/> or <see cref="Join"/>. A sender that grants the link has already added it.</summary>
     public sealed record NeighborReply(ulong Token, bool IsGranted) : OverlayMessage;
 
     /// <summary>The receiver is not, or no longer, in the sender's active view.</summary>

@@ -3,9 +3,9 @@ using PresenceTracker.Protocol.Gossip;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Ends the leave graces that ran out while this process was paused, for example by a long garbage collection. A connection that is found
-/// lost just after a pause broke during it. If its grace started only then, its user would reappear on the nodes that had marked this one
-/// down.
+/// A presence stays listed for its leave grace after its connection breaks. This class counts a pause of this process, such as a long
+/// garbage collection, against that time: a connection that is found lost just after a pause broke during it. If its grace started only
+/// then, its user would reappear on the nodes that had marked this one down.
 /// </summary>
 internal sealed class PausedLeaveGraces(PresenceSet set)
 {
@@ -31,7 +31,7 @@ internal sealed class PausedLeaveGraces(PresenceSet set)
         return set.Disconnect(lost.Id, now + lost.ExtraGrace);
     }
 
-    /// <summary>Call this after each batch, because peers must not show this node while it still finds lost connections.</summary>
+    /// <summary>Call after each batch of writes. While lost connections turn up, it delays peers from listing our users again.</summary>
     public void ReportProgress(List<ReplicationEffect> effects)
     {
         if (_hasFoundLostConnection)

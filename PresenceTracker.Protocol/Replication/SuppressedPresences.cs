@@ -1,9 +1,11 @@
 namespace PresenceTracker.Protocol.Replication;
 
-/// <summary>Live presences of other nodes that are not listed, because another presence has taken their place.</summary>
+/// <summary>Live presences of other nodes that are hidden from readers, because their user has reconnected and has a newer one.</summary>
+/// <remarks>The caller lists the presences that the <c>Take</c> methods return again.</remarks>
 internal sealed class SuppressedPresences
 {
-    // A presence expires after one to two periods. One period outlasts the detection of a dead node, and of a dead connection.
+    // Added presences move from _current to _earlier at the end of a period, and expire at the end of the next. One period outlasts the
+    // detection of a dead node, and of a dead connection. Those in _replaced never expire.
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(45);
 
     private readonly LookupSet<Presence> _replaced = new(ReferenceEqualityComparer.Instance);
@@ -16,12 +18,12 @@ internal sealed class SuppressedPresences
     private bool IsEmpty => _current.Count + _earlier.Count == 0;
 
     /// <summary>
-    /// Adds a presence whose client has made a later attempt. Its own node ends it when it lists that attempt too, or when the connection
-    /// times out. If neither happens, it is listed again, so that all nodes agree.
+    /// Hides a presence whose client has opened a newer connection. Its own node ends it when it sees the newer presence too, or when the
+    /// old connection times out. If neither happens, it expires here and is listed again, so that all nodes agree.
     /// </summary>
     public void Add(Presence presence) => _current.Add(presence);
 
-    /// <summary>Adds a presence whose user has reconnected elsewhere. It stays until its node is down, or responds again.</summary>
+    /// <summary>Hides a presence of a failing node whose user has joined on another, until that node is down or responds again.</summary>
     public void AddReplaced(Presence presence) => _replaced.Add(presence);
 
     public bool Contains(Presence presence) => _current.Contains(presence) || _earlier.Contains(presence) || _replaced.Contains(presence);

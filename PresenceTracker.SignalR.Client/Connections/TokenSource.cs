@@ -1,8 +1,9 @@
 namespace PresenceTracker.SignalR.Client.Connections;
 
 /// <summary>
-/// Calls the application's token callback with a timeout. A token that arrives after its timeout serves the next request, because all calls
-/// can be late if each waits for the previous one. Used only within the <see cref="ClientLoop"/>.
+/// Calls the application's token callback with a timeout. A token that arrives after its timeout (late) goes to the fetches that are then
+/// waiting, or is kept briefly for the next. Otherwise a callback that queues its calls could make every fetch time out behind the previous
+/// one. Used only within the <see cref="ClientLoop"/>.
 /// </summary>
 internal sealed class TokenSource(ClientLoop loop, Func<Task<string?>> provider)
 {
@@ -11,7 +12,7 @@ internal sealed class TokenSource(ClientLoop loop, Func<Task<string?>> provider)
     private readonly HashSet<TaskCompletionSource<string?>> _waiting = [];
     private (string Token, TimeSpan ArrivedAt)? _late;
 
-    // Incremented when the calls in progress become too old to serve other requests.
+    // Incremented when a token is accepted or late ones are discarded. A late token from a call that began before that is ignored.
     private int _generation;
 
     public void DiscardLateTokens() => (_generation, _late) = (_generation + 1, null);

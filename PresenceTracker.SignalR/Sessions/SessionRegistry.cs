@@ -13,11 +13,12 @@ using PresenceTracker.SignalR.Sessions.Inspection;
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>
-/// The sessions of this node, by id and by user. Routes bans, kicks and reauthorizations from any node to them. Thread-safe.
+/// The sessions (connected clients, on any endpoint) of this node, by id and by user. Routes bans, kicks and reauthorizations from any node
+/// to them. Also holds what all sessions share: memory limits, message delivery, metrics and logging. Thread-safe.
 /// </summary>
 internal sealed partial class SessionRegistry : ISessionRules, IDisposable
 {
-    /// <summary>Separates a session's id from the suffix of an owner for one topic, which can be kicked on its own.</summary>
+    /// <summary>Blazor tracks each topic under its own connection id, <c>sessionId#suffix</c>, so that it can be kicked alone.</summary>
     public const char OwnerSeparator = '#';
 
     private readonly ConcurrentDictionary<string, ClientSession> _sessions = new(StringComparer.Ordinal);
@@ -203,7 +204,7 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
         var reason = Kicked(text.Length > 0 ? text : "The server removed this presence.");
         OfOwner(connectionId)?.Driver.Post(core => core.Revoke(IsRemoved, reason));
 
-        // The callbacks of an application's hub do not depend on the presence.
+        // A server-tracked subscription without an owner has no presence. It only feeds a hub's callbacks, such as OnUserOnline, and stays.
         bool IsRemoved(SubscriptionSpec spec) =>
             (spec.Topic, spec.Key) == (removed.Topic, removed.Key) && spec is not { IsServerTracked: true, Owner: null };
     }

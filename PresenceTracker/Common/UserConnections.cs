@@ -3,8 +3,9 @@ using PresenceTracker.Protocol.Leases;
 namespace PresenceTracker;
 
 /// <summary>
-/// Placeholder presences that address all connections of a user on a node, including those that are not listed. They travel in the request
-/// to disconnect presences, so they need no message of their own. A node that does not know a placeholder finds nothing to end.
+/// Encodes commands for all connections of a user on a node (disconnect, reauthorize, sign out) as placeholder presences, whose key is the
+/// user id and whose owner id names the command. They are never tracked: they travel in the request that asks a node to disconnect a list
+/// of presences, so they need no message of their own. An older node that does not know a command just finds no such presence.
 /// </summary>
 internal static class UserConnections
 {

@@ -4,8 +4,8 @@ namespace PresenceTracker.Protocol.Membership.FailureDetection;
 
 /// <summary>Refutes reports that this node is suspect, down or removed, or that a later incarnation has its address.</summary>
 /// <remarks>
-/// An incarnation is one run of a process at an address, ordered by its start counter. SWIM's "incarnation number" is a different value,
-/// which this code calls the refutation.
+/// An incarnation is one run of a process at an address, ordered by its start counter. This node raises that counter to outrank a rival at
+/// its address. To refute any other report, it raises its refutation number, which is what the SWIM paper calls the "incarnation number".
 /// </remarks>
 internal sealed class Refuter(MembershipState state, Dissemination dissemination, PeerContacts contacts)
 {
@@ -14,9 +14,8 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
     private MonotonicTime _lastMessageAt;
 
     /// <summary>
-    /// SWIM §4.2: a member that learns that it is suspected raises its incarnation number, and others forward the new number. Deviation:
-    /// it refutes being down in the same way, although that is final in the paper. Lifeguard §IV-A: a suspicion is a sign that this
-    /// node itself is unhealthy.
+    /// Refutes a report that this node is suspect (SWIM §4.2) or down. Deviation: being down is final in the paper. Lifeguard §IV-A: a
+    /// suspicion is a sign that this node itself is unhealthy.
     /// </summary>
     /// <returns>Whether the sender must be notified of the refutation.</returns>
     public bool OnSuspicion(MemberUpdate update, string from, MembershipStep step)
@@ -40,8 +39,8 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
     public void OnMemberMessage(MonotonicTime now) => _lastMessageAt = now;
 
     /// <summary>
-    /// SWIM §4.2: a member that learns that it is suspected raises its incarnation number and announces it. Deviation: any node that
-    /// remembers the member's removal sends it a notice, because no node gossips about a removed node.
+    /// Refutes a peer's notice that it has removed this node, as in SWIM §4.2. Deviation: the notice is sent directly, because no node
+    /// gossips about a removed node. The highest refutation number cannot be exceeded, and marks a node that has left on purpose.
     /// </summary>
     public void OnNotice(MembershipMessage.RemovalNotice notice, string from, MembershipStep step)
     {
@@ -77,8 +76,7 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
     }
 
     /// <summary>
-    /// Records that a peer's transport has replaced this node with another process at the same address. Raising the counter would not
-    /// help, because our messages no longer reach that peer.
+    /// A peer's transport has replaced this node with another process at its address. A higher counter would no longer reach that peer.
     /// </summary>
     public void OnAddressTakenOver(MembershipStep step) =>
         (_firstTakeoverReportAt, _lastTakeoverReportAt) = (_firstTakeoverReportAt ?? step.Now, step.Now);

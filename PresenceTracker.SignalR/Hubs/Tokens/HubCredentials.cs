@@ -7,10 +7,10 @@ namespace PresenceTracker.SignalR.Hubs.Tokens;
 /// <summary>Carries the expiry of a request's authentication to its hub connection, which only gets the principal from SignalR.</summary>
 internal static class HubCredentials
 {
-    // For the later requests of a connection: polls, reconnects and refreshes.
+    // For the later requests of a connection (polls, reconnects, token refreshes), of which the hub sees only the principal.
     private static readonly ConditionalWeakTable<ClaimsPrincipal, StrongBox<DateTimeOffset>> Expiries = [];
 
-    /// <summary>Call it for each request to <c>MapPresenceHub</c>. An application's own hub has SignalR's option instead.</summary>
+    /// <summary>Call for each request to <c>MapPresenceHub</c>. Other hubs use SignalR's <c>CloseOnAuthenticationExpiration</c>.</summary>
     /// <returns>False if the token has expired.</returns>
     public static bool TryStore(HttpContext context)
     {

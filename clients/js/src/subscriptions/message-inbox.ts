@@ -9,13 +9,13 @@ const RECENT_IDS_MAX = 2 * HELD_MAX;
 export interface InboxObserver {
   deliver(topic: string, message: TopicMessage): void;
 
-  /** @param topic Undefined for all topics. */
+  /** Messages of the topic may have been lost (a gap). Undefined stands for all topics. */
   missed(topic?: string): void;
 }
 
 /**
- * Merges the messages of consecutive connections, so that each is delivered once and in its sender's order. While two connections
- * overlap, the new one's messages are held until the previous one has delivered all that came before them.
+ * Merges the messages of consecutive connections, so that each is delivered once and in its sender's order. While the client moves to
+ * another node, two connections overlap, and the new one's messages are held until the previous one has delivered all before them.
  */
 export class MessageInbox {
   readonly #observer: InboxObserver;
@@ -68,8 +68,8 @@ export class MessageInbox {
   }
 
   /**
-   * A duplicate is also possible after an ordinary reconnect, if the message reaches the new node late.
-   * @param gaps Collects the gaps that are reported later.
+   * Drops duplicates, which also occur after an ordinary reconnect: by ID, or by content because nodes before 0.5 send no IDs.
+   * @param gaps Collects the topics that may have lost a message, to report them when the overlap ends.
    */
   #deliverOnce(topic: string, message: TopicMessage, gaps?: Set<string>): void {
     const { id } = message;
@@ -83,7 +83,7 @@ export class MessageInbox {
       }
     }
 
-    // A message that is skipped for its content may have been a new one.
+    // A message with the same content as an earlier one may still be a new one, so skipping it counts as a gap.
     if (this.#contents.tryAdd(topic, message)) {
       this.#observer.deliver(topic, message);
     } else if (gaps) {

@@ -9,7 +9,11 @@ import type { TopicRequest } from "./topic-request.js";
 // How long an accepted join waits for the first list. A node that is starting holds it back, and a derived hub may send none.
 const FIRST_DATA_TIMEOUT_MS = 5000;
 
-/** The subscription to one topic. The server allows one per connection, so this merges all requests for the topic. */
+/**
+ * The subscription to one topic. The server allows one per connection, so this merges the application's requests: to join (`isPresent`, a
+ * membership on the server), to watch a feed (the user list or count), and to listen to messages. The reconciler runs `nextStep`, one at a
+ * time, until the server's state (`#confirmed`) matches them. Before and after each step, `publish` reports the state to the requests.
+ */
 export class Topic implements Subscription {
   readonly data: TopicData = new TopicData(() => this.requests);
   readonly retries: readonly Retry[];
@@ -20,12 +24,12 @@ export class Topic implements Subscription {
   // Separate, so that a rejected join does not affect requests that only watch or listen.
   readonly #retry: Record<"join" | "watch" | "listen" | "leave", Retry>;
 
-  // The desired state, least recently changed first.
+  // The desired state, least recently changed first. `#generation` rises when the presence must end, even if a new join follows at once.
   #requests: readonly TopicRequest[] = [];
   #generation = 0;
   #confirmed: ConfirmedTopic;
 
-  // The presence on the old connection of a move.
+  // The presence on the old connection during a move: a switch to another node, in which both connections are open for a while.
   #previousMembership: Membership | undefined;
   #isLeavingPrevious = false;
 
@@ -121,12 +125,12 @@ export class Topic implements Subscription {
     }
   }
 
-  /** The server has rejected an update after its reply. The meta is sent again, and that call gets the verdict. */
+  /** The server acknowledged a meta update, but rejected it later. Sends the meta again, so that the new call returns the error. */
   resendMeta(): void {
     this.#reconciler.run(() => (this.#confirmed.isMetaUncertain = true));
   }
 
-  /** A user who switches rooms must never be in no room, or friends would see them go offline. */
+  /** Whether the leave waits for pending joins. A user who switches rooms must never be in none, or friends would see them go offline. */
   mustOutlastAdditions(): boolean {
     const keepsUserOnline = (other: Subscription) =>
       other instanceof Topic && other.#confirmed.membership?.key === this.#confirmed.membership?.key && !other.#mustLeave;
@@ -199,7 +203,7 @@ export class Topic implements Subscription {
     return this.requests.filter(request => !request.isPresent && request.feed);
   }
 
-  /** The list also serves requests for the count. */
+  /** The list also serves requests for the count. A hub that cannot join without a feed (`canTrack` is false) always sends one. */
   get #desiredFeed(): ServerFeed {
     const { canTrack, feed } = this.#confirmed;
     const needed = (["list", "count"] as const).find(candidate => this.requests.some(request => request.feed === candidate));
@@ -241,7 +245,7 @@ export class Topic implements Subscription {
     return feed !== undefined && (isUncertain || this.#hasObsoleteMembership || (!membership && this.#watchers.length === 0));
   }
 
-  /** Whether the server has something that no request needs. */
+  /** Whether the server has something that no request needs, or its state is uncertain and must be rebuilt after a leave. */
   get #hasSurplus(): boolean {
     return this.#mustLeave || (this.#confirmed.isListening && !this.#wantsMessages);
   }
@@ -425,6 +429,7 @@ export class Topic implements Subscription {
     }
   }
 
+  /** Runs the sends that `afterJoin` holds, unless a move, join, watch or listen is still to come. Without a connection, they fail. */
   #releaseSends(): void {
     const willListen = !this.#confirmed.isListening && this.#retry.listen.isDue;
     const isEntering = (request: TopicRequest) =>
