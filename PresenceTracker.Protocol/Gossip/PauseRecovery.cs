@@ -1,11 +1,11 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// Detects that this process was paused. Its own presences are then outdated until it has handled the connections that closed and the
-/// leases that ended meanwhile. So are the changes that waited in its socket buffers.
+/// Detects that this process was paused, and then delays its answer to peers that want to show its presences again. Those are outdated
+/// until it has handled the connections that closed and the leases that ended meanwhile. So are the changes in its socket buffers.
 /// </summary>
-/// <remarks>The gossip detects the pause itself, because it can receive those buffers before the failure detector reports it.</remarks>
-/// <param name="tickInterval">The longest time between two inputs of a running gossip core.</param>
+/// <remarks>Gossip (replication) detects the pause itself, as it can read those buffers before the failure detector reports it.</remarks>
+/// <param name="tickInterval">The longest time between two calls of <see cref="OnInput"/> while the process runs.</param>
 internal sealed class PauseRecovery(TimeSpan tickInterval)
 {
     // No failure detector preset marks a node down sooner.
@@ -14,7 +14,7 @@ internal sealed class PauseRecovery(TimeSpan tickInterval)
     // An estimate of the time that a node needs for its overdue timers and its socket buffers. It ends just before peers retry.
     private static readonly TimeSpan BacklogTime = TimeSpan.FromMilliseconds(900);
 
-    // The smallest step by which withholding is extended, because each extension is sent to every shard.
+    // The smallest step by which the delay is extended, because each extension is sent to every shard.
     private static readonly TimeSpan ExtensionMin = TimeSpan.FromMilliseconds(100);
 
     // How long after a pause a request or a lost connection is attributed to it. Without a limit, a node whose clients keep leaving would
@@ -59,6 +59,7 @@ internal sealed class PauseRecovery(TimeSpan tickInterval)
             Withhold(step);
     }
 
+    // Also notifies the shards: a connection found lost by then broke during the pause, so a leave grace no longer than the pause is over.
     private void Withhold(GossipStep step)
     {
         _withholdsUntil = step.Now + BacklogTime;

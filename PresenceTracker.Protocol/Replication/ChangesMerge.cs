@@ -1,18 +1,18 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Merges a received message into the stored state of a replica, in O(message). The message describes the dots (operation numbers) in
-/// (from, to] as they were at version V of the replica. The merge is commutative, associative and idempotent, because only the replica
-/// numbers its operations.
+/// Merges a received message into the stored state of a replica (the presences that one shard of one node writes), in O(message), and
+/// updates the listing that readers see. The message describes the dots (operation numbers) in (From, To] as of version AsOf. A delta has
+/// entries and removals, and a snapshot chunk only entries. An update removes the presence's entry, and adds one with a new dot. A removed
+/// entry waits in <c>Departures</c>, where readers still see it, until it is known whether the presence was updated or has left.
 /// </summary>
 /// <remarks>
 /// After "An Optimized Conflict-free Replicated Set" (Bieniusa et al., 2012) and "Delta State Replicated Data Types" (Almeida, Shoker and
-/// Baquero, 2016). Deviation: a message does not list the operations that its sender has seen (the papers' causal context). A message names
-/// one contiguous range of one replica. The receiver keeps its knowledge of older dots as ranges, each with the version as of which it is
-/// known. A replica is the data that one shard of one node writes. Its context is the dot up to which this node has applied every
-/// operation.
+/// Baquero, 2016). The merge is commutative, associative and idempotent, because only the replica numbers its operations. Deviation: a
+/// message does not list what its sender has seen (the papers' causal context). The receiver keeps the ranges of dots that it knows, each
+/// with the version as of which it is known. <c>Context</c> is the dot up to which this node has applied every operation.
 /// </remarks>
-/// <param name="now">With null, a replaced presence leaves without waiting for its successor.</param>
+/// <param name="now">With null, a replaced presence leaves at once, instead of staying listed until its replacement arrives.</param>
 internal readonly struct ChangesMerge(ReplicaState replica, Listing listing, MonotonicTime? now)
 {
     public void Apply(ReplicaChanges changes)
@@ -130,7 +130,7 @@ internal readonly struct ChangesMerge(ReplicaState replica, Listing listing, Mon
 
     private void Supersede(Presence previous, bool isShown, Presence entry)
     {
-        // A change of visibility is no update: the presence in its leave grace has ended, and the new one joins once its replica is shown.
+        // Turning invisible or visible is no update: the presence in its leave grace ends, and the new one joins once its replica is shown.
         if (!isShown && previous.IsInvisible != entry.IsInvisible && listing.IsInLeaveGrace(previous))
             listing.Leave(previous, LeaveReason.Unobserved);
 
@@ -182,10 +182,7 @@ internal readonly struct ChangesMerge(ReplicaState replica, Listing listing, Mon
         return isShown;
     }
 
-    /// <summary>
-    /// The log stays contiguous up to the context only if a delta moved the context exactly to the delta's end. Otherwise the log restarts
-    /// at the context.
-    /// </summary>
+    /// <summary>Extends the log of removals that peers catch up from. If that would leave a gap, restarts it at the context.</summary>
     private void AdvanceLog(ReplicaChanges changes, ulong contextBefore)
     {
         var context = replica.Context;

@@ -1,8 +1,9 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Shows, hides and replaces replicas (the presences that one shard of one node has written). It visits a replica's entries in slices,
-/// ordered by dot (the sequence number of the operation that wrote the entry), so that a large replica does not block the shard. Each slice
+/// Hides a replica (the presences that one shard of one node has written) when its node is lost, and shows it when the node is back. The
+/// listing is what readers see. A hidden presence stays in it for its leave grace, if it has one. Entries are visited in slices, by dot
+/// (the sequence number of the write), so that a large replica does not block the shard. <c>ShownThrough</c> marks the progress. Each slice
 /// changes the list, the counts and the diff together, so applying the diffs always yields the list.
 /// </summary>
 internal static class VisibilityChanges
@@ -23,10 +24,7 @@ internal static class VisibilityChanges
         }
     }
 
-    /// <summary>
-    /// Once the whole replica is visible to readers, ends the leave grace of the presences that are known to have left while its node was
-    /// unreachable.
-    /// </summary>
+    /// <summary>Once the whole replica is shown, unlists the presences in their leave grace that left while their node was away.</summary>
     public static void EndObsoleteLeaveGraces(ReplicaState replica, Listing listing)
     {
         if (!replica.Visibility.IsAllShown)
@@ -60,7 +58,7 @@ internal static class VisibilityChanges
     /// </summary>
     /// <remarks>
     /// Unlike showing and hiding, this runs in one batch, because a half-finished replacement could not be undone if the node failed. It
-    /// runs only after a shard has crashed or its node has raised its incarnation.
+    /// runs only after a shard has crashed, or its node has taken a new id (incarnation).
     /// </remarks>
     public static void Replace(ReplicaState old, ReplicaState replica, Listing listing)
     {
@@ -116,7 +114,7 @@ internal static class VisibilityChanges
         return slice.Count;
     }
 
-    /// <summary>The reverse of <see cref="ShowSlice"/>.</summary>
+    /// <summary>Hides at most that many entries, highest dot first, and returns their number.</summary>
     public static int HideSlice(ReplicaState replica, Listing listing, int entriesMax, MonotonicTime now)
     {
         var visibility = replica.Visibility;

@@ -5,8 +5,8 @@ using PresenceTracker.SignalR.Client.Connections;
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>
-/// After every change, sends the calls that bring the server closer to the desired state of all subscriptions.
-/// Used only within the <see cref="ClientLoop"/>.
+/// After every change, sends the hub calls (steps) that bring the server closer to the desired state of all subscriptions. Additions go
+/// before removals, but a rejected addition is repeated after them. Used only within the <see cref="ClientLoop"/>.
 /// </summary>
 internal sealed class Reconciler
 {
@@ -56,7 +56,7 @@ internal sealed class Reconciler
 
     public IReadOnlyDictionary<string, TopicSubscription> Topics => _topics;
 
-    /// <summary>True while resubscribing on another node. The caller then stays active, and this call delays the end of the move.</summary>
+    /// <summary>Whether an unconfirmed subscription may show as active: only during a move to another node, which then waits.</summary>
     public bool KeepActive() => _isAnyKeptActive = Mover.Stage == MoveStage.Restoring;
 
     public void LogRejection(string method, string subject, HubException error)
@@ -65,7 +65,7 @@ internal sealed class Reconciler
         Loop.Events.Log(logger => logger.Rejected(method, subject, code, error.Message));
     }
 
-    /// <summary>Returns the topic's subscription, which all rooms share. It is discarded when nothing uses it any more.</summary>
+    /// <summary>Returns the subscription that all rooms (application handles) of a topic share. It is discarded once unused.</summary>
     public TopicSubscription GetOrAddTopic(string topic)
     {
         if (!_topics.TryGetValue(topic, out var subscription))
@@ -114,7 +114,8 @@ internal sealed class Reconciler
         Mover.Advance(isRestored: !isAdding && !_isAnyKeptActive);
     }
 
-    // A user who switches rooms must never be in no room, or friends would see them go offline. A view is kept until its successor is open.
+    // Whether a removal waits for the additions. A view stays until its replacement is open. A presence stays unless another topic keeps
+    // listing its key, because friends would see a user go offline who is in no room while switching rooms.
     private bool MustOutlastAdditions(Subscription subscription) =>
         subscription is not TopicSubscription topic
         || (topic.Listing is (var key, IsKept: false) && !_topics.Values.Any(other => other.Listing == (key, true)));

@@ -3,7 +3,10 @@ using System.Text.Json;
 
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
-/// <summary>The result of one query, built from its <c>presence_view</c> frames. Not thread-safe.</summary>
+/// <summary>
+/// The result of a live query: users of one topic, or the counts of several if the query has no <c>Topic</c>. Each <c>presence_view</c>
+/// message (frame) from the server has only what changed. For a reset frame, the caller starts a new instance. Not thread-safe.
+/// </summary>
 internal sealed class ViewData(HubViewQuery query)
 {
     private string[] _order = [];
@@ -20,7 +23,6 @@ internal sealed class ViewData(HubViewQuery query)
 
     public static bool IsReset(JsonElement frame) => Member(frame, "reset") is { ValueKind: JsonValueKind.True };
 
-    /// <summary>The result of a query for a page.</summary>
     public ListedPage ToPage() =>
         new([.. _order.Where(Users.ContainsKey).Select(key => Users[key])], _offset ?? Query.Page!.Offset, _total)
         {

@@ -58,7 +58,7 @@ internal sealed class ViewSender(string? id, ViewQuery query, HiddenKeysSource h
 
     private Task SendNextAsync()
     {
-        // While other payloads wait, the changes stay unread, so that later ones are merged into them.
+        // While other states or diffs wait in the connection's send queue (outbox), the changes stay unread, so that later ones merge in.
         if (_source.Outbox.HasPendingPresence)
             return SendWhenWritableAsync(frame: null);
         if (TakeFrame() is not { } next)
@@ -77,7 +77,7 @@ internal sealed class ViewSender(string? id, ViewQuery query, HiddenKeysSource h
             return;
         }
 
-        // The placeholder keeps a position in the send queue. It is reached when the presence payloads before it have been written.
+        // The placeholder keeps a position in the send queue. It is reached at the front, and finished once written or discarded.
         var finished = placeholder.Finished!.Task;
         await placeholder.Reached!.Task.ConfigureAwait(false);
         frame ??= TakeFrame();

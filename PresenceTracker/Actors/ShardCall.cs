@@ -31,6 +31,7 @@ internal sealed class ShardCall<T>(ImmutableArray<WriteOperation> operations, Fu
         _stopRegistration.Unregister();
     }
 
+    // A fault has no exception if the node has stopped. The callback in AskAsync then fails the task, with the reason.
     public override void Fail(RequestFault fault, IPartContext context)
     {
         if (fault.ToException() is { } cause)
@@ -51,7 +52,7 @@ internal sealed class ShardCall<T>(ImmutableArray<WriteOperation> operations, Fu
     }
 }
 
-/// <summary>Tells one shard, on behalf of a caller, that an owner is gone.</summary>
+/// <summary>Notifies one shard that an owner of presences, such as a connection, is gone, and reports the result to a caller.</summary>
 /// <param name="count">Completes with the number of presences that the owner had in the shard.</param>
 internal sealed class OwnerGoneCall(string owner, int shard, bool isConnectionLost, TaskCompletionSource<int> count)
     : OwnerGone(owner, shard, isConnectionLost)

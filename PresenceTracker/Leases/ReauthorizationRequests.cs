@@ -16,7 +16,7 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
     private const int UsersPerRetry = 200;
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
-    // The receiver ignores the kick of a sign-out only if both are in one message, so a request must never need to be split.
+    // A sign-out travels with a kick for older nodes (see Request.To). Newer nodes skip the kick only if both are in the same message.
     private static readonly int UsersPerMessage = new LeaseOptions().MessageBytesMax / (2 * UserConnections.EncodedBytesMax);
 
     // Each entry has one running retry loop, which removes the entry when it ends.
@@ -37,7 +37,7 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
         return result;
     }
 
-    // A request travels as a disconnect of a placeholder presence. The receiver recognizes it by its owner.
+    // Reuses the call that disconnects presences on other nodes. A placeholder presence has the user as key, and the request as owner.
     private Task<HoldersResult> SendAsync(IEnumerable<Presence> placeholders) =>
         forwarding.SendToHoldersAsync(HolderAction.Disconnect, placeholders, text: "", CancellationToken.None);
 

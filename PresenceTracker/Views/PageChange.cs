@@ -1,14 +1,14 @@
 namespace PresenceTracker.Views;
 
-/// <summary>What has changed about a page of a topic, apart from the presences in its rows. A member is null if it is unchanged.</summary>
+/// <summary>A change to a page (a range of a topic's sorted keys), apart from its presences. A member is null if unchanged.</summary>
 /// <param name="Order">All keys of the page.</param>
-/// <param name="Offset">The position of an anchored page.</param>
+/// <param name="Offset">The new position of a page that follows one of its keys as others join or leave above it.</param>
 /// <param name="Total">The number of keys that match the page's query.</param>
 /// <param name="HasMore">Whether a search has left out matches.</param>
 internal readonly record struct PageChange(string[]? Order, int? Offset, int? Total, GroupCounts? Groups, bool? HasMore)
 {
-    /// <summary>Computes the whole difference between two states of a page.</summary>
-    /// <param name="totalsBefore">Null for a viewer's first change.</param>
+    /// <summary>Computes the difference between two states of a page: the changed rows (one per key), and this record.</summary>
+    /// <param name="totalsBefore">Null for a subscriber's first change, which contains the whole page.</param>
     public static ViewChange Between(ViewEntry[] before, ViewEntry[] after, PageTotals? totalsBefore, PageTotals totals, int? offset)
     {
         var remaining = before.ToDictionary(entry => entry.Key, entry => entry.Presences);

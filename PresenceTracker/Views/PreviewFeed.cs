@@ -3,8 +3,9 @@ using System.Threading.Channels;
 namespace PresenceTracker.Views;
 
 /// <summary>
-/// Keeps one viewer's previews (the first keys of several topics) up to date. Each viewer has its own loop, so that a long sort or a slow
-/// enricher (the application's lookup of extra fields) delays only the views of that topic. Thread-safe.
+/// Keeps the previews (the first keys of several topics) of one subscriber, the viewer, up to date. A timer calls <see cref="Poll"/> with a
+/// round: a cache of reads that all viewers share for that tick. Each viewer has its own loop, so that a long sort or a slow enricher (the
+/// application's lookup of extra fields) delays only the views of that topic. Thread-safe.
 /// </summary>
 internal sealed class PreviewFeed(Viewer viewer, ViewSource source)
 {
@@ -62,7 +63,7 @@ internal sealed class PreviewFeed(Viewer viewer, ViewSource source)
                     .ConfigureAwait(false)
             );
 
-        // A change of the hidden keys also requests another round.
+        // The keys that this viewer must not see have changed meanwhile, so the results are outdated. That change also calls Poll.
         if (hidden != viewer.CurrentHiddenKeys)
             return;
 

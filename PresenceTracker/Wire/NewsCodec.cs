@@ -5,7 +5,7 @@ namespace PresenceTracker.Wire;
 
 /// <summary>
 /// Encodes and decodes topic events for clients and for <see cref="PresenceNews"/>. Each event contains its whole presence, because the
-/// receiver may have no earlier state.
+/// receiver may have no earlier state. Only its node is omitted, if it equals that of the presence before it (<c>previousNode</c>).
 /// </summary>
 internal static class NewsCodec
 {

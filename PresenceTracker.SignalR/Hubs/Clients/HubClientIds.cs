@@ -3,7 +3,7 @@ using Microsoft.AspNetCore.SignalR;
 
 namespace PresenceTracker.SignalR.Hubs.Clients;
 
-/// <summary>Reads the client ID, which tells a reconnect from another device, from the URL of a hub connection or from a call.</summary>
+/// <summary>Reads a client's ID from the hub URL or from a call. The ID survives reconnects, and differs between devices.</summary>
 internal static class HubClientIds
 {
     /// <summary>Closes the connection if its request has a malformed ID.</summary>
@@ -29,7 +29,7 @@ internal static class HubClientIds
         if (!Identify(client, hubType, text))
             return;
 
-        // The presences that the connection has already are tracked again, with the ID.
+        // The ID is new to this connection, so its existing presences (a slot for each topic) are tracked again, now with the ID.
         var slots = client.Session.Driver.Read(core => core.Slots.Keys.Where(slot => slot.Kind == SlotKind.Topic).ToList());
         await Task.WhenAll(slots.Select(slot => client.Session.CallAsync(slot, new ResumeCall()))).ConfigureAwait(false);
     }

@@ -326,7 +326,10 @@ function createClientFor(url: string | undefined, props: { current: ComponentPro
   return "getToken" in props.current ? create(getToken) : (create as () => PresenceClient)();
 }
 
-/** Keeps the request in the store while the component is mounted, with the metas that a `MetaFilter` lets through. Returns its snapshot. */
+/**
+ * Keeps the request in the store while the component is mounted, and returns its snapshot. Publishing a meta such as `{ at: Date.now() }`
+ * causes a render (an echo) with yet another meta. To end that loop, the filter asks for an extra render (a probe) to see if it is stable.
+ */
 function useRequest(store: PresenceStore, request: HookRequest): TopicSnapshot<any> {
   const { topic, mode, key, metaJson } = request;
   const snapshot = useSnapshot(store, topic, mode);
