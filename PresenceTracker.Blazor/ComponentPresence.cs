@@ -1,12 +1,12 @@
 namespace PresenceTracker.Blazor;
 
-/// <summary>Keeps the page in a topic for one component. Several components can share the page's presence there.</summary>
+/// <summary>Lists a Blazor page's user in a topic for one component. The components that hold a topic share one presence there.</summary>
 /// <param name="onRemovalChanged">Called on any thread when <see cref="RemovalReason"/> has changed.</param>
 internal sealed class ComponentPresence(CircuitPresence page, Func<Task> onRemovalChanged)
 {
     private string? _topic;
 
-    /// <summary>Whether a join that the authorizer or a limit has rejected is repeated with backoff.</summary>
+    /// <summary>Whether the page retries, with backoff, a join that the authorizer or a limit has rejected.</summary>
     public bool RetriesRejections { get; init; }
 
     /// <summary>Why the user is not listed; null if they are, or if the component has not joined.</summary>
@@ -16,6 +16,7 @@ internal sealed class ComponentPresence(CircuitPresence page, Func<Task> onRemov
 
     /// <summary>Joins the topic, and then leaves the previous one, so that friends do not see the user go offline in between.</summary>
     /// <param name="topic">Null to only leave.</param>
+    /// <param name="isInteractive">False during prerendering, which only records that the page will join once its circuit starts.</param>
     public async Task MoveToAsync(string? topic, string? key = null, object? meta = null, bool isInteractive = true)
     {
         var (previous, serialized) = (_topic, topic is null || meta is null || !isInteractive ? null : page.Tracker.CreateMeta(meta));

@@ -3,13 +3,11 @@ using System.Text;
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// Builds a message with as many of the wanted buckets, and their contexts, as fit. The rest can follow later, because the receiver
-/// concludes nothing from the absence of a replica.
+/// Builds a message that tells a peer how far this node is with each replica (one node's share of a shard), so that missed operations can
+/// be repaired. That progress is the replica's context: the sequence number up to which all its operations are applied. The grid groups
+/// the contexts into buckets, which nodes first compare by hash. The message has as many of the wanted buckets as fit. The rest can follow
+/// later, because the receiver concludes nothing from the absence of a replica.
 /// </summary>
-/// <remarks>
-/// A context is the sequence number up to which a node has applied all of a replica's operations. A bucket is a group of contexts that
-/// nodes compare with one hash.
-/// </remarks>
 internal static class DigestPage
 {
     // The incarnation, shard, epoch and context as varints, with their tags and lengths.

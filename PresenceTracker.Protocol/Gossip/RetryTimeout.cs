@@ -7,11 +7,11 @@ namespace PresenceTracker.Protocol.Gossip;
 /// </remarks>
 internal sealed class RetryTimeout(GossipOptions options)
 {
-    // Up to 16 pulls may be outstanding, and each is sent up to six times within its timeout of one second.
+    // Up to 16 pulls (requests for missed changes) may be outstanding, and each is sent up to six times in its one-second timeout.
     private const int PendingMax = 96;
 
-    // The initial and minimum timeout, as a share of the round interval. It is many times the round trip of a local network, and short
-    // enough for several tries per round. It comes from our simulations of lost messages.
+    // The initial and minimum timeout, as a share of the time between gossip rounds. It is many times the round trip of a local network,
+    // and short enough for several tries per round. It comes from our simulations of lost messages.
     private const double RoundFraction = 0.1;
 
     // Half the responses take longer than the average, but few take twice as long as the slowest recent response.

@@ -3,8 +3,9 @@ using PresenceTracker.Protocol.Tables;
 namespace PresenceTracker.Protocol.LastSeen;
 
 /// <summary>
-/// Decides which last-seen rows a node writes to its store, with at most one pending row per key. A key that is online on this node is
-/// written once, marked with the node. The node's heartbeat then dates it, until its leave replaces the mark.
+/// Queues the last-seen rows that a node must write to its store (a database), at most one per key (user). An offline key's row has its
+/// departure: when it was last seen. An online key's row has a mark instead: it names this node, so the node's heartbeat in the store
+/// gives the time without further writes. An entry goes from pending to taken (being written), and then to marked or is forgotten.
 /// </summary>
 /// <param name="keysMax">
 /// The most pending rows of offline keys. A row that removes a mark is never dropped, so online keys can add to this number.
@@ -97,7 +98,7 @@ public sealed class LastSeenBacklog(int keysMax, bool isShared)
     {
         if (!_entries.TryGet(key, out var entry))
         {
-            // Every node writes an erasure, in case the node that made it cannot.
+            // With a shared store, other nodes' users are skipped. But every node writes an erasure, in case the node that made it cannot.
             if (isFromStore || !(_writesAllKeys || departure.IsErased))
                 return;
 
@@ -115,7 +116,7 @@ public sealed class LastSeenBacklog(int keysMax, bool isShared)
             Drop(entry);
     }
 
-    /// <summary>A new node also writes the table that it receives from its peers, because they may have had no store.</summary>
+    /// <summary>A new node has received its peers' last-seen times. Until now it wrote all keys, as they may have had no store.</summary>
     internal void OnTransferEnded() => _writesAllKeys = !isShared;
 
     private void Enqueue(Entry entry)
@@ -159,7 +160,7 @@ public sealed class LastSeenBacklog(int keysMax, bool isShared)
         /// <summary>Its place among the pending or the marked entries; null while it is being written.</summary>
         public LinkedListNode<Entry>? Place { get; set; }
 
-        /// <summary>Of two nodes' rows, the higher rank wins. This exceeds every known departure, whatever the clocks say.</summary>
+        /// <summary>The store keeps the row with the higher rank, a time. A mark must beat the departure despite clock skew.</summary>
         public long MarkRank => Math.Clamp(Departure.Rank + 1, ListedAt, UtcTicks.Max);
 
         public bool CanBeDropped => Presences == 0 && !MayBeStored;

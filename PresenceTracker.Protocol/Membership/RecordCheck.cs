@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Membership;
 
-/// <summary>Checks the form of records from the wire, before anything looks at their meaning.</summary>
+/// <summary>Checks that the node ids, node descriptions (records) and membership updates that peers send are well formed.</summary>
 internal static class RecordCheck
 {
     public const int ShardsMax = 256;
@@ -11,10 +11,7 @@ internal static class RecordCheck
     /// </summary>
     public const ulong CounterMax = long.MaxValue;
 
-    /// <summary>
-    /// Like <see cref="CounterMax"/>, this limit leaves room for a higher refutation number (which a node raises to show that it is alive),
-    /// whatever a peer sends.
-    /// </summary>
+    /// <summary>A suspected node raises its refutation number to show that it is alive. This leaves room, whatever a peer sends.</summary>
     public const ulong RefutationMax = long.MaxValue;
 
     public static bool IsValidNode(NodeId node) => NodeAddress.IsValid(node.Address) && node.Incarnation.Counter < CounterMax;
@@ -25,6 +22,7 @@ internal static class RecordCheck
     public static bool AreValidUpdates(ImmutableArray<MemberUpdate> updates) =>
         !updates.IsDefault && updates.Length <= MembershipOptions.UpdatesPerMessageMax && updates.All(IsValidUpdate);
 
+    // An epoch counts the crashes of a shard. A record lists only the shards that are past epoch 0, in ascending order.
     public static bool IsValidEpoch(ShardEpoch epoch, int shardCount) => epoch.Shard >= 0 && epoch.Shard < shardCount && epoch.Epoch >= 1;
 
     private static bool IsValidUpdate(MemberUpdate update) =>

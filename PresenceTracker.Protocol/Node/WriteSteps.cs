@@ -5,8 +5,9 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// Splits a caller's request into steps, because a presence may have been tracked on another node, called its holder. The code that runs
-/// the steps must execute each step and set its results before it takes the next one.
+/// Splits a caller's request into local and remote steps, because a presence may have been tracked on another node, called its holder.
+/// Any node can renew, update or end a lease (a presence that expires unless renewed). Other remote presences need <c>CallHolders</c>.
+/// The code that runs the steps must execute each step and set its results before it takes the next one.
 /// </summary>
 /// <param name="getByKey">Given a topic and a key, returns the visible and invisible presences that this node lists now.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -55,7 +56,7 @@ public sealed class WriteSteps(NodeDirectory directory, Func<string, string, IEn
 
     /// <summary>Asks the holders of the presences, including this node, to remove or refresh them, regardless of their owner.</summary>
     /// <param name="presences">The presences as readers of this node see them.</param>
-    /// <param name="holderCall">The action to request. Leave its ids empty.</param>
+    /// <param name="holderCall">The action, with empty ids. It gets them from the step's lease calls, which only carry the ids.</param>
     /// <param name="results">Receives the results in the order of the presences; null where the holder has not answered.</param>
     public IEnumerable<WriteStep> CallHolders(HolderCall holderCall, IReadOnlyList<Presence> presences, TrackResult?[] results)
     {
@@ -81,8 +82,8 @@ public sealed class WriteSteps(NodeDirectory directory, Func<string, string, IEn
         for (var i = 0; i < ended.Length; i++)
             results[unanswered[i]] = ended[i] is { Status: TrackStatus.Untracked } ? ended[i] : null;
 
-        // A departed node cannot end its presences, and every live node keeps listing its own copy of those with a leave grace. So ask all
-        // live nodes to remove them. This node's response decides the result.
+        // A departed node cannot end its presences, and every live node keeps listing those with a leave grace (time for the user to
+        // reconnect). So ask all live nodes to remove their copies. This node's response decides the result.
         var held = Enumerable.Range(0, ends.Count).Where(i => results[i] is null && presences[i].LeaveGrace > TimeSpan.Zero).ToList();
         var live = directory.LiveNodeEffects.Select(up => up.Node.Node).Prepend(directory.Self);
         var calls =
@@ -191,10 +192,7 @@ public abstract record WriteStep
     public sealed record AtHolders(ImmutableArray<(int Index, NodeId Holder, LeaseCall Call)> Calls, HolderCall? HolderCall = null)
         : WriteStep
     {
-        /// <summary>
-        /// The responses, in the order of the calls. A response is null if the holder has not answered; the holder may still execute the
-        /// call.
-        /// </summary>
+        /// <summary>The responses, in the order of the calls. Null if the holder has not answered; it may still execute the call.</summary>
         public TrackResult?[] Answers { get; } = new TrackResult?[Calls.Length];
 
         internal static AtHolders? Of(IEnumerable<(int Index, NodeId Holder, LeaseCall Call)> calls, HolderCall? holderCall = null) =>

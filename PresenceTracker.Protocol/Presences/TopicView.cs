@@ -68,9 +68,7 @@ public sealed class TopicView : IReadOnlyCollection<Presence>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IEnumerable<string> KeysChangedSince(TopicView other) => SortedTreeComparison<KeyPresences>.DifferentKeys(other.Tree, Tree);
 
-    /// <summary>
-    /// Applies events that follow this view and returns the resulting view. Use it to follow a topic from another process.
-    /// </summary>
+    /// <summary>Returns the view after the events that follow this one. Use it to follow a topic from another process.</summary>
     /// <returns>Null if an event refers to a presence that is not in the view, which means that an earlier event was missed.</returns>
     public TopicView? After(IEnumerable<PresenceEvent> events)
     {
@@ -80,7 +78,7 @@ public sealed class TopicView : IReadOnlyCollection<Presence>
         {
             if (change.Kind != PresenceEventKind.Joined)
             {
-                // Matches by id and ref, as readers do, because the presence's replica may have another id by now.
+                // Matches by id and ref (the version of a presence) only, because the node or shard that holds it may have a new id by now.
                 var gone = change.Previous ?? change.Presence;
                 var sameKey = editor.GetByKey(gone.Key);
                 if (sameKey.FirstOrDefault(other => other.HasSameId(gone) && other.HasSameRef(gone)) is not { } listed)

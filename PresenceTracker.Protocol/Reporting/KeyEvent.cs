@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Reporting;
 
-/// <summary>A change of one presence, and its effect on the key.</summary>
+/// <summary>A change of one presence to report to a webhook or handler, and whether its key (user) entered or left the topic.</summary>
 /// <param name="ChangesKey">Whether this is the key's first join or last leave in the topic.</param>
 /// <param name="At">When this node saw the change, in Unix milliseconds.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -28,9 +28,7 @@ public readonly record struct KeyEvent(PresenceEvent Change, bool ChangesKey, lo
     /// </summary>
     internal bool MayChangeKey => ChangesKey || (Change.Kind != PresenceEventKind.Updated && Change.LeaveReason != LeaveReason.Replaced);
 
-    /// <summary>
-    /// Returns the events of a diff. If the diff adds a key, its first join changes the key. If it removes a key, its last leave does.
-    /// </summary>
+    /// <summary>Returns the events of a diff, with <c>ChangesKey</c> on an added key's first join and a removed key's last leave.</summary>
     public static KeyEvent[] Of(TopicDiff diff, long at)
     {
         var came = new SortedSet<string>(diff.KeysJoined, StringComparer.Ordinal);
@@ -49,9 +47,7 @@ public readonly record struct KeyEvent(PresenceEvent Change, bool ChangesKey, lo
         return events;
     }
 
-    /// <summary>
-    /// Returns a join for each selected presence. A key's first join changes the key only if all its presences are selected.
-    /// </summary>
+    /// <summary>Returns a join per selected presence. A key's first has <c>ChangesKey</c> if all its presences are selected.</summary>
     public static IEnumerable<KeyEvent> Joins(TopicView topic, Func<Presence, bool> isSelected, long at) =>
         from key in topic.Keys
         let presences = topic.GetByKey(key)

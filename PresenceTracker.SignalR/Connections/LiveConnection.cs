@@ -1,6 +1,6 @@
 namespace PresenceTracker.SignalR.Connections;
 
-/// <summary>An open connection of any endpoint, which a <see cref="Drain"/> moves at shutdown. Dispose it when it has ended.</summary>
+/// <summary>An open client connection, which <see cref="Drain"/> moves to another node at shutdown. Dispose it when it has ended.</summary>
 /// <param name="close">Closes the connection in a way that makes its client reconnect.</param>
 internal sealed class LiveConnection(ConnectionGate gate, Action close) : IDisposable
 {
@@ -12,10 +12,12 @@ internal sealed class LiveConnection(ConnectionGate gate, Action close) : IDispo
     /// <summary>Asks the client to open a new connection before it closes this one. Null if the client cannot do that.</summary>
     public Action? AskToMove { get; set; }
 
+    /// <summary>Whether SignalR closes it at shutdown. The gate, which lists the open connections, closes the others.</summary>
     public bool IsHub { get; init; }
 
     public bool IsOpen => !_isClosed;
 
+    /// <summary>The presences of the session's subscriptions (slots). The drain keeps them listed while the client moves.</summary>
     public PresenceId[] Presences() => Session?.Invoke()?.Driver.Read(PresencesOf) ?? [];
 
     public void Close()

@@ -9,11 +9,12 @@ using PresenceTracker.Protocol.Logins;
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>
-/// The <c>ID.ATTEMPT.PLACE</c> that a client sends, so that the server can tell its reconnect from a second device, and keep the age of
-/// its logins. See "Client IDs" in docs/reference/hub-protocol.md.
+/// The <c>ID.ATTEMPT.PLACE</c> that a client sends, so that the server can tell its reconnect from a second device. A limit on the sessions
+/// (logins) of a key (user) closes the oldest, so a reconnect must keep its login's age. The server sends the client that age as the place,
+/// and gets it back on the next connection. See "Client IDs" in docs/reference/hub-protocol.md.
 /// </summary>
 /// <param name="Attempt">Null if the client does not number its attempts.</param>
-/// <param name="Place">For each recent key, 8 hex digits of its hash (the tag) and 16 of the number that orders its login (stamp).</param>
+/// <param name="Place">Per key, newest first: 8 hex digits of a hash of ID, user and key (tag), and 16 of the login's time (stamp).</param>
 internal sealed record ClientIdentity(string Id, uint Endpoint, int? Attempt, string Place)
 {
     private const int IdLengthMin = 16;

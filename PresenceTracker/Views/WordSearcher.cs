@@ -1,12 +1,13 @@
 namespace PresenceTracker.Views;
 
-/// <summary>Searches one state of a topic as if a viewer's hidden keys, such as blocked users, were offline. Not thread-safe.</summary>
+/// <summary>Finds the users (keys) of one state of a topic by the beginnings of the words in their names. Not thread-safe.</summary>
+/// <remarks>The index has a row for each word of each key, sorted by word. A viewer's hidden keys (blocked users) never match.</remarks>
 internal sealed class WordSearcher(WordIndex index, HiddenIndexes<WordIndex> hiddenIndexes)
 {
     public const int MatchesMax = 100;
     public const int CandidatesMax = 50_000;
 
-    // Pages that differ only in their group share the matches of all groups.
+    // Cached, because pages (clients' lists) that filter by different groups (values of a field) share the matches of all groups.
     private readonly Dictionary<(PageFilter Filter, HiddenKeys Hidden), WordMatches> _found = [];
 
     /// <summary>The rows that all calls so far have compared with a filter.</summary>

@@ -1,11 +1,12 @@
 namespace PresenceTracker.Protocol.Membership.Join;
 
 /// <summary>
-/// Sends handshakes to seeds, to nodes that peers report, and to lost addresses. Also decides when the initial contact with the seeds is
-/// over, so that the node's identity is final.
+/// Sends handshakes (<c>Hello</c>) to the seeds, to nodes that peers report, and to lost peers, until they answer. Also confirms a new
+/// node's id, which it needs to announce presences, once every seed has answered or the wait for them (the first contact) times out.
 /// </summary>
 internal sealed class PeerContacts(MembershipState state)
 {
+    // Each timer carries a token. Raising the token cancels the timers that were scheduled before.
     private ulong _contactToken;
     private ulong _firstContactToken;
     private ImmutableArray<string> _unanswered;

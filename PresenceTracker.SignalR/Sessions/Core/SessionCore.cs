@@ -4,9 +4,11 @@ namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>
 /// Makes every decision of one client's session. It holds the identity, the users who must appear offline (hidden keys) and a
-/// <see cref="Slot"/> for each subscription, and has no lock, task or clock. <see cref="SessionDriver"/> runs it.
+/// <see cref="Slot"/> for each subscription. It has no lock, task or clock: <see cref="SessionDriver"/> passes each input to
+/// <see cref="Handle"/>, and executes the queued <see cref="Effects"/>. Slots queue checks, which ask the application's authorizer.
+/// A new token, a ban or a reauthorization raises the epoch, a counter. That outdates all earlier answers, so each slot rechecks its
+/// access (its grant). The session is settled when that is done or, once it is closed, when its slots have finished their work.
 /// </summary>
-/// <remarks>A token, a ban or a reauthorization raises the epoch, a counter. Authorizer answers of earlier epochs start nothing.</remarks>
 /// <param name="owner">The owner of the connection's presences; null if it has none, or one for each topic.</param>
 internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? owner)
 {
@@ -47,7 +49,7 @@ internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? ow
 
     public int Epoch { get; private set; }
 
-    /// <summary>The epoch of the latest token of a user. Metas from before it have the trusted fields of another token.</summary>
+    /// <summary>The epoch of the latest user token. Slots use it to find metadata with fields that came from an older token.</summary>
     public int TokenEpoch { get; private set; }
 
     /// <summary>Every user that the connection has been authenticated as. Their bans apply.</summary>
@@ -64,7 +66,6 @@ internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? ow
 
     public IReadOnlyDictionary<SlotId, Slot> Slots => _slots;
 
-    /// <summary>What the driver has yet to execute.</summary>
     public Queue<SessionEffect> Effects { get; } = new();
 
     /// <param name="input">Calls one of the methods from <see cref="Call"/> to <see cref="Disconnect"/>, or one of the slot's.</param>
@@ -146,7 +147,7 @@ internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? ow
         AdvanceAll(keys is null ? slot => slot.OnHiddenKeysFailed(reason) : null);
     }
 
-    /// <summary>A broken socket starts the leave grace. With stateful reconnect, the connection can resume on another one.</summary>
+    /// <summary>A broken socket starts the grace period before presences end. A stateful reconnect can resume the connection.</summary>
     public void SetConnected(bool isConnected)
     {
         if (!isConnected && !IsDisconnected)
@@ -201,7 +202,7 @@ internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? ow
 
     public void OnCheckEnded() => _runningChecks--;
 
-    /// <inheritdoc cref="SessionEffect.Register"/>
+    /// <summary>Routes the bans, kicks and reauthorizations of a user ID or key to this session.</summary>
     public void Register(string name)
     {
         if (_names.Contains(name))

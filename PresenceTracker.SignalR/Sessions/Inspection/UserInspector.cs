@@ -3,7 +3,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace PresenceTracker.SignalR.Sessions.Inspection;
 
-/// <summary>Collects a user's connections and last rejections from every node. Thread-safe.</summary>
+/// <summary>Asks every node for a user's connections and for what it last denied the user (rejections). Thread-safe.</summary>
 internal sealed class UserInspector
 {
     private const int ConnectionsMax = 20;
@@ -31,7 +31,7 @@ internal sealed class UserInspector
         return (Limit(key, all.Sum(found => found.Count), connections, rejections), [.. unanswered]);
     }
 
-    // Any client can ask for a key, and must not push that user's own entries out of the report.
+    // The user's own entries come first, because other clients can join with that key, and must not push them out of the report.
     private static Findings Limit(string key, int count, IEnumerable<ConnectionRow> connections, IEnumerable<Rejection> rejections) =>
         new(
             count,
@@ -87,9 +87,8 @@ internal sealed class UserInspector
 
     private sealed record Query(string Key, Findings? Found = null) : NodeQuery;
 
-    /// <summary>
-    /// Makes a node answer inspections, and record sign-outs, before its first client arrives. The tracker must not start before the host.
-    /// </summary>
+    // Creates the inspector, and with it the services that record sign-outs, so that a node answers before its first client arrives. It
+    // waits for the host to start, because resolving them starts the tracker.
     internal sealed class Starter(IServiceProvider services) : IHostedService
     {
         public Task StartAsync(CancellationToken cancellationToken)

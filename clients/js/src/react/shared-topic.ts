@@ -24,6 +24,7 @@ export interface TopicSnapshot<TMeta extends object = AnyMeta> extends PresenceS
   status: SubscriptionStatus;
 }
 
+// Whether a hook lists its user, and what it receives. Until a mode is subscribed, a hook shows the snapshot of the mode `sameDataAs`.
 export const MODES = {
   join: { isPresent: true, feed: "list", sameDataAs: "watch" },
   joinCount: { isPresent: true, feed: "count", sameDataAs: "watchCount" },
@@ -47,7 +48,7 @@ export interface HookRequest {
 
 export const LOADING: TopicSnapshot<any> = { users: [], count: 0, isLoading: true, error: undefined, status: "pending" };
 
-/** One request and one snapshot for all the hooks that use a topic in the same mode. @internal */
+/** One subscription (`TopicRequest`) and one snapshot for all the React hooks that use a topic in the same mode. @internal */
 export class SharedTopic {
   snapshot = LOADING;
   readonly #topic: Topic;
@@ -68,6 +69,7 @@ export class SharedTopic {
         synced: () => this.#synced(),
         statusChanged: () => {
           log.failure(`The subscription to ${JSON.stringify(name)}`, this.#request.error, { isObserved: false });
+          // An error hides the list only if the subscription is not active. A rejected meta update leaves it active.
           this.#isDenied = this.#request.error !== undefined && !topic.serves(this.#request);
           this.#publish();
         },

@@ -14,7 +14,11 @@ const STAGE_TIMEOUT_MS = { pausing: 2000, restoring: 6000, flushing: 5000 };
 // Limits the backoff to two seconds, because a draining node does not wait long.
 const BACKOFF_STEPS_MAX = 2;
 
-/** Moves the client to another node when its own asks for that. See `MoveStage` for the steps. */
+/**
+ * Moves the client to a second connection when its node is shutting down (draining) and asks for that. The stages are `pausing` (the calls
+ * on the old connection complete), `restoring` (the reconciler subscribes to everything on the new one) and `flushing` (the old one
+ * delivers its last messages). During the last two, the overlap, the inbox holds back the new connection's messages to keep their order.
+ */
 export class Mover {
   readonly #connection: Connection;
   readonly #reconciler: Reconciler;
@@ -51,6 +55,7 @@ export class Mover {
   async #move(old: Session): Promise<void> {
     const next = await this.#connection.openNext();
     const [reconciler, over] = [this.#reconciler, new AbortController()];
+    // The switch ends the session `old`, so later calls on its connection need a session of their own.
     const previous = new Session(old.hub, false, over.signal, () => {});
     old.onIdle = previous.onIdle = reconciler.checkWaiters;
     let isFlushed = false;
