@@ -99,7 +99,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
 
     public void CountDropped(int count) => _dropped.Add(count, _meter.Node);
 
-    /// <param name="isRetry">Whether the events replace ones whose delivery failed. They then get only one attempt.</param>
+    /// <param name="isRetry">Whether the caller is making up for events that were dropped earlier. There is then only one attempt.</param>
     /// <returns>False if any event was dropped.</returns>
     public async Task<bool> SendAsync(IReadOnlyList<HandlerEvent> events, bool isRetry, CancellationToken cancellationToken)
     {
@@ -139,7 +139,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
             {
                 _sent.Add(count, _meter.Node);
 
-                // Another batch can succeed while the receiver keeps rejecting one, so only the success of a retry counts.
+                // Only a repeated delivery proves a recovery, because a new batch can succeed while the receiver keeps rejecting another.
                 if ((isRetry || !isFirst) && Interlocked.Exchange(ref _isFailing, false))
                     LogRecovered(_origin);
                 return Outcome.Delivered;

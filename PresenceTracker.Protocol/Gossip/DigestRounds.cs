@@ -30,6 +30,7 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
     // unnoticed, because the link from their sender is broken while other links work.
     private const int RoundsPerRoutineDigest = 5;
 
+    // Timer tokens. The first is null while rounds are stopped. The second, for peers that accept no pushes, is null only before Start.
     private ulong? _roundTimer;
     private ulong? _stalledPeersTimer;
     private MonotonicTime _lastActivity;
@@ -48,10 +49,7 @@ internal sealed class DigestRounds(GossipState state, SyncRule sync)
         OnPossibleLoss(step);
     }
 
-    /// <summary>
-    /// Records a sign that a change may have been lost. Keeps the rounds running, or restarts them, with a digest exchange in every
-    /// round.
-    /// </summary>
+    /// <summary>After a sign of a lost change, keeps the rounds running, or restarts them, with a digest exchange in each.</summary>
     public void OnPossibleLoss(GossipStep step)
     {
         _lastLossSignal = step.Now;

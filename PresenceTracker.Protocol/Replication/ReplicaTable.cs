@@ -3,12 +3,14 @@ using PresenceTracker.Protocol.Membership;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// The replicas of one shard. Only membership decisions create, hide, show or remove a replica. The table's size and cost depend on the
-/// live nodes, never on the number of past restarts.
+/// This node's copies (replicas) of the presences that each node writes in one shard. Only membership decisions create, hide, show or
+/// remove a replica. Its entries are shown to readers (<c>listing</c>), or hidden from them, over several batches. The table's size and
+/// cost depend on the live nodes, never on the number of past restarts.
 /// </summary>
 /// <remarks>
-/// A replica is the data that one shard of one node writes in one epoch (until the shard restarts). Its entries are shown to readers, or
-/// hidden from them, over several batches. A context is the sequence number up to which a node has applied all of a replica's operations.
+/// A replica's context is the sequence number up to which all its operations are applied here. The replica of a node that was down is
+/// stale, and is shown again when its context reaches the target <c>ShowAt</c>. A node starts a new replica when its shard restarts (a new
+/// epoch) or it takes a new id (incarnation). The old one is shown in its place until the new one's context reaches <c>CompleteAt</c>.
 /// </remarks>
 internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget budget, PresenceSetOptions options)
 {
@@ -52,10 +54,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
     public ReplicaState? Get(ReplicaId id) => _replicas.TryGetValue(id, out var replica) ? replica : null;
 
-    /// <summary>
-    /// Returns the highest lease term for this id, or 0 if no lease with this id is known. The term rises each time another node takes the
-    /// lease over.
-    /// </summary>
+    /// <summary>The highest term of the lease with this id, or 0 if unknown. A term rises when another node takes the lease over.</summary>
     public int HighestTermOf(PresenceId id)
     {
         var highest = 0;
@@ -87,7 +86,8 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     /// <summary>A node that was down stays hidden until <see cref="ShowWhenCaughtUp"/> is called.</summary>
     public void NodeReturned(NodeRecord node) => Reactivate(node, wasDown: true);
 
-    /// <summary>Relists a formerly suspect node's users who joined elsewhere meanwhile. A stale replica does that when shown.</summary>
+    /// <summary>The node is no longer suspect. Relists its presences that were hidden because their users joined elsewhere.</summary>
+    /// <remarks>A stale replica does that itself when it is shown.</remarks>
     public void NodeTrusted(NodeId node)
     {
         if (!OfNode(node).Exists(replica => replica.Visibility.IsStale))
@@ -207,6 +207,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
     private void Drop(ReplicaState replica)
     {
+        // Clears the log, which returns its bytes to the budget that all logs share.
         replica.Log.RestartAt(replica.Context);
         _replicas.Remove(replica.Id);
         if (AtAddress(replica.Id.Node.Address).FindAll(other => other != replica) is { Count: > 0 } left)
@@ -299,10 +300,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     /// <summary>Returns the older replica that is still shown in place of this replica; null if there is none.</summary>
     private ReplicaState? PredecessorOf(ReplicaState replica) => replica.Visibility.Replaces is { } old ? Get(old) : null;
 
-    /// <summary>
-    /// Adds the replica that takes over from <paramref name="latest"/>, hidden until it is complete. Does nothing unless that replica is
-    /// newer.
-    /// </summary>
+    /// <summary>If the node has a newer replica than <paramref name="latest"/>, adds it, hidden until it is complete.</summary>
     private void AddSuccessor(ReplicaState latest, NodeRecord node)
     {
         var id = node.ReplicaOf(self.Id.Shard);

@@ -1,8 +1,11 @@
 namespace PresenceTracker.Protocol.Reporting;
 
-/// <summary>The settings of a <see cref="ReportingCore"/>.</summary>
-/// <param name="Name">The key under which the reporters (the nodes that send events to one webhook or handler) register.</param>
-/// <param name="Owner">The owner of the presences that register them. No client can use it, so none can pose as a reporter.</param>
+/// <summary>
+/// The settings of a <see cref="ReportingCore"/>, which sends presence events to a webhook or handler. The nodes that do so (reporters)
+/// divide the topics among them. If events are lost, one sends a reset, which makes the webhook or handler rebuild its state.
+/// </summary>
+/// <param name="Name">The key of the presence that each reporter tracks, so that the others can find it.</param>
+/// <param name="Owner">The owner of those presences. No client can use it, so none can pose as a reporter.</param>
 /// <param name="ShardCount">Each shard has its own queue, with one batch in flight.</param>
 /// <param name="ProtocolPeriod">The period of the failure detector, from which the time windows are derived.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -14,16 +17,16 @@ public sealed record ReportingOptions(string Name, string Owner, int ShardCount,
     /// <summary>How often the core must receive <see cref="ReportingInput.Tick"/>.</summary>
     public static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a stopping node keeps delivering its backlog.</summary>
+    /// <summary>How long a stopping node keeps delivering its queued events.</summary>
     public static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(5);
 
-    /// <summary>How long a stopping node waits for <see cref="ReportingCore.IsStopAcknowledged"/> before it leaves the cluster.</summary>
+    /// <summary>How long a stopping node waits for the other reporters to acknowledge its stop before it leaves the cluster.</summary>
     public static readonly TimeSpan StopNoticeTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>How long to wait before retrying a failed delivery.</summary>
     internal static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(10);
 
-    /// <summary>How many earlier reporters of this process have failed with an exception.</summary>
+    /// <summary>How often reporting has crashed in this process. A crash loses the queued events, so the next run sends a reset.</summary>
     public int Restarts { get; init; }
 
     /// <summary>
@@ -31,7 +34,7 @@ public sealed record ReportingOptions(string Name, string Owner, int ShardCount,
     /// </summary>
     public long BytesMax { get; init; } = 16 * 1024 * 1024;
 
-    /// <summary>How long a reporter may be unreachable before the others stop waiting for it to correct its own reports.</summary>
+    /// <summary>How long the others wait for an unreachable reporter to return and correct its events, before they plan a reset.</summary>
     public TimeSpan WriteOffAfter { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>The time in which a crash is detected, and in which all nodes catch up after a fault.</summary>
@@ -41,15 +44,12 @@ public sealed record ReportingOptions(string Name, string Owner, int ShardCount,
     internal TimeSpan ReplicationLagMax => 3 * Period;
 
     /// <summary>
-    /// The length of a period that counts as over only once all reporters have confirmed the changes made in it. The confirmation takes
-    /// another <c>ReplicationLagMax</c>, so the whole wait is about <c>SettleTime</c>.
+    /// How long after an event or a fault a reporter keeps what it needs to resend or correct events. All reporters must then confirm that
+    /// they have seen that period's changes, which takes another <c>ReplicationLagMax</c>, so the whole wait is about <c>SettleTime</c>.
     /// </summary>
     internal TimeSpan StabilityWait => SettleTime - ReplicationLagMax;
 
-    /// <summary>
-    /// The delay before a reset, which makes the webhook or handler rebuild its state. It lets a stopping node send its last event, and
-    /// lets the nodes agree which one sends the reset.
-    /// </summary>
+    /// <summary>The delay before a reset, so that a stopping node can send its last event, and the nodes agree on the sender.</summary>
     internal static TimeSpan ResetDelay => DrainTime + TickInterval;
 
     private TimeSpan Period => ProtocolPeriod > TickInterval ? ProtocolPeriod : TickInterval;

@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// The latest joins and leaves that this node has reported to a webhook or handler, and that may not have replicated yet. A stopping node
-/// publishes their hashes, so that the other nodes can detect any that they missed (<see cref="HandoverCheck"/>).
+/// The latest joins and leaves that this node has sent to a webhook or handler. One is unstable until the other sending nodes (reporters)
+/// are known to have seen it. A stopping node publishes their hashes, so that they can find what they missed (<see cref="HandoverCheck"/>).
 /// </summary>
 internal sealed class UnstableReports(ReportingClock clock)
 {
@@ -14,6 +14,7 @@ internal sealed class UnstableReports(ReportingClock clock)
 
     public void Add(KeyEvent report)
     {
+        // Only an event that may be a key's (user's) first join or last leave affects who is reported as online.
         if (!report.MayChangeKey)
             return;
 
@@ -29,7 +30,8 @@ internal sealed class UnstableReports(ReportingClock clock)
         var lastReporterJoinedAt = reporters.Listed.Max(reporter => reporter.JoinedAt);
         var unstable = _reports.Where(entry => !stability.IsStableThrough(entry.AddedAt));
 
-        // A new node never lists the presences that outlive an ended node for their leave grace.
+        // Flags the reports that a newer reporter may lack although nothing was lost: those from before it joined, and those about an
+        // ended node. Such a node's presences stay listed for their leave grace, but never on a node that joins later.
         foreach (var (report, node, _, addedAt) in unstable.OrderBy(entry => entry.At))
             last[report.Key] = report with { MayPredateReporter = addedAt <= lastReporterJoinedAt || members.HasEnded(node) };
         return ReportFingerprint.Encode([.. last.Values]);

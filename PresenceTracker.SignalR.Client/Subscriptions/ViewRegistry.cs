@@ -1,13 +1,13 @@
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
-/// <summary>The application's open views, and the server views that supply them. Used only under the client's lock.</summary>
-/// <param name="add">Adds a subscription to the reconciler.</param>
+/// <summary>The application's open views (live queries), and the server subscriptions that supply them. Needs the client's lock.</summary>
+/// <param name="add">Adds a subscription to the reconciler, which makes the hub calls that keep it open on the server.</param>
 internal sealed class ViewRegistry(Reconciler reconciler, Action<Subscription> add)
 {
     private readonly Dictionary<string, HubViewSubscription> _subscriptionsById = new(StringComparer.Ordinal);
     private readonly Dictionary<(string? Topic, int Preview), SharedView> _sharedByTopic = [];
 
-    // Ids are never reused, so a late frame of a closed view cannot reach another one.
+    // Ids are never reused, so a late server event for a closed subscription cannot reach another one.
     private long _lastId;
 
     public HashSet<HubView> OpenViews { get; } = [];
@@ -23,7 +23,8 @@ internal sealed class ViewRegistry(Reconciler reconciler, Action<Subscription> a
 
     public void Remove(HubViewSubscription subscription) => _subscriptionsById.Remove(subscription.Id);
 
-    /// <summary>Returns what serves the keys views of a topic or, if the topic is null, the counts views.</summary>
+    /// <summary>Returns the subscriptions shared by all views that watch keys of this topic or, for null, that count topics.</summary>
+    /// <param name="preview">How many keys of each counted topic to list.</param>
     public SharedView GetOrAddShared(string? topic, int preview)
     {
         if (!_sharedByTopic.TryGetValue((topic, preview), out var shared))

@@ -2,8 +2,8 @@ using System.Collections.Immutable;
 
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
-/// <summary>The names (keys or topics) that one view selects from a <see cref="SharedView"/>, and their current values.</summary>
-/// <param name="topic">Null for counts.</param>
+/// <summary>One view's names (watched keys or counted topics) and their values, read from subscriptions shared with other views.</summary>
+/// <param name="topic">The topic of the keys; null if the view counts topics, listing <c>preview</c> keys of each.</param>
 internal sealed class ViewSelection<TValue>(ViewRegistry registry, string? topic, int preview, Func<ViewData, string, TValue?> find)
     where TValue : class
 {
@@ -13,6 +13,7 @@ internal sealed class ViewSelection<TValue>(ViewRegistry registry, string? topic
     public ImmutableSortedDictionary<string, TValue> Values { get; private set; } =
         ImmutableSortedDictionary.Create<string, TValue>(StringComparer.Ordinal);
 
+    /// <summary>For each name, whether the server has answered a query that includes it. The view derives its status from these.</summary>
     public IEnumerable<ViewPart> Parts =>
         _selected.Select(item => item.Source.AsPart(hasResult: item.Source.Data?.Query.Names!.Contains(item.Name) == true));
 

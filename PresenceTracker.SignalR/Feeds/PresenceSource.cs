@@ -1,8 +1,8 @@
 namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>
-/// Sends the payloads of one presence subscription through the connection's send queue. Diffs that do not fit are merged into a later one
-/// (<see cref="Overflow.Collapse"/>). Thread-safe.
+/// Queues the states and diffs of one subscription in the connection's <see cref="Outbox"/>, which calls <see cref="WriteAsync"/> for each
+/// in turn. Diffs that do not fit in the queue are merged into a later one (<see cref="Overflow.Collapse"/>). Thread-safe.
 /// </summary>
 /// <param name="metrics">Counts the payloads that were sent; null if they are not states and diffs.</param>
 internal sealed class PresenceSource(IFeedClient client, Outbox outbox, FeedMetrics? metrics = null)

@@ -1,8 +1,8 @@
 namespace PresenceTracker.SignalR.Sending;
 
 /// <summary>
-/// The memory that this node spends on data that waits for clients. It has three parts, so that one kind of overuse cannot starve the
-/// others. When a part is full, the clients that have held it the longest lose it. Thread-safe.
+/// Limits the memory of data that waits in the send queues (outboxes) of this node's clients. Messages, presence and copies have separate
+/// limits, so that none can starve the others. A client is blocked while a write waits for it, and stalled if that lasts. Thread-safe.
 /// </summary>
 internal sealed class SendBudget : IDisposable
 {
@@ -24,18 +24,13 @@ internal sealed class SendBudget : IDisposable
     /// <summary>Queued messages. At the limit, the clients that have waited the longest lose theirs.</summary>
     public BytePool Messages { get; }
 
-    /// <summary>
-    /// States and diffs that clients have not accepted yet. At the limit, diffs are merged into later ones, and new subscribers reuse an
-    /// older encoded state.
-    /// </summary>
+    /// <summary>Unsent states and diffs. At the limit, diffs are merged, and new subscribers reuse an older encoded state.</summary>
     public BytePool Presence { get; }
 
     /// <summary>Large payloads in SignalR's pipes, which hold a copy for each connection. At the limit, further writes wait.</summary>
     public CopyLimiter Copies { get; }
 
-    /// <summary>
-    /// Large payloads encoded only when a client can receive them. They count in <see cref="Presence"/> too. At the limit, others wait.
-    /// </summary>
+    /// <summary>Large payloads encoded once a client is ready; also counted in <see cref="Presence"/>. At the limit, others wait.</summary>
     public CopyLimiter OnDemandEncodings { get; }
 
     public StallMonitor Stalls { get; }
@@ -51,7 +46,7 @@ internal sealed class SendBudget : IDisposable
             if (!Messages.IsFull)
                 return;
 
-            // A client that reads has a recent timestamp, and comes last.
+            // Longest wait first, so that clients that keep reading are the last to lose messages.
             var waiting = _outboxes().Where(outbox => outbox.Bytes > 0).OrderBy(outbox => outbox.WaitingSince).ToList();
             FreeOldestWrites(waiting);
 
@@ -63,8 +58,8 @@ internal sealed class SendBudget : IDisposable
 
     public void Dispose() => Stalls.Dispose();
 
-    // Looks at each client's first message, and keeps the most recent ones up to 3/4 of the pool (1/2 for stalled clients). Of the rest, it
-    // frees those that are large or whose client is stalled.
+    // Dropping backlogs spares the next message of a client that reads, but those alone can fill the pool. This keeps them, shortest wait
+    // first, up to 3/4 of the pool (1/2 for stalled clients). Of the rest, it frees the large ones and those of stalled clients.
     private void FreeOldestWrites(List<Outbox> waiting)
     {
         HashSet<SharedPayload> kept = [];

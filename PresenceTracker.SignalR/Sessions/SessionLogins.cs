@@ -4,8 +4,9 @@ using PresenceTracker.Protocol.Logins;
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>
-/// Closes a session when the same client reconnects (superseded), or when newer sessions of its key exceed the limit of the policy
-/// CloseOldest (replaced). A login records when the client began to use a key, so that all nodes agree on the oldest. Thread-safe.
+/// Tracks a session's presences under logins. A login records when the client began to use a key, so that all nodes agree on the oldest.
+/// Closes the session when a later connection (attempt) with the same client ID takes over (superseded), or when newer logins of its key
+/// exceed the limit of the policy CloseOldest (replaced). Thread-safe.
 /// </summary>
 internal sealed class SessionLogins(ClientSession session) : IDisposable
 {
@@ -44,6 +45,7 @@ internal sealed class SessionLogins(ClientSession session) : IDisposable
         }
     }
 
+    /// <summary>What the client reports for this key: which attempt this connection is, and when its login first began.</summary>
     public LoginClaim ClaimFor(string key) => Identity?.ClaimFor(session.Client.Caller.UserId, key) ?? default;
 
     /// <param name="sessionsMax">Null for no limit. With a limit, the session's previous track call must have completed.</param>
@@ -55,7 +57,7 @@ internal sealed class SessionLogins(ClientSession session) : IDisposable
             _tracking.Add(login = LogIn(request.Key, request.Owner, sessionsMax));
         try
         {
-            // The shard may know of a later attempt before the login does, and then tracks nothing.
+            // A null ref also means superseded: the tracker can learn of the client's later connection before the login is marked.
             var result = login.IsSuperseded
                 ? null
                 : (await session.Tracker.TrackOrUpdateAsync(request with { Attempt = login.Id.Attempt }).ConfigureAwait(false)).Ref;
@@ -86,6 +88,7 @@ internal sealed class SessionLogins(ClientSession session) : IDisposable
         if (Array.Find(_unidentified, login => login.State.Key == key && !login.State.IsReplaced) is { } earlier && _logins.Remove(earlier))
             earlier.Dispose();
 
+        // Once any login is superseded, it is returned for every key, so that all further track calls fail.
         if (_logins.Find(login => login.State.Key == key || login.State.IsSuperseded) is { } existing)
         {
             if (sessionsMax is not null)
@@ -111,6 +114,7 @@ internal sealed class SessionLogins(ClientSession session) : IDisposable
         session.Registry.Background.Observe(nameof(ClientSession), CloseWhenReplacedAsync(added));
         if (Identity?.Attempt is not null)
         {
+            // The place encodes when each login began. The client sends it back on a reconnect, so that its logins keep their age.
             Identity = Identity.WithPlaceOf(added.State.Id);
             session.Registry.Background.Observe(nameof(ClientSession), Client.ReportLoginAsync(Identity.Place));
         }
@@ -123,7 +127,7 @@ internal sealed class SessionLogins(ClientSession session) : IDisposable
         || _tracking.Contains(login)
         || session.Tracker.Logins.PresencesOf(login.Key).Any(presence => LoginId.Of(presence) == login.Id);
 
-    // A client that is moving still reads from this connection, and closes it when the new one has all of its subscriptions.
+    // A client that is moving to another node still reads from this connection, and closes it once it has resubscribed there.
     private void CloseSuperseded()
     {
         if (!Client.IsAskedToMove)

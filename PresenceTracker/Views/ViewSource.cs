@@ -2,13 +2,14 @@ using PresenceTracker.Diagnostics;
 
 namespace PresenceTracker.Views;
 
-/// <summary>Where a <see cref="ViewEngine"/> gets the states of topics, and how often it delivers changes.</summary>
+/// <summary>The dependencies and timing of a <see cref="ViewEngine"/>. The string argument of each delegate is a topic.</summary>
+/// <remarks>A view is a live query for some keys of a topic, for a sorted or searched page of it, or for the sizes of topics.</remarks>
 internal sealed record ViewSource
 {
-    /// <summary>Returns the current state of a topic, which can be ahead of <see cref="FollowAsync"/>.</summary>
+    /// <summary>Returns the current state of a topic, which can be newer than the last that <see cref="FollowAsync"/> reported.</summary>
     public required Func<string, TopicView> List { get; init; }
 
-    /// <summary>Reports a topic's state and its later states to the group, until the result is disposed.</summary>
+    /// <summary>Passes each state of a topic to a <see cref="ViewGroup"/>, which updates similar views, until disposed.</summary>
     public required Func<string, ViewGroup, Task<IAsyncDisposable>> FollowAsync { get; init; }
 
     /// <summary>Returns why a topic can no longer change, or null if it can.</summary>
@@ -25,15 +26,16 @@ internal sealed record ViewSource
 
     public required TimeProvider Time { get; init; }
 
+    /// <summary>How often the sizes of topics and the totals of pages are updated.</summary>
     public TimeSpan CountInterval { get; init; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>Returns how long to collect a topic's changes after a delivery with this <see cref="ViewDeliveries.Cost"/>.</summary>
+    /// <summary>Given the work of the last delivery, in writes to clients, returns how long to collect changes for the next.</summary>
     public Func<int, TimeSpan> PauseAfter { get; init; } = _ => TimeSpan.Zero;
 
     /// <summary>Looks up extra fields for some keys of a topic, within a deadline.</summary>
     public Func<string, IEnumerable<string>, ValueTask<IReadOnlyDictionary<string, Meta>>>? EnrichAsync { get; init; }
 
-    /// <summary>Receives a topic each time that its group counts are cut off at <see cref="PageCounter.GroupsMax"/>.</summary>
+    /// <summary>Called when a topic's group-by field has more values than are counted (<see cref="PageCounter.GroupsMax"/>).</summary>
     public Action<string>? OnTooManyGroups { get; init; }
 
     /// <summary>Calls the action after <see cref="CountInterval"/>, once or repeatedly, outside the caller's execution context.</summary>

@@ -3,11 +3,11 @@ using System.Collections.Immutable;
 namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>
-/// One attempt's search for the keys of a list that the authorizer rejects. The authorizer decides on whole lists, so a rejected list is
-/// bisected. A key for which the budget does not suffice is omitted as undecided, and its <see cref="Slot"/> continues the search later.
+/// Finds the keys (users) to omit from a client's watch list because the authorizer rejects them. The authorizer decides on whole lists, so
+/// a rejected list is bisected. Keys for which the budget of calls does not suffice are omitted as undecided, until a later search.
 /// </summary>
 /// <param name="check">Asks the authorizer. Returns null if it allows all of the keys.</param>
-/// <param name="tryTake">Takes one authorizer call from a budget.</param>
+/// <param name="tryTake">Takes one authorizer call from a budget; false if it is used up.</param>
 internal sealed class KeySearch(Func<string[], Task<Refusal?>> check, Func<KeyBudget, bool> tryTake)
 {
     private static readonly Refusal NotChecked = new(
@@ -21,7 +21,10 @@ internal sealed class KeySearch(Func<string[], Task<Refusal?>> check, Func<KeyBu
     private readonly Queue<string> _undecided = [];
     private readonly Queue<string> _rejected = [];
 
-    /// <param name="attempt">Has the previous result. A continuation resumes that search; a recheck repeats its rejected checks.</param>
+    /// <param name="attempt">
+    /// The previous result, and the reason for this search. A call: the client sent a list, and rejected keys are retried last. A recheck:
+    /// access may have changed, so rejected keys are undecided again. A continuation: only undecided keys are checked.
+    /// </param>
     /// <exception cref="PresenceRefusedException">The list is rejected as a whole.</exception>
     public async Task<AuthorizerAnswer> RunAsync(string[] keys, Attempt attempt)
     {
@@ -104,7 +107,7 @@ internal enum KeyBudget
     /// <summary>Bisects the keys that are new in the list, or were allowed until now.</summary>
     Bisection,
 
-    /// <summary>Checks single keys that have no answer in the current epoch.</summary>
+    /// <summary>Checks single keys that have no answer yet, or an outdated one.</summary>
     Undecided,
 
     /// <summary>Checks rejected keys again, because the client has sent its list again.</summary>

@@ -221,7 +221,7 @@ export class PresenceClient extends Unproxied {
     this.#tokens.renew({ includingCookie: false }).catch(() => {});
   }
 
-  /** The first failure can be the end of the connection, or of the attempt, that has the previous token. */
+  /** Waits for a second failure, because the first can be the end of the connection, or of the attempt, with the previous token. */
   get #isRenewalOver(): boolean {
     const { isStarted, session } = this.#connection;
     return !isStarted || (session ? !this.#tokens.isRenewing && this.reconciler.isRestored : this.#failuresSinceRenewal > 1);
@@ -246,6 +246,7 @@ export class PresenceClient extends Unproxied {
     this.#listeners.emit("disconnected", error);
   }
 
+  /** Emits no "connected" if a listener has just ended the session, or if the client is only moving to another node. */
   #sessionStarted(session: Session): void {
     this.#hasConnected = true;
     this.#tokens.sessionStarted(session);

@@ -24,7 +24,7 @@ export interface Subscription {
   /** Compares the desired and the confirmed state, without side effects. Returns undefined if no call is due. */
   nextStep(): Step | undefined;
 
-  /** Whether its removal waits until the additions of other subscriptions are complete. Default: true. */
+  /** Whether its removal waits for all additions, so that a user who switches rooms never appears offline. Default: true. */
   mustOutlastAdditions?(): boolean;
 
   /** Forgets the confirmed state, because the connection has ended. */
@@ -46,8 +46,8 @@ export interface Subscription {
 export type MoveStage = "pausing" | "restoring" | "flushing";
 
 /**
- * The loop that sends the difference between the desired and the confirmed state. Each subscription has one step in flight at most, so
- * the server receives its calls in order.
+ * The loop that sends the difference between the desired state (what the application asked for) and the confirmed state (what the server
+ * has accepted). Each subscription has one step in flight at most, so the server receives its calls in order.
  */
 export class Reconciler implements RetryContext {
   readonly subscriptions = new Set<Subscription>();
@@ -89,12 +89,12 @@ export class Reconciler implements RetryContext {
     return this.moveStage === "restoring" && this.session !== undefined;
   }
 
-  /** Whether the new connection of a move has all that it is going to get soon. */
+  /** Whether no addition is due or in flight, and no subscription that `keepActive` covers is still waiting for the server. */
   get isRestored(): boolean {
     return !this.#isAnyKeptActive && !this.#has("add");
   }
 
-  /** Whether a subscription that was active, and is now waiting for the server, stays active. If so, the move waits for it. */
+  /** Called from `publish` while a formerly active subscription waits. If true, it keeps reporting "active", and the move waits for it. */
   keepActive(): boolean {
     this.#isAnyKeptActive ||= this.isRestoring;
     return this.isRestoring;
@@ -208,6 +208,7 @@ export class Reconciler implements RetryContext {
     }
 
     this.run(() => {
+      // A removal that is pending, or was accepted meanwhile, may make room. The addition is then repeated instead of reported as failed.
       const mayLackRoom = refusal && step.kind === "add" && (this.#removalsAccepted !== removalsBefore || this.#has("remove"));
       this.#removalsAccepted += Number(step.kind === "remove" && !refusal);
       this.#inFlight.delete(subscription);
