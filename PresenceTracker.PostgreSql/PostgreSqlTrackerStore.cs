@@ -12,7 +12,9 @@ public sealed class PostgreSqlTrackerStore : ITrackerStore
 {
     private const int DeletesMax = 10_000;
 
-    // SqlRows reads and explains these columns.
+    // Times are UTC ticks. A ban was decided at `stamp` and ends at `until`; its row stays until `keep_until` to cancel the bans that it
+    // replaced. `unstamped_until` identifies a ban from release 0.2. In a last-seen row, `rank` is a time that orders the writes of a key,
+    // and `node` is 0 if the key is offline. Otherwise the key is online there, and counts as seen until that node's latest heartbeat.
     private const string BanColumns = "key, topic, stamp, until, reason, keep_until, unstamped_until";
     private const string LastSeenColumns = "key, rank, greatest(at, heartbeat), node <> 0";
 

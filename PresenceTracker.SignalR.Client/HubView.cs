@@ -96,7 +96,7 @@ public abstract class HubView : IDisposable
         });
     }
 
-    /// <summary>Copies the data and the status of the view's subscriptions. Called under the client's lock.</summary>
+    /// <summary>Combines the data and status of the parts: the page, keys or topics that the query names. Called under the lock.</summary>
     internal void Refresh()
     {
         var (isEmpty, isActive, hasAnyData, hasAnyResult) = (true, true, false, false);
@@ -107,7 +107,7 @@ public abstract class HubView : IDisposable
             hasAnyData |= part.HasData;
             hasAnyResult |= part.HasResult;
 
-            // Subscriptions are shared, so an error concerns this view only if its own result is missing.
+            // Views share subscriptions to the server, so an error concerns this view only if its own part lacks an up-to-date result.
             if (part.HasResult && part.IsActive)
                 continue;
 
@@ -116,6 +116,7 @@ public abstract class HubView : IDisposable
                 failure ??= part.Retry;
         }
 
+        // HasResult is for the current query; HasData may be for an earlier one. A view stays loaded unless an error left it no data.
         var hadLoaded = _hasLoaded;
         _hasLoaded = isEmpty || hasAnyResult || (hadLoaded && (hasAnyData || failure is null));
         if (ReadData() || _hasLoaded != hadLoaded)

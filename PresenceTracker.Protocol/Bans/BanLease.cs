@@ -9,8 +9,9 @@ using PresenceTracker.Protocol.Tables;
 namespace PresenceTracker.Protocol.Bans;
 
 /// <summary>
-/// A ban as it is listed in the bans topic. Applications list bans there, and for nodes of release 0.2 these leases are the bans. Those
-/// nodes write leases without a stamp, and copy the meta unchanged when they take a lease over.
+/// Converts between a ban and its lease: an expiring presence in the bans topic, where applications can read the list of bans. The bans
+/// themselves are in a replicated table, except on nodes of release 0.2, which have only these leases. Those nodes write leases without a
+/// stamp, and copy the meta unchanged when they take a lease over. <c>UnstampedUntil</c> is the end of the last such ban that was seen.
 /// </summary>
 /// <param name="Value">Its stamp is 0 if the lease has none.</param>
 /// <remarks>A register is the ban table's entry for one key and topic. Its stamp is the timestamp that orders bans and unbans.</remarks>
@@ -24,10 +25,7 @@ public sealed record BanLease(Presence Presence, BanKey Key, BanValue Value)
     // The protocol's limit for a meta.
     private const int MetaBytesMax = 4 * 1024;
 
-    /// <summary>
-    /// Returns the known ban value, updated with the listed leases. Readers use this to see a ban before <see cref="BansPart"/> has
-    /// processed its lease.
-    /// </summary>
+    /// <summary>Applies the listed leases to the table's value, so that readers see a ban before the table has processed it.</summary>
     /// <param name="listed">The presences of the register's key in the bans topic.</param>
     public static BanValue Resolve(BanKey key, BanValue known, KeyPresences listed) =>
         listed.Count == 0
@@ -98,7 +96,7 @@ public sealed record BanLease(Presence Presence, BanKey Key, BanValue Value)
 
         var since = UtcTicks.OfUnixSeconds(Presence.SinceUnixSeconds);
 
-        // An unban ends the lease, so a lease that began before the unban is the ban that it was meant to lift.
+        // Until is 0 after an unban. A lease that began before the unban is the ban that it lifted. The lease's start is in whole seconds.
         var isLifted =
             known is { Until: 0, UnstampedUntil: 0 } && Presence.SinceUnixSeconds > 0 && known.Stamp > since + TimeSpan.TicksPerSecond;
         var keepUntil = Math.Max(known.KeepUntil, Value.Until);

@@ -7,9 +7,9 @@ namespace PresenceTracker.Protocol.Gossip;
 /// request missing changes. It knows only contexts: how far each replica's operations are applied. The shards hold the presences.
 /// </summary>
 /// <remarks>
-/// Not thread-safe: one actor owns it. Only the membership adds and removes peers and replicas. A message from or about an unknown node
-/// changes nothing.
-/// A replica is the data that one shard of one node writes.
+/// Not thread-safe: one actor owns it. A replica is the data that one shard of one node writes. Only the cluster membership adds and
+/// removes peers and replicas. A message from or about an unknown node changes nothing. A round periodically sends peers the root, one hash
+/// of all contexts. If it differs, the two nodes compare hashes of buckets, then the contexts in them, and pull what they lack.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class GossipCore
@@ -21,7 +21,7 @@ public sealed class GossipCore
     private readonly DigestRounds _rounds;
     private readonly DigestExchange _digests;
     private readonly ReplicationLag _lag;
-    private readonly ContextRequests _requests;
+    private readonly ContextRequests _requests; // Asks a node that was down for its current context. Such messages have a Subject.
     private readonly PauseRecovery _pause = new(GossipOptions.StalledPeerInterval);
 
     /// <exception cref="ArgumentOutOfRangeException">An option is out of its range.</exception>
@@ -222,6 +222,7 @@ public sealed class GossipCore
             case GossipMessage.PushAck ack:
                 return OnAck(peer, ack, step);
             case GossipMessage.DigestRoot root:
+                // A peer sends its first root when it marks this node up. It has dropped all earlier requests.
                 if (peer.RootReceivedAt is null)
                     _requests.Resend(peer, step);
                 _digests.OnRoot(peer, root, step);
@@ -336,7 +337,7 @@ public sealed class GossipCore
 
     private void Deliver(GossipEffect.DeliverChanges delivery, GossipStep step)
     {
-        // Changes that were pushed during a pause may add users who have left since. A pull fetches only the net change.
+        // Changes that were pushed while this process was frozen may add users who have left since. A pull fetches only the net change.
         var isPushed = delivery.PushNumber > 0 || delivery.IsBroadcast;
         if (isPushed && _pause.IsReadingBacklog(step.Now) && _state.Peers.Get(delivery.From) is { } via)
         {
@@ -388,9 +389,6 @@ public sealed class GossipCore
         return null;
     }
 
-    /// <summary>
-    /// Whether changes of this replica can be applied. Changes of a replica that the membership has not reported yet are dropped, and the
-    /// next digest round recovers them.
-    /// </summary>
+    /// <summary>Changes of a replica that the membership has not reported yet are dropped. The next digest round recovers them.</summary>
     private bool CanApply(ReplicaId replica) => !_state.Owns(replica) && _state.Contexts.PositionOf(replica) is not null;
 }

@@ -8,7 +8,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// </summary>
 /// <remarks>
 /// A context is the sequence number up to which a node has applied all operations of a replica (one shard of one node). A peer reports its
-/// contexts in a digest, which starts with one root hash over all of them.
+/// contexts in a digest, which starts with one root hash over all of them. The target is the highest contexts read from synced peers.
 /// </remarks>
 internal sealed class SyncRule(GossipState state)
 {
@@ -22,7 +22,7 @@ internal sealed class SyncRule(GossipState state)
     private readonly Queue<ulong> _sentRoots = [];
     private bool _isStarted;
     private bool _hasHadPeer;
-    private bool _isAlone;
+    private bool _isAlone; // Synced only because no peer appeared in time. If one appears later, BecameSynced is emitted again.
     private MonotonicTime _aloneSince;
     private MonotonicTime _firstPeerAt;
     private MonotonicTime? _lostSyncedAt;
@@ -30,7 +30,7 @@ internal sealed class SyncRule(GossipState state)
 
     public bool IsSynced { get; private set; }
 
-    /// <summary>Whether the membership has reported that no seed is left to wait for.</summary>
+    /// <summary>Whether no seed (a configured address that this node contacts at startup) is left to wait for.</summary>
     public bool HaveAllSeedsAnswered { get; set; }
 
     public void Start(MonotonicTime now)
@@ -99,9 +99,7 @@ internal sealed class SyncRule(GossipState state)
         }
     }
 
-    /// <summary>
-    /// Adds a synced peer's contexts to the sync target, after its whole digest was read. Only contexts that differ from ours are needed.
-    /// </summary>
+    /// <summary>Adds to the target the contexts of a synced peer that differ from ours, once its whole digest was read.</summary>
     public void PeerRead(Peer peer, ImmutableArray<ReplicaContext> read, MonotonicTime now)
     {
         peer.IsInTarget = true;
@@ -169,7 +167,8 @@ internal sealed class SyncRule(GossipState state)
         }
         else if (peersRead == 0 && state.Peers.All.All(peer => peer.IsSynced == false && Precedes(state.Self, peer.Id)))
         {
-            // Wait longer if a synced peer was lost, because it had the full state and may be wrongly considered dead.
+            // No peer is synced and this node is the oldest, so it goes first, once a synced node has had time to appear. Wait longer if a
+            // synced peer was lost, because it had the full state and may be wrongly considered dead.
             due = _lostSyncedAt is { } lostAt ? lostAt + state.Options.LongSyncTimeout : _firstPeerAt + state.Options.ShortSyncTimeout;
             if ((HaveAllSeedsAnswered && _lostSyncedAt is null) || step.Now >= due)
             {

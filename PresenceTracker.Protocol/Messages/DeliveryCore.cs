@@ -6,13 +6,12 @@ namespace PresenceTracker.Protocol.Messages;
 /// send to it, and no other traffic on the connection. A node that may have missed a message reports that to its readers.
 /// </summary>
 /// <remarks>
-/// Not thread-safe: one actor owns it. A message can be addressed to groups. Nodes report to each other which groups they have members of,
-/// so that only those nodes get the message.
+/// A state machine without I/O; one actor owns it. A message can be addressed to groups (such as topics). Nodes send each other a versioned
+/// list of the groups that they have subscribers of, so that only those nodes get the message. Besides a send, four numbered requests wait
+/// for peers, with a timeout: a join until they know of this node's new group, a search until they have reported their groups, a barrier
+/// until the messages in transit have been delivered, and a drain (at shutdown) until they have acknowledged all messages.
 /// </remarks>
-/// <param name="lastStream">
-/// Stream numbers start after this number. A stream is a sequence of frames to one peer; a new one begins when this node gives up on the
-/// frames in flight.
-/// </param>
+/// <param name="lastStream">Streams are numbered from here. A stream is the frames to one peer until this node gives up on them.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
 {
@@ -29,7 +28,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
 
     // The same peers in address order, as an array, because each message iterates over all of them.
     private Peer[] _peers = [];
-    private long _backlogBytes;
+    private long _backlogBytes; // Received, but not yet handled by local readers. Above the limit, acknowledgements are withheld.
     private MonotonicTime _hadRoomAt;
     private (ulong Number, MonotonicTime Until)? _drain;
     private bool _isTickScheduled;
@@ -407,6 +406,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
         }
     }
 
+    // Queue is the sending side of the link to the peer, and Inbox the receiving side.
     private sealed record Peer(NodeId Node, PeerQueue Queue, Inbox Inbox)
     {
         /// <summary>The version of this node's groups that the peer has acknowledged.</summary>

@@ -1,9 +1,9 @@
 namespace PresenceTracker.Protocol.Replication;
 
-/// <summary>What a shard stores of one replica: its live entries by dot, the known ranges, and the recent operations.</summary>
+/// <summary>What a shard stores of one replica: its live presences (entries), the ranges of dots received, and recent operations.</summary>
 /// <remarks>
-/// A replica is the data that one run of one shard on one node writes. A dot is the sequence number of the operation that last wrote a
-/// presence. A context is the sequence number up to which a node has applied all of a replica's operations.
+/// A replica is the data that one run of one shard on one node writes. Its operations are numbered: its version is the latest number, a
+/// presence's dot is the number that last wrote it, and the context is the number up to which this node has applied them all.
 /// </remarks>
 internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
 {
@@ -41,10 +41,7 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
     /// <summary>The highest version of the replica that any message has named.</summary>
     public ulong LatestVersion { get; set; }
 
-    /// <summary>
-    /// Every entry that was live at this version is stored. So a dot up to here that is not stored was removed, even if an old message has
-    /// it.
-    /// </summary>
+    /// <summary>All entries live at this version are stored. A missing dot up to here was removed, even if an old message has it.</summary>
     public ulong SettledAt { get; set; }
 
     public ulong Context => Known.Context;
@@ -58,10 +55,7 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
     /// </summary>
     public bool IsSettled => Known.ContiguousTo >= LatestVersion;
 
-    /// <summary>
-    /// Whether every entry that was live at that version is stored, or its later update or removal was applied. False if the version is
-    /// null.
-    /// </summary>
+    /// <summary>Whether each entry live at that version is stored, or its later update or removal was applied. False for null.</summary>
     public bool HasAllSince(ulong? version) => Context >= version && IsSettled;
 
     public Presence? Get(PresenceId id) =>

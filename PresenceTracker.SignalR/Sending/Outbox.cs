@@ -1,14 +1,12 @@
 namespace PresenceTracker.SignalR.Sending;
 
-/// <summary>
-/// The writer of one connection: queues its presence changes, topic messages and backplane messages, and writes them one at a time.
-/// Thread-safe.
-/// </summary>
+/// <summary>The send queue of one connection. It writes one payload at a time. Thread-safe.</summary>
 /// <remarks>
-/// Payloads with the same <see cref="Overflow"/> policy share a lane (a FIFO queue) and keep their order. The lanes are served round-robin,
-/// so that a backlog of messages does not delay presence.
+/// A source produces payloads, and writes each to the transport when asked. Its <see cref="Overflow"/> policy selects a lane (a FIFO
+/// queue): <c>Collapse</c> for presence changes, <c>ReportGap</c> for topic messages, <c>Disconnect</c> for SignalR backplane messages.
+/// The lanes are served round-robin, so that a backlog of messages does not delay presence. Outbox.Overflow.cs handles a full queue.
 /// </remarks>
-/// <param name="owner">Null in an application that uses only the backplane, whose connections have no session.</param>
+/// <param name="owner">The connection's session. Null in an application that uses only the backplane, which has no sessions.</param>
 internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner, TimeProvider time) : IThreadPoolWorkItem
 {
     private const int LaneCount = (int)Overflow.Disconnect + 1;
@@ -68,7 +66,7 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner, TimePro
         return true;
     }
 
-    /// <summary>Queues a gap notice for a source of topic messages, unless one is already waiting.</summary>
+    /// <summary>Queues a notice that topic messages were lost (an entry without a payload), unless the source has one waiting.</summary>
     public void ReportGap(OutboxSource source)
     {
         lock (_gate)
@@ -209,7 +207,7 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner, TimePro
         }
     }
 
-    /// <summary>Makes the lane's first entry current, unless it waits for its payload or for memory.</summary>
+    /// <summary>Makes the lane's first entry current, unless it waits for <see cref="Fill"/> or for memory to copy its payload.</summary>
     private bool TryBeginWrite(Lane lane)
     {
         var entry = lane.Peek();

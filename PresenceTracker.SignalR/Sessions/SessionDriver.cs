@@ -3,14 +3,15 @@ using PresenceTracker.SignalR.Feeds;
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>
-/// Runs a <see cref="SessionCore"/>: applies inputs one at a time, and executes the effects in order outside its lock. Diffs and messages
-/// do not pass through it. Thread-safe.
+/// Runs <see cref="SessionCore"/>, the state machine of one client: applies inputs one at a time under a lock, executes the I/O that it
+/// requests (effects) in order outside the lock, and feeds the results back as inputs. A slot is one subscription, and an attempt is one
+/// try to change it. Its feeds stream diffs and messages to the client without passing through this class. Thread-safe.
 /// </summary>
 internal sealed class SessionDriver(ClientSession session, TimeProvider time)
 {
     private readonly Lock _gate = new();
 
-    // A recheck sees the ambient state that the connection began with, and never that of the moderator.
+    // Work that no client call started, such as a repeated access check, runs in the connection's context, not that of its trigger.
     private ExecutionContext? _context = ExecutionContext.Capture();
 
     // Cancels the work in progress when the client's access changes. Only the thread that executes effects uses it.
@@ -38,7 +39,7 @@ internal sealed class SessionDriver(ClientSession session, TimeProvider time)
             ThreadPool.UnsafeQueueUserWorkItem(static driver => driver.ExecuteAll(ownCall: null), this, preferLocal: false);
     }
 
-    /// <param name="ownCall">The call that this thread works for. Only its application code runs on this thread.</param>
+    /// <param name="ownCall">The client call that this thread serves. Its application code may run inline; any other is queued.</param>
     public void Apply(Action<SessionCore> input, Slot? slot = null, SessionCall? ownCall = null)
     {
         if (Handle(input, slot))
@@ -69,7 +70,7 @@ internal sealed class SessionDriver(ClientSession session, TimeProvider time)
 
     private void ExecuteAll(SessionCall? ownCall)
     {
-        // It runs last, so that an authorizer that blocks its thread does not delay a revocation.
+        // Work runs application code. That of ownCall runs last, so that an authorizer that blocks this thread delays no revocation.
         (SessionEffect.Work Work, CancellationToken Token)? own = null;
         while (NextEffect() is { } effect)
         {
@@ -151,7 +152,7 @@ internal sealed class SessionDriver(ClientSession session, TimeProvider time)
 
     private async Task RunAsync(SessionEffect.Work work, CancellationToken epoch)
     {
-        // A broken connection cancels calls, but not rechecks, whose failure would revoke.
+        // A broken connection cancels the client's calls, but not repeated access checks, whose failure would end the subscription.
         var (authorizer, waits, call) = (session.Authorizer, session.Waits, work.Call);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(epoch, call?.ReplyTo is null ? default : session.Client.Aborted);
         if (work is SessionEffect.Authorize(var attempt))

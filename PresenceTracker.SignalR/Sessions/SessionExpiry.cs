@@ -3,7 +3,7 @@ namespace PresenceTracker.SignalR.Sessions;
 /// <summary>Closes a session when its token expires, or when its socket does not authenticate in time. Thread-safe.</summary>
 internal sealed class SessionExpiry(ClientSession session)
 {
-    // A connection, and the largest frame that it can be receiving.
+    // A socket's estimated memory, with its largest frame. Unauthenticated sockets share a limit, above which the oldest is evicted.
     private const int UnauthenticatedBytes = 64 * 1024;
 
     private static readonly Refusal TooManyUnauthenticated = new(

@@ -2,7 +2,8 @@ using System.Net.WebSockets;
 
 namespace PresenceTracker.SignalR.Socket;
 
-// How channels and the connection end. A client rejoins a channel after phx_error or a reconnect, and never after phx_close.
+// How a Phoenix or Supabase client's channels (joined topics) and its connection end. The client rejoins a channel after phx_error
+// (SendFailedAsync) or a reconnect, and never after phx_close (SendClosedAsync). Replaced means that a newer login took its place.
 internal sealed partial class SocketSession
 {
     public Task CloseAsync(Refusal reason)
@@ -10,7 +11,7 @@ internal sealed partial class SocketSession
         var isKicked = reason.Code == PresenceErrorCode.Disconnected;
         var isReplaced = reason.Code == PresenceErrorCode.Replaced;
 
-        // A client that was removed from all its topics must not come back through a join that is in progress or waiting.
+        // After a kick that left the client present in no topic, it must not come back through a join that is in progress or waiting.
         var channels = _channels.Values.ToLookup(channel => isKicked ? StatusAfterKick(channel.Room) : ChannelStatus.Ended);
         _mayRejoin = isKicked ? channels[ChannelStatus.Present].Any() : !isReplaced;
         _closeReason = reason;
@@ -19,7 +20,7 @@ internal sealed partial class SocketSession
         var status = isReplaced ? WebSocketCloseStatus.NormalClosure : WebSocketCloseStatus.PolicyViolation;
         return _connection.CloseAfterReadingAsync(ReportAsync(), status, isKicked ? "removed" : $"{reason.Code}", _tracker.SystemClock);
 
-        // A kicked client rejoins its other channels on its next connection. A replaced one would replace the newer login in turn.
+        // A kicked client may rejoin only the channels that have not ended. A replaced one none, or it would replace the newer login.
         async Task ReportAsync()
         {
             foreach (var channel in channels[ChannelStatus.Ended])
@@ -106,8 +107,8 @@ internal sealed partial class SocketSession
 
     private enum ChannelStatus
     {
-        Ended,
-        Watching,
-        Present,
+        Ended, // The client has no subscription, is banned, or has lost its presence.
+        Watching, // It is subscribed without a presence of its own.
+        Present, // Its presence is still listed.
     }
 }

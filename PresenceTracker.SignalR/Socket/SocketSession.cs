@@ -8,10 +8,11 @@ using PresenceTracker.SignalR.Sessions.Inspection;
 
 namespace PresenceTracker.SignalR.Socket;
 
-/// <summary>Translates a session to the protocols of Phoenix Channels and Supabase Realtime.</summary>
+/// <summary>Serves one client of Phoenix Channels or Supabase Realtime: turns its frames into session calls, and sends replies.</summary>
 /// <remarks>
-/// It handles one frame at a time, which applies backpressure to the client. While the session waits for the authorizer or for a limit, it
-/// reads ahead, and keeps the order only within each topic.
+/// A channel is a topic that the client has joined. Its room is the topic's name in the tracker, and its feed pushes the room's changes.
+/// Frames are handled one at a time, which applies backpressure to the client. While the session waits for the authorizer or for a limit,
+/// this class reads ahead, and keeps the order only within each topic.
 /// </remarks>
 internal sealed partial class SocketSession : IPresenceClient
 {
@@ -178,7 +179,7 @@ internal sealed partial class SocketSession : IPresenceClient
             return;
         }
 
-        // Tokens take effect in the order of their arrival, whatever their topics wait for.
+        // Apply tokens here, in order of arrival, whatever their topics wait for. WhenAny leaves a failure for AnswerAsync to report.
         var signIn =
             _closeReason is null && MayHaveToken(frame) ? (await Task.WhenAny(SignInAsync(frame)).ConfigureAwait(false)).Unwrap() : null;
         var bytes = FrameOverheadBytes + _connection.LastFrameBytes;
@@ -294,7 +295,7 @@ internal sealed partial class SocketSession : IPresenceClient
                 await _presences.CallAsync(channel.Room, new UntrackCall()).ConfigureAwait(false);
                 await ReplyAsync(frame, @ref).ConfigureAwait(false);
 
-                // From now on the channel needs the right to list the topic.
+                // The client now only watches the topic, so check that it may list the topic without being present.
                 Session.Driver.Apply(core => core.Recheck(SlotId.OfTopic(channel.Room)));
                 break;
             case var name when ChannelMessages.IsReserved(name):

@@ -6,6 +6,7 @@ using PresenceTracker.Protocol.Node;
 namespace PresenceTracker.Messages;
 
 /// <summary>Connects the senders and readers of application messages on this node with the delivery actor. Thread-safe.</summary>
+/// <remarks>That actor runs <see cref="DeliveryCore"/> (the core), which exchanges messages with the other nodes (peers).</remarks>
 internal sealed class MessageExchange
 {
     // The approximate memory of a message in a mailbox, excluding its content.

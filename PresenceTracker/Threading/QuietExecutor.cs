@@ -8,8 +8,9 @@ namespace PresenceTracker.Threading;
 #pragma warning disable RS0030 // Spinning is measured in the time of the CPU, and decides no timer or deadline.
 
 /// <summary>
-/// Dedicated threads that spin only briefly before they sleep. The threads of Akka's <c>fork-join-executor</c> first poll for work a
-/// hundred times, which costs more CPU time than a small message does. See decision 19 in docs/internals/decisions.md.
+/// Runs actors on dedicated threads that spin only briefly before they sleep. The threads of Akka's <c>fork-join-executor</c> first poll
+/// for work a hundred times, which costs more CPU time than a small message does. A sender that uses <see cref="LentThread"/> runs the
+/// actors that it wakes on its own thread instead. See decision 19 in docs/internals/decisions.md.
 /// </summary>
 internal sealed class QuietExecutor : ExecutorService
 {

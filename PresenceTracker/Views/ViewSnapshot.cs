@@ -36,7 +36,7 @@ public sealed class ViewSnapshot
     internal ViewSnapshot After(ViewChange change)
     {
         var presences = Entries.ToDictionary(entry => entry.Key, entry => entry.Presences);
-        // Rows has every changed key. SetRows omits those that left, which have no presences here and are filtered out below.
+        // A key that has left the view gets an empty list of presences here, and is filtered out below.
         foreach (var row in change.Rows)
             presences[row.Key] = row.After;
 

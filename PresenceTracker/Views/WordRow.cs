@@ -4,10 +4,11 @@ using System.Text;
 
 namespace PresenceTracker.Views;
 
-/// <summary>One word of a key's name. Rows sort by word, and then in the order of pages.</summary>
+/// <summary>A row of the index that finds a topic's keys (users) by name: one word of one name. Sorts by word, then as on a page.</summary>
 /// <remarks>
-/// The rows of a key share a record: its sort value, its group, each of its words, and an empty field. Every field starts with its length
-/// in two bytes. Several records can share an array, which keeps the index small and gives the garbage collector few objects.
+/// A page lists keys by a sort value (here the name), optionally in groups. The rows of a key share a record: its sort value, its group,
+/// each of its words, and an empty field. Every field starts with its length in two bytes. Several records can share an array (a block),
+/// which keeps the index small and gives the garbage collector few objects.
 /// </remarks>
 internal readonly struct WordRow : ISortedRow<WordRow>
 {
@@ -18,8 +19,8 @@ internal readonly struct WordRow : ISortedRow<WordRow>
     private readonly ushort _recordStart;
     private readonly ushort _wordStart;
 
-    // A Bloom filter of the beginnings of the key's group and other words. It rejects most candidates without a cache miss for their
-    // record. All candidates share the beginning of their own word, so its bits would let all of them pass for some searches.
+    // A search looks up rows by one search word, and tests them for the group and the other words. This Bloom filter of prefixes rejects
+    // most without a cache miss for their record. It omits the row's own word, because those shared bits could let every row pass.
     private readonly uint _signature;
 
     private WordRow(string key, byte[] block, int recordStart, int wordStart, uint signature = 0) =>
@@ -67,7 +68,7 @@ internal readonly struct WordRow : ISortedRow<WordRow>
     /// <summary>Returns a row that sorts before all real rows with this word.</summary>
     public static WordRow Before(byte[] word) => new("", Encode([], group: null, [word]), recordStart: 0, wordStart: 2 * sizeof(ushort));
 
-    /// <summary>Returns the bits that a matching row has in its signature, if the row's own word starts with a given beginning.</summary>
+    /// <summary>The signature bits that a match must have, among the rows looked up by the search word <c>beginning</c>.</summary>
     public static uint RequiredBits(byte[]? group, byte[][] search, byte[] beginning) =>
         search
             .Where(word => !word.AsSpan().StartsWith(beginning) && !beginning.AsSpan().StartsWith(word))

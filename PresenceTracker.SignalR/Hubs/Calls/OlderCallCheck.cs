@@ -4,8 +4,9 @@ using Microsoft.AspNetCore.SignalR;
 namespace PresenceTracker.SignalR.Hubs.Calls;
 
 /// <summary>
-/// Hub filters see a view or a friends list as calls of older methods, such as <c>Watch</c>, which never run. This class gets their outcome
-/// from the authorizer, because a filter can act on success, for example by adding the connection to a group.
+/// An application's hub filters may know only the older hub methods. So a newer call that watches topics or keys (a friends list) is first
+/// shown to them as the equivalent older calls, such as <c>Watch</c>, which never run. This class asks the authorizer whether each of those
+/// would have succeeded, because a filter can act on success, for example by adding the connection to a group.
 /// </summary>
 /// <param name="calls">The older calls, before any filter has changed them.</param>
 internal sealed class OlderCallCheck(ConnectionCalls connection, HubCall[] calls)
@@ -35,8 +36,7 @@ internal sealed class OlderCallCheck(ConnectionCalls connection, HubCall[] calls
         return (await unlistable.ConfigureAwait(false)).GetValueOrDefault(topic);
     }
 
-    /// <summary>Call it after the method has run.</summary>
-    /// <returns>For a friends list that was allowed in part, the call with which an older client would have retried.</returns>
+    /// <summary>After the newer method has run: if it allowed only some keys, the older call for those, to show to the filters.</summary>
     public HubCall? FindAllowedPart()
     {
         if (calls is not [{ Arguments: [List<string> keys] } whole] || _session.Driver.GrantOf(new(SlotKind.Friends)) is not { } grant)
@@ -63,7 +63,7 @@ internal sealed class OlderCallCheck(ConnectionCalls connection, HubCall[] calls
                 .ConfigureAwait(false);
     }
 
-    // The session repeats the check if a ban or a new token outdates its answer.
+    // Runs the check as a request of the session, which repeats it if a ban or a new token outdates its answer.
     private async Task<T> AskAsync<T>(string subject, Func<CancellationToken, Task<T>> check)
     {
         var request = new RequestCall(Topic: null, async (_, token) =>

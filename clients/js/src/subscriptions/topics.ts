@@ -8,7 +8,10 @@ import type { Reconciler } from "./reconciler.js";
 import { Topic } from "./topic.js";
 import type { TopicRequest } from "./topic-request.js";
 
-/** The topics of one client, to which it routes the server's events. */
+/**
+ * Routes the server's events to the topics of one client. A topic holds the application's requests to join, watch or listen to it. During
+ * a move to another node (`moveStage`), sends wait in their topic, and the old connection still delivers events (`onPrevious`).
+ */
 export class Topics {
   readonly inbox: MessageInbox = new MessageInbox({
     deliver: (name, message) => this.#forListeners(name, request => request.deliver(message)),
@@ -44,7 +47,7 @@ export class Topics {
     return topic ? new Promise(resolve => topic.afterJoin(session => resolve(send(session)))) : send();
   }
 
-  /** Ends every `Presence`. The requests of mounted components stay, and resume if the client is started again. */
+  /** Ends all requests but the declarative ones (of React hooks), which resume if the client is started again. */
   stop(reason: Error): void {
     const all = [...this.#byName.values()].flatMap(topic => topic.requests.map(request => ({ topic, request })));
     for (const { topic, request } of all) {
