@@ -1,13 +1,12 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// Asks a node that was down for its current context (the number of its latest operation) in one shard. Only the answer to such a request
-/// is known to be current: any other digest may have waited in a buffer since before the outage, and a third node may be behind too.
+/// Asks a node that was down for its current context (the number of its latest operation) in one replica (its data in one shard). This node
+/// shows its presences again once it has caught up to that number. Only an answer is known to be current: other gossip may have waited in a
+/// buffer since before the outage, and a third node may be behind too. The request is the ordinary gossip message that compares a bucket (a
+/// group of contexts), which every release answers. The direct link may stay broken, so a retry also asks other peers to relay the request,
+/// like an indirect probe in SWIM. In this file, <c>owner</c> is the node that was down.
 /// </summary>
-/// <remarks>
-/// The request is an ordinary request for one bucket, which every release answers. The direct link may stay broken, so a retry also asks
-/// other peers to relay the request, like an indirect probe in SWIM.
-/// </remarks>
 internal sealed class ContextRequests(GossipState state, SyncRule sync)
 {
     public void Request(GossipInput.ContextRequested wanted, GossipStep step)
@@ -25,8 +24,7 @@ internal sealed class ContextRequests(GossipState state, SyncRule sync)
     }
 
     /// <summary>
-    /// Repeats the open requests. Call this for a peer's first root hash (state summary), which it sends when it marks this node up. It has
-    /// dropped all earlier requests.
+    /// Repeats the open requests at a peer's first state hash. It has just marked this node up, and dropped earlier ones.
     /// </summary>
     public void Resend(Peer peer, GossipStep step)
     {
@@ -34,7 +32,7 @@ internal sealed class ContextRequests(GossipState state, SyncRule sync)
             Send(request, step);
     }
 
-    /// <summary>Handles a request to relay, or a relayed answer.</summary>
+    /// <summary>Handles a request to relay (<c>AnswerTo</c> is 0), or a relayed answer. The subject is the replica in question.</summary>
     public void OnRelayMessage(Peer from, ReplicaId subject, GossipMessage.DigestContexts message, GossipStep step)
     {
         if (state.Peers.Get(subject.Node) is not { } owner)

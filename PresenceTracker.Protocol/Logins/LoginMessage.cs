@@ -2,7 +2,10 @@ using System.Text.Json.Serialization;
 
 namespace PresenceTracker.Protocol.Logins;
 
-/// <summary>Asks another node which of its logins of a key are active (listed and connected), or answers that query.</summary>
+/// <summary>
+/// Asks a node which of its logins (sessions) of a key (user) have presences and are connected, or answers that query. A login with too
+/// many newer ones is <em>replaced</em> (ended), but only after their nodes have confirmed this way that they are still active.
+/// </summary>
 /// <param name="Number">Matches an answer to its query.</param>
 /// <param name="Active">Null in a query.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -17,7 +20,7 @@ public readonly record struct ActiveLogin(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] ClientAttempt Attempt = default
 );
 
-/// <summary>An input of <see cref="LoginsPart"/>.</summary>
+/// <summary>An input of <see cref="LoginsPart"/>, the state machine that limits the concurrent logins of each key.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record LoginInput
 {
@@ -28,10 +31,11 @@ public abstract record LoginInput
 
     public sealed record MessageReceived(NodeId From, LoginMessage Message) : LoginInput;
 
-    /// <summary>A later attempt of the login's client is taking over its topics.</summary>
-    /// <param name="PresenceCount">How many presences the login had at the previous check.</param>
+    /// <summary>The login's client has reconnected. Repeats on a timer while the new connection takes over the presences.</summary>
+    /// <param name="PresenceCount">How many presences the login had at the previous check. Once that stops falling, it is closed.</param>
     public sealed record Superseded(Login Login, int PresenceCount = int.MaxValue, TimeSpan Waited = default) : LoginInput;
 
+    /// <summary>A timer that repeats while the login has too many newer ones, to query their nodes or retry its removal.</summary>
     internal sealed record CheckDue(Login Login, LoginConflict Conflict) : LoginInput;
 }
 
@@ -43,9 +47,9 @@ public abstract record LoginEffect
 
     public sealed record SendMessage(NodeId To, LoginMessage Message) : LoginEffect;
 
-    /// <summary>Notifies the owner that its login was replaced. Requested once for each login.</summary>
+    /// <summary>Notifies the owner of the login's presences, such as a connection, that it was replaced. Requested once.</summary>
     public sealed record NotifyOwner(Login Login) : LoginEffect;
 
-    /// <summary>Closes the connection of a superseded login. Its remaining presences get their leave grace.</summary>
+    /// <summary>Closes the old connection of a client that has reconnected. Its remaining presences stay for their leave grace.</summary>
     public sealed record CloseSuperseded(Login Login) : LoginEffect;
 }

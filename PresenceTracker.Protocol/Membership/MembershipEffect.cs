@@ -1,10 +1,11 @@
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// An action that the membership core asks its caller to execute, in order. The effects about one node begin with <see cref="NodeUp"/>
-/// and end with <see cref="NodeRemoved"/>.
+/// An action that the membership core (a SWIM failure detector without I/O) asks its caller to execute, in order. A node's effects begin
+/// with <see cref="NodeUp"/> and end with <see cref="NodeRemoved"/>; in between, it can become suspected, then down, and recover from both.
+/// A node id has an address and an incarnation: a process id and a start counter, which orders the processes at that address. Seeds are the
+/// addresses to contact at startup. An epoch is one run of a shard, which restarts in the next epoch after a crash.
 /// </summary>
-/// <remarks>An epoch is one run of a shard. A shard that crashes restarts in the next epoch.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record MembershipEffect
 {
@@ -13,10 +14,7 @@ public abstract record MembershipEffect
     /// <summary>Sends the message to the membership core at that address. The protocol recovers from a lost message.</summary>
     public sealed record SendMessage(string Address, MembershipMessage Message) : MembershipEffect;
 
-    /// <summary>
-    /// Broadcasts the announcement over the overlay. Every node treats it as sent by this node. Emitted only while the overlay has
-    /// neighbors.
-    /// </summary>
+    /// <summary>Sends the announcement to all nodes, as this node's. Emitted only while the broadcast overlay has neighbors.</summary>
     public sealed record Broadcast(MembershipMessage.Announcement Announcement) : MembershipEffect;
 
     /// <summary>Schedules the timer. The caller hands it back after the delay.</summary>
@@ -28,9 +26,7 @@ public abstract record MembershipEffect
     /// <summary>A node is seen for the first time, or again after its removal. Its state starts empty.</summary>
     public sealed record NodeUp(NodeRecord Node) : NodeLive(Node);
 
-    /// <summary>
-    /// The node has not answered a probe of some member. Its presences stay visible, but this node no longer relies on it.
-    /// </summary>
+    /// <summary>The node has missed a probe of some member. Its presences stay visible, but this node no longer relies on it.</summary>
     public sealed record NodeSuspected(NodeId Node) : MembershipEffect;
 
     /// <summary>A suspected node has refuted the suspicion.</summary>
@@ -50,9 +46,7 @@ public abstract record MembershipEffect
     /// <param name="Reason"><see cref="LeaveReason.NodeLeft"/> or <see cref="LeaveReason.NodeDown"/>.</param>
     public sealed record NodeRemoved(NodeId Node, LeaveReason Reason) : MembershipEffect;
 
-    /// <summary>
-    /// The same process has raised the start counter in its node id. The new id replaces the old one, and no presence leaves.
-    /// </summary>
+    /// <summary>The same process has raised its start counter. The new id replaces the old one, and no presence leaves.</summary>
     public sealed record NodeRenamed(NodeId Old, NodeRecord Node) : MembershipEffect;
 
     /// <summary>A shard of a known node is in a new epoch.</summary>
@@ -74,14 +68,10 @@ public abstract record MembershipEffect
     /// </summary>
     public sealed record SeedsContacted(ImmutableArray<string> Unanswered) : MembershipEffect;
 
-    /// <summary>
-    /// A member's probe or acknowledgement carried a hash of the replicated state that differs from this idle node's hash.
-    /// </summary>
+    /// <summary>A member's probe or acknowledgement carried a hash of the replicated state that differs from this idle node's.</summary>
     public sealed record StateHashDiffers(NodeId Node) : MembershipEffect;
 
-    /// <summary>
-    /// The node cannot be part of this cluster. The caller must stop it and show the cause to the operator. This is a core's last effect.
-    /// </summary>
+    /// <summary>This node cannot be part of the cluster. The caller must stop it and show the cause. No effect follows.</summary>
     public sealed record StopNode(StopCause Cause) : MembershipEffect;
 
     /// <summary>A peer broke the protocol. Its message changed nothing.</summary>
@@ -111,9 +101,7 @@ public abstract record MembershipTimer(ulong Token)
     /// <summary>Time to contact the addresses that have not answered or are lost.</summary>
     public sealed record ContactDue(ulong Token) : MembershipTimer(Token);
 
-    /// <summary>
-    /// The initial wait for the seeds has timed out. Until then, they could report an earlier incarnation at this node's address.
-    /// </summary>
+    /// <summary>The initial wait for the seeds has timed out. They might have reported an earlier incarnation at this address.</summary>
     public sealed record FirstContactOver(ulong Token) : MembershipTimer(Token);
 }
 

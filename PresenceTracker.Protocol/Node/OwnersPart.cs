@@ -3,13 +3,12 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// Ends presences when their owners are gone: it watches owner actors, expires leases, and handles broken connections. It also gives a
-/// crashed shard its local presences back.
+/// Ends this node's presences when their owner is gone: an actor that stops, a lease that is not renewed, or a connection that breaks. The
+/// shards store the presences and report each write here (<c>Changes</c>). From those, this state machine keeps a copy by owner, asks the
+/// shards to end presences, and gives a crashed shard its presences back (<c>Replay</c>). The notice of a lost connection
+/// (<c>OwnerGone</c>) passes through each shard, so it arrives after every track call of that connection. The shard then ends those
+/// presences, or keeps them for a grace period. Presences that were tracked later are not affected.
 /// </summary>
-/// <remarks>
-/// The notice of a lost connection passes through each shard, so it arrives after every track call of that connection. The shard then ends
-/// those presences or starts their leave grace. Presences that were tracked later are not affected.
-/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class OwnersPart(int shardCount)
 {
@@ -70,8 +69,7 @@ public sealed class OwnersPart(int shardCount)
         {
             // Handle a track call even if the presence did not change, because the call may have renewed a lease.
             case WriteOperation.Track { Actor: { } actor } when result.Presence is { } presence:
-                // Watch the actor on every track call. If the actor has stopped meanwhile, ActorStopped arrives again and ends this
-                // presence too.
+                // Watch on every track call: if the actor has already stopped, ActorStopped arrives again and ends this presence too.
                 context.Watch(actor);
                 _owned.Put(presence, actor);
                 break;
@@ -106,8 +104,7 @@ public sealed class OwnersPart(int shardCount)
 
         var owned = _owned.Put(presence, actor: null);
 
-        // OwnersPart may have asked to end the lease before it learned of the renewal. The shard knows of the renewal and ignores that
-        // request.
+        // This class may have asked to end the lease before it learned of the renewal. The shard knows of it, and ignores that request.
         owned.IsEnding = false;
         owned.RenewedAt = renewedAt;
         _leases.Set(owned, now + lease);

@@ -15,13 +15,13 @@ public sealed class Presence
     // Field tags, lengths, Dot, LeaveGrace and Term on the wire, rounded up: see presence.proto.
     private const int EncodedOverheadBytes = 48;
 
-    // Stored in place of a term, negated, to indicate what follows it. Only leases have terms, and they have no logins.
+    // Bits of the marker in _text, which say whether a LoginStamp and an Attempt follow it.
     private const int StampFlag = 1;
     private const int AttemptFlag = 2;
 
-    // Ref, owner and meta in UTF-8, one after the other. No other presence shares them. There may be millions of presences, and three
-    // objects would take twice the memory. The term, if any, precedes the meta: few presences have one, and a field would cost every
-    // presence 8 bytes.
+    // Layout: ref, owner, [int term or marker], [LoginStamp], [Attempt], meta. Text is UTF-8. A positive int is the Term of a lease. A
+    // lease has no login, so a negative int can be the marker: the negated flags above. There may be millions of presences, so each has one
+    // array of its own: three objects would take twice the memory, and a field for the rare term would cost every presence 8 bytes.
     private readonly byte[] _text;
     private readonly int _leaveGraceMilliseconds;
     private readonly uint _sinceUnixSeconds;
@@ -29,7 +29,7 @@ public sealed class Presence
     // The length of the owner, or its complement if the presence is invisible.
     private readonly short _ownerBytesAndInvisibleFlag;
 
-    // The length of the ref, or its complement if there is a term. A separate flag would cost every presence 8 bytes too.
+    // The length of the ref, or its complement if there is a term or marker. A separate flag would cost every presence 8 bytes too.
     private readonly short _refBytesAndTermFlag;
 
     private JsonSerializerOptions? _jsonOptions;

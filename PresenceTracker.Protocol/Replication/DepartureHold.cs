@@ -3,10 +3,10 @@ using PresenceTracker.Protocol.Membership;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Decides how long this node keeps listing the users of a departed node: while they are still arriving on other nodes. An arrival is a new
-/// presence with the topic and key of one of that node's.
+/// Decides how long this node keeps listing the users of a departed node (the hold): while they are still reconnecting to other nodes. An
+/// arrival is a new presence with the topic and key of one of that node's. Arrivals are counted per second, and the hold ends after a long
+/// pause in them, or a minute. Thread-safe: all shards share it, because a small shard sees too few to tell a pause from the end.
 /// </summary>
-/// <remarks>Thread-safe. All shards share it, because a small shard sees too few arrivals to tell a pause from the end.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DepartureHold
 {
@@ -16,15 +16,15 @@ public sealed class DepartureHold
     private const int LookbackSeconds = 15;
     private const int SecondsMax = 60;
 
-    // Clients back off, so they arrive in waves with growing pauses. SignalR's attempts are at 0, 2, 12 and 42 s.
+    // Clients back off, so they arrive in waves (SignalR retries at 0, 2, 12 and 42 s), and the pause that ends the hold must grow too.
     private const int PauseSecondsMin = 15;
     private const int PauseGrowth = 2;
 
-    // A crash is suspected within this time. Earlier arrivals are the paced moves of a drain, and say nothing about backoff.
+    // A crash is suspected within this time. Earlier arrivals are clients that a stopping node sent away, and say nothing about backoff.
     private const int NoticedWithinSeconds = 5;
 
-    // Arrivals are a trickle if the missing presences would need more than SecondsMax at their rate. Those of one user always are, and a
-    // hundred of several users never are.
+    // Arrivals within RateSeconds are a trickle, which does not prolong the hold, if all have one key, or if at that rate the missing
+    // presences would need more than SecondsMax to arrive. ProgressMax arrivals with several keys are never a trickle.
     private const int RateSeconds = 3;
     private const int ProgressMax = 100;
 
@@ -82,8 +82,8 @@ public sealed class DepartureHold
         }
     }
 
-    // Finds the first and last second with more than a trickle. The hold ends one pause after the last, and that pause grows with the time
-    // between them. Goes back in time, because the number of missing presences is known only once the node is down.
+    // Finds the first and last second with more than a trickle. The hold ends one pause after the last; the pause grows with the time
+    // between them. Only the present number of missing presences is known, so the loop goes back in time and adds each second's arrivals.
     private int? EndSecond()
     {
         var (missing, first) = (_missing, LookbackSeconds);

@@ -7,9 +7,11 @@ using Microsoft.Extensions.Options;
 
 namespace PresenceTracker.SignalR.Client.Connections;
 
-/// <summary>A connection, and what the client needs beyond the members of <see cref="HubConnection"/>. Each part can be absent.</summary>
+/// <summary>A connection, and the hooks into it that <see cref="HubConnection"/> does not expose. The client works without each.</summary>
 /// <param name="Services">The services of the connection's builder, which have its protocol and its options.</param>
-/// <param name="MissingFields">The fields that <see cref="HubConnectionInternals"/> did not find.</param>
+/// <param name="Factory">Adds the client's ID to the URL, and whether it can move to another node by opening a second connection.</param>
+/// <param name="Events">On a connection shared with the application, keeps presence events from waiting behind its handlers.</param>
+/// <param name="MissingFields">The private SignalR fields that reflection did not find in a shared connection, for the log.</param>
 internal sealed record ConnectionParts(
     HubConnection Connection,
     IServiceProvider? Services,
@@ -18,7 +20,7 @@ internal sealed record ConnectionParts(
     IReadOnlyList<string> MissingFields
 )
 {
-    /// <summary>Builds a connection for the client alone, using only public API.</summary>
+    /// <summary>Builds an unshared connection with public API only. <c>builder.Build</c> runs the callback that sets the hooks.</summary>
     public static ConnectionParts Build(IHubConnectionBuilder builder)
     {
         IServiceProvider? services = null;

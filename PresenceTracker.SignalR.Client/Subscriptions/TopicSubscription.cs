@@ -4,7 +4,12 @@ using PresenceTracker.SignalR.Client.Connections;
 
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
-/// <summary>Merges the requests of all rooms for one topic, because a connection has one subscription and one presence per topic.</summary>
+/// <summary>
+/// Merges the requests of all rooms (the application's handles) for one topic, because a connection has one subscription and one presence
+/// per topic. The reconciler sends the hub call that <see cref="Plan"/> returns, one at a time, and <see cref="Publish"/> shows the outcome
+/// to the rooms. A rejected call is blocked until its <c>Retry</c> is due. A UI component's request has no caller to fail, so it is retried
+/// instead of ended or rolled back. A gap means that a room may have missed messages, which it is told once they arrive again.
+/// </summary>
 internal sealed class TopicSubscription(Reconciler reconciler, string topic) : Subscription
 {
     private const int WaitingSendsMax = 10_000;
@@ -37,8 +42,7 @@ internal sealed class TopicSubscription(Reconciler reconciler, string topic) : S
     // Set when listening before the join was rejected, as it is in topics that only members may read.
     private bool _listensAfterJoin;
 
-    // Set when the server ends the subscription. It may have done so before or after a call that was in flight, so a Leave restores a known
-    // state.
+    // Set when the server ends the subscription. That may be before or after a call in flight, so a Leave restores a known state.
     private bool _isServerStateUnknown;
 
     public string Topic => topic;
@@ -313,7 +317,7 @@ internal sealed class TopicSubscription(Reconciler reconciler, string topic) : S
             : null;
     }
 
-    /// <summary>If several components join, the last one with a key supplies the key, and the last one with a meta owns the meta.</summary>
+    /// <summary>The last join with a key supplies the key. The last one with a non-empty meta (the owner) supplies the meta.</summary>
     private (string? Key, RoomRequest Owner)? DesiredPresence()
     {
         if (!ActiveRequests.Any(request => request.WantsPresence))

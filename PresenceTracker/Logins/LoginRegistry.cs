@@ -7,14 +7,13 @@ using PresenceTracker.Protocol.Time;
 namespace PresenceTracker.Logins;
 
 /// <summary>
-/// The logins of this node, by key and by owner. Callers add and remove them, and <see cref="LoginsPart"/> decides which are replaced.
-/// Thread-safe.
+/// The logins of this node, by key and by owner (the connection or actor that tracks presences). A login is one session of a key (user).
+/// Its presences carry its stamp, a logical time that orders the key's logins across nodes; 0 is none. This class reports changes to the
+/// actor that runs <see cref="LoginsPart"/>, which <em>replaces</em> (ends) a login once the key has <c>sessionsMax</c> newer ones. An
+/// attempt is one connection of a client that has an ID (<c>Client</c> is 0 otherwise). When that client reconnects, its earlier attempt is
+/// <em>superseded</em>, and is closed after the new one has taken over. Thread-safe.
 /// </summary>
-/// <remarks>
-/// A login is one session of a key. Its presences carry its stamp, a logical time that orders the key's logins across nodes; 0 is none.
-/// An attempt is one connection of a client that has an ID (<c>Client</c> is 0 otherwise). A later attempt supersedes an earlier one.
-/// </remarks>
-/// <param name="presencesOf">Implements <see cref="ILoginSource.PresencesOf"/>.</param>
+/// <param name="presencesOf">Returns the presences of a key on all nodes.</param>
 internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<Presence>> presencesOf) : ILoginSource
 {
     private readonly Lock _gate = new();
@@ -134,6 +133,7 @@ internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<
             SetConnected(Owner.Connection(connectionId), isConnected: false);
     }
 
+    /// <summary>Takes the presence changes of all nodes, which is how this node learns of newer logins and later attempts.</summary>
     public void OnPublished(ChangeBatch batch)
     {
         foreach (var diff in batch.Diffs)

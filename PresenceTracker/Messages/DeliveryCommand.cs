@@ -1,8 +1,9 @@
 namespace PresenceTracker.Messages;
 
 /// <summary>
-/// A request to the actor that delivers application messages between nodes. A group is a topic, or a named set of recipients on a channel,
-/// and is identified by a hash.
+/// A request to the actor that delivers application messages between nodes. A group is the hash of a topic, or of a named set of recipients
+/// on a channel. On a starting node, <c>Send</c> and <c>Find</c> would miss recipients, so they wait for <c>Synced</c>, and then until the
+/// nodes of <c>Expect</c> are up or <c>MembersOverdue</c> arrives. Answers are empty, except those of <c>Find</c> and <c>Barrier</c>.
 /// </summary>
 internal abstract record DeliveryCommand
 {
@@ -30,10 +31,10 @@ internal abstract record DeliveryCommand
     /// <summary>The time to wait for the expected members is over.</summary>
     public sealed record MembersOverdue : DeliveryCommand;
 
-    /// <inheritdoc cref="Protocol.Messages.DeliveryInput.Drain"/>
+    /// <summary>This node is about to stop. Waits, for a limited time, until its peers have acknowledged its messages.</summary>
     public sealed record Drain(TaskCompletionSource<ImmutableArray<NodeId>> Done) : DeliveryCommand;
 
-    /// <inheritdoc cref="Protocol.Messages.DeliveryInput.Barrier"/>
+    /// <summary>Waits for the messages in transit to and from this node. Answers with the peers that did not confirm that.</summary>
     public sealed record Barrier(TaskCompletionSource<ImmutableArray<NodeId>> Unconfirmed) : DeliveryCommand;
 
     /// <summary>A channel was opened, and must be notified of the reachable nodes.</summary>

@@ -17,8 +17,8 @@ internal sealed class BanEnforcer(Tracker tracker, NodeRuntime runtime, ILogger 
         return Task.WhenAll(EnforceLoadedAsync(), EnforceChangesAsync());
     }
 
-    // A held presence stays listed for its leave grace after its node is lost. A node that has started since then does not list it, so
-    // its kick names only the user, and this node must remove its own copy.
+    // A presence of a lost node is "held": other nodes keep listing it for a grace period (LeaveGrace). A node that has started since does
+    // not know it, so a kick from there names only the user and not that presence. This node must therefore remove its own copy.
     private void OnUserRemoved(string key, string reason)
     {
         var held = tracker.GetAllByKey(key).Where(presence => !runtime.Directory.IsLive(presence.Node));
@@ -32,7 +32,7 @@ internal sealed class BanEnforcer(Tracker tracker, NodeRuntime runtime, ILogger 
         return removals.Count == 0 ? Task.CompletedTask : new ShardCalls(runtime).WriteAsync(removals, CancellationToken.None);
     }
 
-    // Raises no public event, because a slow handler of the application must not delay the node's readiness.
+    // Enforces the bans loaded at startup. Raises no public event, because a slow handler must not delay the node's readiness.
     private async Task EnforceLoadedAsync()
     {
         if (await Task.WhenAny(runtime.Bans.Loaded.Task, runtime.Stopped).ConfigureAwait(false) == runtime.Stopped)
@@ -54,7 +54,8 @@ internal sealed class BanEnforcer(Tracker tracker, NodeRuntime runtime, ILogger 
     {
         using var stopRegistration = runtime.WhenStopped(_ => runtime.Bans.Stop());
 
-        // An old store can hold a ban that the peers know to be lifted. If the store is down, new bans must not wait for it.
+        // Wait for the peers' bans too, because an outdated store can hold a ban that they know to be lifted. But if the store could not
+        // be read (FirstAttempt yields the error), new bans must not wait for it.
         if (runtime.Store is { } store && await store.FirstAttempt.ConfigureAwait(false) is null)
             await Task.WhenAny(runtime.Bans.Loaded.Task, runtime.Stopped).ConfigureAwait(false);
         await foreach (var banKey in runtime.Bans.Changes().ConfigureAwait(false))
@@ -82,7 +83,7 @@ internal sealed class BanEnforcer(Tracker tracker, NodeRuntime runtime, ILogger 
             if (own.Count > 0)
                 await tracker.RemoveAsync(own, ban.Reason, disconnect: true).ConfigureAwait(false);
 
-            // Their own node may be gone, or die before it learns of the ban.
+            // Also remove the copies of other nodes' presences, because such a node may be gone, or die before it learns of the ban.
             await RemoveHeldAsync(listed.Except(own), ban.Reason).ConfigureAwait(false);
         }
         catch (TrackerStoppedException)

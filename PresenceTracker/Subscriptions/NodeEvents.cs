@@ -7,7 +7,9 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Subscriptions;
 
-/// <summary>Raises the events of <see cref="Tracker"/>.</summary>
+/// <summary>
+/// Raises the events of <see cref="Tracker"/>, mostly so that the code that serves connections can close or recheck them.
+/// </summary>
 internal sealed class NodeEvents
 {
     public event Action<string, string>? ConnectionRemoved;
@@ -42,8 +44,8 @@ internal sealed class NodeEvents
     public ILogger Log { get; set; } = NullLogger.Instance;
 
     /// <summary>
-    /// Raises the events for a disconnect request: for the connections that own its presences, and for the users that it names with
-    /// <see cref="UserConnections"/> placeholders.
+    /// Raises the events for a request to disconnect presences. The id of a real presence names its connection as the owner. Other ids are
+    /// placeholders (see <see cref="UserConnections"/>), which ask to sign out, disconnect or reauthorize the user in their key.
     /// </summary>
     public void RemoveConnections(HolderCall call)
     {
@@ -57,8 +59,8 @@ internal sealed class NodeEvents
             }
         }
 
-        // Users come first. A client whose connection is closed may reconnect at once, and must not be kicked again by its user id.
-        // The kick that accompanies a sign-out is meant for nodes before release 0.5.
+        // Kick users before connections: a client whose connection is closed may reconnect at once, and must not be kicked again by its
+        // user id. A sign-out comes with a kick of the whole user, which is meant only for nodes before release 0.5.
         foreach (var id in call.Ids.Where(id => UserConnections.IsDisconnect(id) && !signedOut.Contains(id.Key)))
         {
             RemoveUser(id.Key, call.Text);
@@ -144,7 +146,7 @@ internal sealed class NodeEvents
     private static bool Contains(IEnumerable<TopicView> views, string key, string owner) =>
         views.Any(view => view.GetByKey(key).Any(presence => presence.IsOwnedBy(owner)));
 
-    /// <summary>An update that leaves the meta unchanged can only come from a refresh.</summary>
+    /// <summary>An update that leaves the meta unchanged can only come from <c>RefreshAsync</c>, which invalidates caches.</summary>
     private static bool IsRefresh(PresenceEvent change) =>
         change.Previous is { } previous && previous.Meta.Utf8.Span.SequenceEqual(change.Presence.Meta.Utf8.Span);
 }

@@ -1,20 +1,20 @@
 namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>
-/// Takes a change of one subscription (a <see cref="Slot"/>) through four steps: ask the authorizer, prepare the feeds, write the presence
-/// to the tracker, and commit the result as the slot's <see cref="Grant"/>. A step with nothing to do is skipped.
+/// Takes a change of one subscription (a <see cref="Slot"/>) through four steps: ask the application's authorizer, open the feeds (the
+/// streams of presences and messages to the client), write the presence to the tracker, and commit the result as the slot's
+/// <see cref="Grant"/> (what is in effect). An attempt is one such run, for a call or to recheck the grant. It belongs to an epoch, which
+/// ends when a new token, a ban or a reauthorization outdates the authorizer's answers. A step with nothing to do is skipped. The others
+/// are emitted as a <see cref="SessionEffect"/>; the slot receives the result, and then calls <see cref="TryContinue"/>. A method that
+/// returns a Boolean returns false if the slot has to wait for another input.
 /// </summary>
-/// <remarks>
-/// It emits each step as a <see cref="SessionEffect"/>. The slot receives the result, and then calls <see cref="TryContinue"/>. A method
-/// that returns a Boolean returns false if the slot has to wait for another input.
-/// </remarks>
 /// <param name="calls">The slot's calls. The first one is removed when it takes effect or fails.</param>
 internal sealed class AttemptRunner(Slot slot, SessionCore core, Queue<SessionCall> calls)
 {
     /// <summary>The change in progress, if there is one.</summary>
     public Attempt? Attempt { get; private set; }
 
-    /// <summary>Null until the client first updates the meta of its current presence.</summary>
+    /// <summary>Defers rapid meta updates, of which a timer publishes the last. Null until the current presence is first updated.</summary>
     public UpdateThrottle? Updates { get; set; }
 
     public bool IsWriting => Attempt?.Phase == AttemptPhase.Writing;
@@ -70,7 +70,9 @@ internal sealed class AttemptRunner(Slot slot, SessionCore core, Queue<SessionCa
             _ => false,
         };
 
-    /// <summary>Step 2: opens the feeds that are new, and waits for a place within the limits on presences.</summary>
+    /// <summary>
+    /// Step 2: loads which users to hide from the client, opens new feeds, and waits for room within the presence limits.
+    /// </summary>
     private bool TryPrepare(Attempt attempt)
     {
         var next = attempt.Change.Next;

@@ -22,10 +22,10 @@ export class PresenceStore {
   lastSeen: LastSeenTimes | undefined;
   readonly views = new ResourcePool<ViewRequest, View>(viewIdOf);
 
-  /** When the components were last notified of a change, by performance.now(). */
+  /** When the components were last notified, by performance.now(). `usePresence` attributes a render soon after to that change. */
   notifiedAt = -Infinity;
 
-  /** Counts the renders that `requestProbe` has caused. */
+  /** Counts the extra renders (probes) that `requestProbe` has caused, so that `usePresence` can recognize them. */
   probes = 0;
 
   /** The log of the latest client. */
@@ -67,7 +67,7 @@ export class PresenceStore {
     return this.#add(this.views.requests, request);
   }
 
-  /** Follows the keys until the returned function is called. */
+  /** Tracks whether the keys (user IDs) are online, until the returned function is called. */
   addKeys(keys: readonly string[], { withLastSeen = false } = {}): () => void {
     return this.#add(this.#keyRequests, { keys, withLastSeen });
   }
@@ -92,13 +92,13 @@ export class PresenceStore {
     await this.client.topics.send(topic, name, payload ?? null);
   }
 
-  /** Renders every `usePresence` again shortly, because a meta can come from a parent component. See `MetaFilter`. */
+  /** Renders every `usePresence` again shortly. A meta that really changed keeps its value, while one like `Date.now()` does not. */
   readonly requestProbe = coalesce(() => {
     this.probes++;
     this.#notify();
   }, run => setTimeout(run, PROBE_DELAY_MS));
 
-  /** Tries the new callback if a subscription lacks access. Uses a backoff, because an inline callback changes in every render. */
+  /** Tries a new access token callback if a subscription lacks access. Backs off, because an inline callback changes in every render. */
   tokenCallbackChanged(): void {
     if (!this.client?.reconciler.needsCredentials) {
       this.#tokenAttempts = 0;

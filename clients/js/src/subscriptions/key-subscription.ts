@@ -28,7 +28,11 @@ class Confirmed {
   isLegacy = false;
 }
 
-/** The subscription behind the friends list. */
+/**
+ * Keeps the server watching a set of keys (user IDs) for the friends list, and tracks which are online. The server sends a state (all
+ * online keys), then diffs. The reconciler runs `nextStep` to send the desired keys, `publish` to update the status, and `reset` when the
+ * connection ends. The status stays active while the client moves to another node (`keepActive`).
+ */
 export class KeySubscription implements Subscription {
   readonly online = new Set<string>();
   readonly retries: readonly Retry[];
@@ -217,7 +221,7 @@ export class KeySubscription implements Subscription {
       return;
     }
 
-    // If some keys are allowed, the credentials are valid.
+    // If some keys are allowed, the credentials are valid. Both calls schedule the retry, but `revoked` asks for no better token.
     if (rejected.size < keys.size) {
       this.#retry.revoked(error);
     } else {
