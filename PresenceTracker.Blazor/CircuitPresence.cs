@@ -84,7 +84,7 @@ public sealed partial class CircuitPresence
     /// <summary>Leaves the topic immediately, unless a <see cref="PresenceList"/> component on the same page has also joined it.</summary>
     public Task LeaveAsync(string topic) => RemoveHolderAsync(this, topic);
 
-    /// <inheritdoc cref="CircuitTopic.AddHolder"/>
+    /// <summary>Joins for a holder: a component, or this object for application code. The page leaves with its last holder.</summary>
     internal Task AddHolderAsync(object holder, string topic, string? key, Meta? requestedMeta)
     {
         ArgumentNullException.ThrowIfNull(topic);
@@ -125,7 +125,7 @@ public sealed partial class CircuitPresence
 
     internal CircuitTopic? Find(string topic) => _topics.GetValueOrDefault(topic);
 
-    /// <summary>Call it from the topic's queue.</summary>
+    /// <summary>Call it within <see cref="Queues"/>, which runs the steps of each topic one at a time.</summary>
     internal bool IsListedIn(string topic) => Find(topic)?.IsListed == true;
 
     /// <summary>Records, during prerendering, that the page will join the topic once its circuit starts.</summary>
@@ -152,7 +152,7 @@ public sealed partial class CircuitPresence
     {
         var leaving = Task.WhenAll(_topics.Keys.Select(topic => Queues.RunAsync(topic, () => EndAsync(topic))));
 
-        // A leave must not wait behind a slow join.
+        // Those leaves can be queued behind a slow join, so end the presences directly too, unless they get a leave grace.
         Client.Dispose();
         Client.Revoke(spec => spec.Owner is not null && !IsExpectedBack(spec.Topic!, spec.Key!), Refusal.ConnectionClosed);
         return leaving;

@@ -1,6 +1,9 @@
 namespace PresenceTracker.Protocol.Collections;
 
-/// <summary>A leaf, which holds keys and their values in key order.</summary>
+/// <summary>
+/// A leaf of a copy-on-write B+ tree, with keys and values in key order. Only the edit that created it (<c>editor</c>) may change it. It
+/// also has a one-byte hash (tag) of each key, so that a lookup compares few strings.
+/// </summary>
 internal sealed class SortedTreeLeaf<TValue> : SortedTreeNode<TValue>
 {
     private (string Key, TValue Value)[] _entries;
@@ -61,7 +64,6 @@ internal sealed class SortedTreeLeaf<TValue> : SortedTreeNode<TValue>
         return low;
     }
 
-    /// <summary>Returns a reference through which the caller may change the value.</summary>
     public ref TValue ValueAt(int index)
     {
         if (index < _shared)
@@ -111,9 +113,7 @@ internal sealed class SortedTreeLeaf<TValue> : SortedTreeNode<TValue>
 
     protected override SortedTreeNode<TValue> Copy(object editor) => new SortedTreeLeaf<TValue>(editor, _entries, Tags) { _shared = Count };
 
-    /// <summary>
-    /// Claims the next slot of a shared array, unless another tree that derives from the same tree has already claimed it.
-    /// </summary>
+    /// <summary>Claims the next slot of a shared array, unless another copy of the leaf has already claimed it.</summary>
     private bool TryAppend(int index, string key) =>
         _shared > 0
         && index == Count

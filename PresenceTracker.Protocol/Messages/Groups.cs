@@ -3,8 +3,8 @@ using System.Buffers.Binary;
 namespace PresenceTracker.Protocol.Messages;
 
 /// <summary>
-/// Reports the groups of which a node has members, so that peers send it messages only for those groups. The report travels in the same
-/// ordered stream as the messages.
+/// A message can be addressed to a group, such as a topic, whose members are its subscribers. With this update a node reports the groups
+/// of which it has members, so that peers send it messages only for those. It travels in the same ordered stream as the messages.
 /// </summary>
 /// <param name="Version">Rises with each change. The receiver returns it as an acknowledgement.</param>
 /// <param name="Groups">The hashes of the groups.</param>
@@ -43,16 +43,13 @@ internal readonly record struct GroupUpdate(GroupUpdateKind Kind, ulong Version,
     }
 }
 
-/// <summary>How a group update changes the receiver's list of groups.</summary>
 internal enum GroupUpdateKind : byte
 {
     /// <summary>The list contains all groups of the node.</summary>
     All = 0,
 
-    /// <summary>The node has joined these groups.</summary>
     Joined = 1,
 
-    /// <summary>The node has left these groups.</summary>
     Left = 2,
 }
 
@@ -75,7 +72,7 @@ internal sealed class OwnGroups
     /// <summary>An empty update, which makes the peer acknowledge the version.</summary>
     public GroupUpdate EmptyUpdate => new(GroupUpdateKind.Joined, Version, []);
 
-    /// <param name="number">The number of the waiting caller.</param>
+    /// <param name="number">Identifies the caller, which waits until <see cref="CompleteJoins"/> emits this number.</param>
     /// <param name="until">When the caller stops waiting for a peer that does not answer.</param>
     public GroupUpdate Join(ulong number, ulong group, MonotonicTime until)
     {
@@ -107,7 +104,7 @@ internal sealed class OwnGroups
         }
     }
 
-    /// <summary>Returns the groups with a completed join whose version is above the first one, and at most the second.</summary>
+    /// <summary>Returns the groups whose messages may be lost, because their join completed before a peer knew these versions.</summary>
     public ImmutableArray<ulong> CompletedBetween(ulong after, ulong upTo)
     {
         var last = Math.Min(upTo, CompletedVersion);

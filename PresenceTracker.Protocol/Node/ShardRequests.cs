@@ -3,8 +3,8 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// Keeps the requests that this epoch (run) of the shard has not answered. Numbers each request for the core, and collects the results that
-/// <see cref="OwnersPart"/> needs.
+/// Holds a shard's write requests until they are answered. They go in batches to its state machine (the core), which answers each by its
+/// number (token). The results are collected for <see cref="OwnersPart"/>, which keeps track of each connection's or actor's presences.
 /// </summary>
 internal sealed class ShardRequests
 {
@@ -20,13 +20,13 @@ internal sealed class ShardRequests
     private ulong _firstToken = 1;
     private ulong _lastToken;
 
-    /// <summary>Whether the next batch should begin before another request is added.</summary>
     public bool IsFull => _operations >= OperationsMax;
 
     /// <summary>Puts the request into the next batch.</summary>
     /// <returns>Whether the request is the first of that batch.</returns>
     public bool Add(ShardRequest request)
     {
+        // The cleanup after a connection or actor that is gone must not remove the presences that were tracked for it since.
         request = _laterTracks.Filter(request);
         if (_pending.Count == 0)
             _firstToken = _lastToken + 1;
@@ -60,7 +60,6 @@ internal sealed class ShardRequests
         return request;
     }
 
-    /// <summary>Removes and returns a request that the core has rejected.</summary>
     public ShardRequest Reject(ulong token)
     {
         var request = Get(token);
@@ -69,7 +68,7 @@ internal sealed class ShardRequests
         return request;
     }
 
-    /// <summary>Removes and returns the unanswered requests in arrival order, except the one with the given token.</summary>
+    /// <summary>Removes and returns the unanswered requests in arrival order, when the shard crashes or stops.</summary>
     public List<ShardRequest> TakePending(ulong? except = null)
     {
         List<ShardRequest> requests = [];

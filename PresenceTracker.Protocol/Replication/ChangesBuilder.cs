@@ -2,8 +2,9 @@ namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>Builds size-limited messages that bring a peer up to date on one replica (the data of one shard of one node).</summary>
 /// <remarks>
-/// A delta carries a range of operations, including removals. A chunk is a part of a snapshot. A context is the sequence number up to which
-/// a node has applied all of a replica's operations. An entry's dot is the sequence number of the operation that wrote it.
+/// A delta carries a range of operations, including removals, and needs the replica's log, which has only the recent ones. A chunk is a
+/// range of a snapshot. One response has several such messages (parts). A context, or version, is the sequence number up to which a node
+/// has applied all of a replica's operations. An entry's dot is the sequence number of the operation that wrote it.
 /// </remarks>
 internal static class ChangesBuilder
 {
@@ -18,9 +19,9 @@ internal static class ChangesBuilder
     /// messages are always as of this node's own context of the replica.
     /// </summary>
     /// <remarks>
-    /// If the log reaches back far enough, we send the operations since the previous chunks along with the next chunks. They bring the
-    /// chunks that the peer already has up to date. Without them, a completed snapshot would lack everything that changed during its
-    /// transfer.
+    /// A snapshot can take several responses. The peer has it up to the dot <c>SnapshotReceivedTo</c> (0 if none), as of
+    /// <c>SnapshotVersion</c>. If the log reaches back to that version, deltas from there precede the next chunks. Without them, a
+    /// completed snapshot would lack everything that changed during its transfer.
     /// </remarks>
     public static ImmutableArray<ReplicaChanges> Build(ReplicaState replica, PullPosition position, int bytesMax, int partsMax)
     {
@@ -47,7 +48,7 @@ internal static class ChangesBuilder
         var chunksTo = version;
         if (position.SnapshotReceivedTo > 0 && position.SnapshotVersion >= replica.Log.Start && position.SnapshotVersion < version)
         {
-            // Leaves at least one part for the chunks, or they would never advance.
+            // Leave one part for the chunks, or they would never advance. They stop at that version, because deltas carry later dots.
             AddDeltas(parts, replica, position.SnapshotVersion, bytesMax, partsMax - 1);
             chunksTo = parts.Count > 0 ? position.SnapshotVersion : version;
         }

@@ -1,13 +1,12 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Tracks which entries of a replica are shown to readers. When its node fails or comes back, the entries are hidden or shown over several
-/// batches. A single dot, <see cref="ShownThrough"/>, marks the progress, so the direction can reverse at any time.
+/// Tracks which entries (presences) of a replica, the data that one run of one shard on one node writes, are shown to readers. An entry's
+/// dot is the sequence number of the operation that last wrote it. When the node fails, <c>VisibilityChanges</c> hides the entries in
+/// batches from the highest dot down, and when it returns, shows them from the lowest up. <see cref="ShownThrough"/> marks the progress,
+/// so the direction can reverse at any time. <c>ReplicaTable</c> decides when to show a replica, by comparing <see cref="ShowAt"/> and
+/// <see cref="CompleteAt"/> with its context: the sequence number up to which this node has applied all of its operations.
 /// </summary>
-/// <remarks>
-/// A replica is the data that one run of one shard on one node writes. A dot is the sequence number of the operation that last wrote a
-/// presence. A context is the sequence number up to which a node has applied all of a replica's operations.
-/// </remarks>
 internal sealed class Visibility(bool isShown)
 {
     // The new dots of shown entries that were updated while the replica was only partly shown. They lie above ShownThrough.
@@ -26,13 +25,13 @@ internal sealed class Visibility(bool isShown)
     /// <summary>Whether the replica is dropped once everything is hidden.</summary>
     public bool IsPurge { get; private set; }
 
-    /// <summary>Whether the replica may still have presences that ended while its node was down.</summary>
+    /// <summary>Whether it may still have presences that ended while its node was down, and so waits for <see cref="ShowAt"/>.</summary>
     public bool IsStale { get; set; }
 
     /// <summary>The context from which the replica is shown, so that a returning node does not briefly show its old state.</summary>
     public ulong? ShowAt { get; set; }
 
-    /// <summary>The older replica that is shown instead until this replica is complete. It may have been dropped by now.</summary>
+    /// <summary>The replica from before a restart or a new node id, shown until this one has caught up. It may be dropped by now.</summary>
     public ReplicaId? Replaces { get; set; }
 
     /// <summary>The context at which this replica takes the place of the older replica; null while it is unknown.</summary>
@@ -54,7 +53,6 @@ internal sealed class Visibility(bool isShown)
         }
     }
 
-    /// <summary>Forgets the dot of an entry that was removed.</summary>
     public void Forget(ulong dot) => _shownAbove.Remove(dot);
 
     /// <summary>Handles the node's return: hiding stops at its current position until the replica may be shown.</summary>

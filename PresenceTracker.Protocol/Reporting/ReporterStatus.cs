@@ -8,9 +8,7 @@ namespace PresenceTracker.Protocol.Reporting;
 /// The status of a reporter: a node that sends events to a shared webhook or handler. It is the meta of the presence with which the
 /// reporter registers, and tells the other reporters what to do if this one ends. Times are Unix milliseconds.
 /// </summary>
-/// <param name="BehindSeconds">
-/// An upper bound of the age of its oldest undelivered event; 0 if it keeps up, null while it is new.
-/// </param>
+/// <param name="BehindSeconds">An upper bound of the age of its oldest undelivered event; 0 if it keeps up, null while it is new.</param>
 /// <param name="StartedAt">Since when it reports. Null for release 0.2.0.</param>
 /// <param name="ResetBefore">
 /// When it planned a reset, which voids earlier reports and is followed by a join for every presence. Null once those are delivered.
@@ -18,12 +16,10 @@ namespace PresenceTracker.Protocol.Reporting;
 /// <param name="IsRepairing">Whether the webhook or handler may need corrections that only this reporter knows.</param>
 internal sealed record ReporterStatus(long? BehindSeconds, long? StartedAt, long? ResetBefore, bool IsRepairing)
 {
-    /// <summary>
-    /// The counter with which reporters acknowledge each other's status (<see cref="Stability.Round"/>); null for release 0.2.0.
-    /// </summary>
+    /// <summary>It raises this counter once all reporters have reached it, which acknowledges their status. Null for 0.2.0.</summary>
     public long? Round { get; init; }
 
-    /// <summary>A checksum of the reporters and cluster members that it knows (<see cref="Stability.View"/>).</summary>
+    /// <summary>A checksum of the reporters and cluster members that it knows. If all are equal, they assign topics alike.</summary>
     public ulong? View { get; init; }
 
     /// <summary>Whether it is about to stop, so that <see cref="BehindSeconds"/> is precise to a second.</summary>

@@ -3,7 +3,11 @@ using PresenceTracker.SignalR.Client.Connections;
 
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
-/// <summary>Routes the server's events on one transport to the subscriptions.</summary>
+/// <summary>
+/// Routes the events of one hub connection to the subscriptions. Posting an event to the loop also runs a pass of the reconciler, which
+/// sends the hub calls that the subscriptions now need. During a move to another node there are two connections: the mover gets the
+/// events of the one that is not current, and needs a pass to notice that all member lists have arrived on the new one.
+/// </summary>
 internal sealed class EventRouter(Reconciler reconciler, IHubTransport transport)
 {
     public void Start()
@@ -53,7 +57,7 @@ internal sealed class EventRouter(Reconciler reconciler, IHubTransport transport
         }
     }
 
-    /// <param name="needsPass">Returns false if the event cannot cause a hub call, to skip the reconciler. Null never skips it.</param>
+    /// <param name="needsPass">Returns false if the event cannot cause a hub call, to handle it without a pass. Null means always.</param>
     private void On(string name, int argumentCount, Action<JsonElement[]> handle, Func<JsonElement[], bool>? needsPass = null) =>
         transport.On(name, argumentCount, arguments =>
         {

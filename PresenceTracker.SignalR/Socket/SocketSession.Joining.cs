@@ -3,7 +3,9 @@ using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Socket;
 
-// How a client joins a channel.
+// How a client joins a Phoenix channel (a topic on this socket). A repeated join replaces the previous channel. JoinCoreAsync asks the
+// session, which authorizes the join, opens a ChannelFeed through SourceOf, and starts it. That subscribes to the topic's messages and sets
+// PendingReply, which runs ReplyToJoinAsync once: when the subscription is in effect, or when the channel's next frame needs it.
 internal sealed partial class SocketSession
 {
     private async Task JoinAsync(SocketFrame frame, SocketChannel? previousChannel, Task signIn)
@@ -116,11 +118,11 @@ internal sealed partial class SocketSession
         }
     }
 
-    /// <summary>The list and the messages of a channel. Starting it makes the channel current; both begin after the join's reply.</summary>
+    /// <summary>Sends a channel its presences (list) and messages, after the join's reply. Starting it makes the channel current.</summary>
     private sealed class ChannelFeed(SocketSession socket, SocketChannel channel, SocketFrame join, ITopicFollower list, bool mayRead)
         : ITopicFollower
     {
-        /// <summary>Null until the feed has started.</summary>
+        /// <summary>Completes when the other nodes send the topic's messages here. Null until the feed has started.</summary>
         public Task? Subscribing { get; private set; }
 
         public void Start()

@@ -5,7 +5,10 @@ using PresenceTracker.Protocol.Node;
 
 namespace PresenceTracker.Reading;
 
-/// <summary>Replicates the times at which users were last online. The decisions are in <c>LastSeenPart</c>.</summary>
+/// <summary>
+/// Replicates the times at which users were last online. It passes each message to <c>LastSeenPart</c>, which decides, and executes the
+/// effects. Two of them end a wait: a starting node's for its neighbors' times, and a stopping node's until its neighbors have its own.
+/// </summary>
 internal sealed class LastSeenActor(NodeRuntime runtime) : TableActor(runtime, Part.LastSeen)
 {
     public override void Execute(object effect)

@@ -15,8 +15,9 @@ using PresenceTracker.Wire;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// Tracks the members of the cluster and detects their failures. The decisions are in <see cref="MonitorPart"/>; this actor feeds it
-/// with network events, resolved seeds and the results of discovery.
+/// Tracks the members of the cluster and detects their failures. The decisions are in <see cref="MonitorPart"/>, which calls back
+/// <c>Tell</c> to reach the node's other actors, and <c>Execute</c> for I/O. This actor feeds it with network events and
+/// the addresses to contact: seeds, their IP addresses (aliases) and discovered ones. A link is a connection to a relay such as Redis.
 /// </summary>
 internal sealed class ReplicaMonitorActor : PartActor
 {
@@ -38,7 +39,6 @@ internal sealed class ReplicaMonitorActor : PartActor
     private Discovered _discovered;
     private readonly MembershipLog _membershipLog = new(Context.System);
 
-    /// <param name="discoveries">The configured discovery methods, which find nodes in addition to the seeds.</param>
     /// <param name="resolve">Resolves a seed's host name to its addresses; null to use DNS.</param>
     public ReplicaMonitorActor(NodeRuntime runtime, ImmutableArray<IDiscovery> discoveries, Func<string, Task<IPAddress[]>>? resolve = null)
         : base(runtime, Part.Monitor)
@@ -144,7 +144,7 @@ internal sealed class ReplicaMonitorActor : PartActor
                 Handle(new MembershipInput.LinkChanged(link.IsConnected));
                 break;
             case Discovered found when Runtime.Ports.Link is not null:
-                // These addresses are not DNS names.
+                // The addresses of nodes behind a link are not DNS names, so there is nothing to resolve.
                 _discovered = found;
                 Handle(CurrentSeeds());
                 break;

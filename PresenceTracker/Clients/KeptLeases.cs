@@ -2,7 +2,7 @@ using PresenceTracker.Protocol.Leases;
 
 namespace PresenceTracker.Clients;
 
-/// <summary>The leases that a <see cref="PresenceClient"/> keeps alive, ordered by their next renewal.</summary>
+/// <summary>The leases (presences that expire unless renewed) that a <see cref="PresenceClient"/> keeps alive, by next renewal.</summary>
 internal sealed class KeptLeases(TimeSpan leaseDuration)
 {
     // Renewing three times per lease duration tolerates missed renewals.
@@ -86,9 +86,8 @@ internal sealed class KeptLease(PresenceId id)
 
     public TimeSpan RenewAt { get; set; }
 
-    /// <summary>The number of calls for this lease that were neither rejected nor abandoned.</summary>
+    /// <summary>The number of application calls that want this lease. A call that is rejected or abandoned no longer counts.</summary>
     public int Callers { get; set; }
 
-    /// <summary>Whether a call for this lease has been sent and not answered yet.</summary>
     public bool IsInFlight { get; set; }
 }

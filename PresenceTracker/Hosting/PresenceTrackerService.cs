@@ -66,11 +66,11 @@ internal sealed class PresenceTrackerService(
 
     private Task CloseServerAsync()
     {
-        // Akka.NET also handles the shutdown signal, and the host would only see it after the actor system has terminated. Use another
-        // thread, because StopApplication closes connections synchronously.
+        // Akka.NET also handles the shutdown signal, and may call this first. The host would see the signal only after the actor system
+        // has terminated, so stop it here. Use another thread, because StopApplication closes connections synchronously.
         if (!lifetime.ApplicationStopping.IsCancellationRequested)
         {
-            // Akka.NET's phases time out too soon for a drain.
+            // The cancelled token skips the drain, which moves clients to other nodes. Akka.NET's shutdown would time out during it.
             _ = _node!.Tracker.DrainAsync(new CancellationToken(canceled: true));
             _ = Task.Run(lifetime.StopApplication);
         }

@@ -3,8 +3,9 @@ using PresenceTracker.SignalR.Feeds;
 namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>
-/// One try to apply a change to a subscription (a <see cref="Slot"/>): the authorizer's answer, and what was acquired so far. It is
-/// valid for one epoch, which ends when a new token, a ban or a reauthorization makes the session's answers outdated.
+/// One try to change a client's subscription (a <see cref="Slot"/>). <see cref="AttemptRunner"/> takes it through the phases of
+/// <see cref="AttemptPhase"/>, and commits it as the slot's <see cref="Grant"/>: what the client has, and the answer that allowed it. It is
+/// valid for one epoch, which ends when a new token, a ban or a reauthorization outdates the answers of the application's authorizer.
 /// </summary>
 /// <param name="call">Null unless the kind is <see cref="AttemptKind.Call"/>.</param>
 internal sealed class Attempt(Slot slot, AttemptKind kind, SessionCall? call, Change change, int epoch)
@@ -21,7 +22,6 @@ internal sealed class Attempt(Slot slot, AttemptKind kind, SessionCall? call, Ch
 
     public bool IsRecheck => kind == AttemptKind.Recheck;
 
-    /// <summary>What the slot had when the attempt began.</summary>
     public Grant? Before { get; } = slot.Grant;
 
     public AttemptPhase Phase { get; set; }
@@ -38,11 +38,11 @@ internal sealed class Attempt(Slot slot, AttemptKind kind, SessionCall? call, Ch
 
     public bool ChangesMeta => !Answer.Meta.Utf8.Span.SequenceEqual(Before!.Answer.Meta.Utf8.Span);
 
-    /// <summary>Whether the presence takes a place within the limits. An invisible one takes none in its room.</summary>
+    /// <summary>Whether the presence limits must be checked: for a new presence, or one that a new answer makes visible.</summary>
     public bool NeedsAdmission =>
         change.Write == PresenceWrite.Track || (call is null && NeedsWrite && ChangesVisibility && !Answer.IsInvisible);
 
-    /// <summary>Whether the tracker must be called. For a recheck, that depends on the answer.</summary>
+    /// <summary>Whether to write to the tracker. Without a call, only if there is a presence and the new answer changes it.</summary>
     public bool NeedsWrite =>
         call is null
             ? change.Next!.Owner is not null && (ChangesVisibility || ChangesMeta)
@@ -69,15 +69,15 @@ internal enum AttemptPhase
     /// <summary>If the attempt reads, it now waits for the list of users who must appear offline to the client.</summary>
     Allowed,
 
-    /// <summary>Opens its feeds, and waits for the limits on presences.</summary>
+    /// <summary>Opens its feeds, which send presences or messages to the client, and reserves a place within the presence limits.</summary>
     Preparing,
 
     /// <summary>Waits for the tracker. This is the only phase that cannot be abandoned.</summary>
     Writing,
 }
 
-/// <summary>What a call does to its slot.</summary>
-/// <param name="Next">Null to leave the slot empty.</param>
+/// <summary>The plan of an attempt: the subscription to end up with, what to ask the authorizer, and what to tell the tracker.</summary>
+/// <param name="Next">Null to leave the slot empty. Its <c>Owner</c> is null if the subscription has no presence.</param>
 internal readonly record struct Change(SubscriptionSpec? Next, Checks Checks = Checks.None, PresenceWrite Write = PresenceWrite.None);
 
 internal enum PresenceWrite
@@ -92,8 +92,8 @@ internal enum PresenceWrite
     LeaveWithGrace,
 }
 
-/// <summary>What the driver has acquired for an attempt. The core only passes these handles back in effects.</summary>
-/// <param name="List">A feed that is open but sends nothing yet; null if none was requested.</param>
+/// <summary>The result of <see cref="AttemptPhase.Preparing"/>. Only <c>SessionDriver</c>, which does the I/O, uses the handles.</summary>
+/// <param name="List">The feed of presences, which is open but sends nothing yet; null if none was requested.</param>
 /// <param name="Admission">Reserves the presence's place within the limits until it is tracked.</param>
-/// <param name="Result">What a request has read.</param>
+/// <param name="Result">The data for a call that reads once, without subscribing.</param>
 internal sealed record Preparation(ITopicFollower? List, ITopicFollower? Messages, IDisposable? Admission, object? Result = null);

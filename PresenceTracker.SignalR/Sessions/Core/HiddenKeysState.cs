@@ -1,8 +1,8 @@
 namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>
-/// The users who must appear offline to a client. The authorizer supplies them before the client's first read, and again in each epoch:
-/// after every new token, ban or reauthorization.
+/// The keys (users) that must appear offline to a client. They are loaded from the application's authorizer before the client's first read,
+/// and again in each epoch: after every new token, ban or reauthorization. Each epoch also rechecks the client's access to its topics.
 /// </summary>
 internal sealed class HiddenKeysState(SessionCore core)
 {
@@ -39,7 +39,7 @@ internal sealed class HiddenKeysState(SessionCore core)
             Apply(Applied.IsEmpty ? keys : HiddenKeys.Of([.. Applied, .. keys]));
     }
 
-    /// <summary>Call it after all rechecks. Before, a client that signs out would see a key in a topic that it is about to lose.</summary>
+    /// <summary>Stops hiding the previous keys. Call it after the rechecks, or they would show in a topic that is being revoked.</summary>
     public void Reveal()
     {
         if (_loaded is not null && _loaded != Applied)

@@ -3,7 +3,10 @@ using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Sessions.Core;
 
-/// <summary>What a client has, or asks for, in one <see cref="Slot"/>: a presence, feeds, or both.</summary>
+/// <summary>
+/// Describes one subscription that a client has or asks for: its own presence in a topic, feeds (streams of presences or messages to the
+/// client), or both. A call replaces it with a changed copy, and <see cref="Rights"/> are checked again whenever access may have changed.
+/// </summary>
 /// <param name="Topic">Null if the subscription is not about a single topic.</param>
 internal sealed record SubscriptionSpec(string? Topic)
 {
@@ -25,19 +28,19 @@ internal sealed record SubscriptionSpec(string? Topic)
     /// <summary>What the client chose to receive when it joined or watched the topic; null if it has done neither.</summary>
     public FeedKind? JoinedWith { get; init; }
 
-    /// <summary>Whether the server tracked the presence, so that the client can neither change it nor read the topic through it.</summary>
+    /// <summary>Whether server code added the presence. The client cannot change it, and needs its own right to read the topic.</summary>
     public bool IsServerTracked { get; init; }
 
-    /// <summary>Whether the client itself was authorized to join.</summary>
+    /// <summary>Whether the client itself was authorized to join. If so, that can let it read beside a server-tracked presence.</summary>
     public bool HasClientJoined { get; init; }
 
-    /// <summary>Whether the client has listened since its join. The rate limit counts the first listen as part of the join.</summary>
+    /// <summary>Whether the client has asked for messages since its join. The rate limit counts the first time as part of it.</summary>
     public bool HasListened { get; init; }
 
     /// <summary>Whether other code has untracked the presence. A resumed connection must not restore it.</summary>
     public bool IsUntracked { get; init; }
 
-    /// <summary>Reports a revocation to the client; null for the endpoint's notice about the topic. Only the driver calls it.</summary>
+    /// <summary>Notifies the client that it has lost access; null to send the endpoint's usual notice about the topic.</summary>
     public Func<Refusal, Task>? ReportEnded { get; init; }
 
     public bool Reads => List is not null || Messages is not null;
@@ -66,7 +69,7 @@ internal sealed record SubscriptionSpec(string? Topic)
         };
 }
 
-/// <summary>The questions to ask before a change takes effect.</summary>
+/// <summary>What to ask the application's authorizer: may the client join, list the topic or use this meta, and is it invisible?</summary>
 [Flags]
 internal enum Checks
 {
