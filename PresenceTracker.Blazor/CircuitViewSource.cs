@@ -9,7 +9,8 @@ using PresenceTracker.SignalR.Client.Subscriptions;
 
 namespace PresenceTracker.Blazor;
 
-/// <summary>Implements <see cref="PresenceView"/> and <see cref="TrackPresence"/> on the server.</summary>
+/// <summary>Implements <see cref="PresenceView"/> and <see cref="TrackPresence"/> for a Blazor Server circuit.</summary>
+/// <remarks>The first sets <c>View.Render</c> and gets a child <c>PresenceList</c>, which joins. For the second, this joins.</remarks>
 internal sealed class CircuitViewSource(CircuitPresence circuit, Tracker tracker) : PresenceViewSource, IAsyncDisposable
 {
     // Null until the authentication state is known.
@@ -18,7 +19,6 @@ internal sealed class CircuitViewSource(CircuitPresence circuit, Tracker tracker
 
     private bool IsWatchOnly => View.WatchOnly || (_hasUserId == false && string.IsNullOrEmpty(View.Key));
 
-    // Only for TrackPresence, which has no list that joins.
     private ComponentPresence Presence => field ??= new(circuit, () => InvokeAsync(StateHasChanged)) { RetriesRejections = true };
 
     public ValueTask DisposeAsync()
@@ -29,6 +29,7 @@ internal sealed class CircuitViewSource(CircuitPresence circuit, Tracker tracker
 
     public override Task SetParametersAsync(ParameterView parameters)
     {
+        // The page's sends and listens wait for this task, because it may join the topic.
         var setting = base.SetParametersAsync(parameters);
         circuit.Joins.Add(View.Topic, setting);
         return setting;
@@ -47,6 +48,7 @@ internal sealed class CircuitViewSource(CircuitPresence circuit, Tracker tracker
         if (_hasUserId is null || View.Render is null)
             return;
 
+        // The cascading value tells the PresenceList that it is inside a PresenceView, and so is allowed in every render mode.
         builder.OpenComponent<CascadingValue<CircuitViewSource>>(1);
         builder.AddComponentParameter(2, nameof(CascadingValue<>.Value), this);
         builder.AddComponentParameter(3, nameof(CascadingValue<>.IsFixed), true);

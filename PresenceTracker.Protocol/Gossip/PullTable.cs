@@ -3,14 +3,14 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// Tracks the replicas on which this node lags, and pulls (requests) their missing changes from peers. Each replica has at most one
-/// outstanding pull, and the total is bounded. The receiver drives the transfer, so it never gets more than it asked for.
+/// Tracks the replicas (each the data that one shard of one node writes) on which this node lags, and pulls (requests) the missing changes.
+/// A context is the sequence number up to which a node has applied a replica, and a source is a peer whose context is ahead of this node's.
+/// Each replica has at most one outstanding pull, and the total is bounded, so this node never gets more than it asked for.
 /// </summary>
 /// <remarks>
 /// If a small response does not arrive, the node retries soon, with another source if there is one: fetching a few changes twice costs
 /// less than waiting. It waits longer for a large response, or for the rest of a response that has begun: the link may just be slow, and
 /// a retry would fetch the same data again.
-/// A replica is the data that one shard of one node writes. Its context is the sequence number up to which a node has applied it.
 /// </remarks>
 internal sealed class PullTable(GossipState state)
 {
@@ -134,7 +134,7 @@ internal sealed class PullTable(GossipState state)
             return;
         }
 
-        // A push, or a late response from another peer, may have delivered the requested changes already.
+        // No source is ahead any more if changes that a peer sent unasked, or a late response, have closed the gap already.
         var isObsolete = !pull.HasBegun && wanted.Best is null;
         if (!isObsolete && !pull.IsAppliedAt(position))
         {

@@ -3,10 +3,10 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.LastSeen;
 
-/// <summary>When each unreachable or departed node stopped responding. Its users were last seen then. Times are UTC ticks.</summary>
+/// <summary>Records when each node was suspected or left, in UTC ticks. Its users count as last seen at that time.</summary>
 internal sealed class SilentNodes
 {
-    // Longer than any sensible leave grace.
+    // Longer than any sensible leave grace (the time for which a presence stays listed after its connection is lost).
     private const long RememberedFor = TimeSpan.TicksPerDay;
 
     private readonly SortedDictionary<ulong, long> _sinceByProcess = [];
@@ -14,6 +14,7 @@ internal sealed class SilentNodes
     /// <returns>Null if the node is responding.</returns>
     public long? SilentSince(NodeId node) => _sinceByProcess.TryGetValue(node.Incarnation.ProcessId, out var since) ? since : null;
 
+    /// <summary>Keeps the first sign of silence, until an effect shows that the process responds again (<c>EndedBy</c>).</summary>
     public void Apply(MembershipEffect effect, long now)
     {
         var silent = effect switch

@@ -12,12 +12,12 @@ namespace PresenceTracker.Protocol.Leases;
 /// later.
 /// </param>
 /// <param name="RenewUntil">
-/// For a renewal, its deadline on the holder's clock. After the deadline the sender has stopped waiting and has taken the lease over. Null
-/// if the deadline would overflow.
+/// For a renewal, its deadline on the holder's clock; null if that would overflow. After it, the sender tracks the presence itself.
 /// </param>
 /// <param name="IsUpdate">Whether the call only sets the meta and keeps the lease's expiry time. Older nodes treat it as a renewal.</param>
 /// <remarks>
-/// The holder is the node that tracks the presence. An end is repeated if the holder has missed it, for example during a partition.
+/// A lease is a presence that expires unless it is renewed, and its holder is the node that tracks it. A node repeats an end that the
+/// holder has missed, for example during a partition.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LeaseCall(

@@ -3,6 +3,10 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Leases;
 
 /// <summary>An action that the caller of <see cref="LeaseCore"/> must execute. The set of subtypes is closed.</summary>
+/// <remarks>
+/// A lease is a presence that expires unless it is renewed. The core sends requests to renew or end one to its holder, the node that tracks
+/// it, and serves such requests from other nodes. If a holder has missed the end of a lease, the core resends that end later.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record LeaseEffect
 {
@@ -11,27 +15,20 @@ public abstract record LeaseEffect
     /// <summary>Send the message to the lease core of that node. The message may be lost.</summary>
     public sealed record SendMessage(NodeId To, LeaseMessage Message) : LeaseEffect;
 
-    /// <summary>
-    /// Pass <see cref="LeaseInput.AnswerOverdue"/> to the core after this delay. The timer is never cancelled; the core ignores a stale
-    /// token.
-    /// </summary>
+    /// <summary>Pass <see cref="LeaseInput.AnswerOverdue"/> to the core after this delay. The core ignores a stale token.</summary>
     public sealed record ScheduleTimer(ulong Token, TimeSpan After) : LeaseEffect;
 
-    /// <summary>
-    /// Let the shards carry out these calls on the leases that they hold, and answer with <see cref="LeaseInput.Served"/>.
-    /// </summary>
+    /// <summary>Let the local shards carry out the calls that node <c>To</c> sent. Answer with <see cref="LeaseInput.Served"/>.</summary>
     public sealed record Serve(NodeId To, ulong Token, ImmutableArray<LeaseCall> Calls) : LeaseEffect;
 
-    /// <summary>Like <see cref="Serve"/>, but for presences with any owner.</summary>
+    /// <summary>Like <see cref="Serve"/>, but removes or refreshes presences of any kind, not only leases.</summary>
     public sealed record ServeHolder(NodeId To, ulong Token, HolderCall Call) : LeaseEffect;
 
     /// <summary>The outcome of <see cref="LeaseInput.Asked"/>. The core reports it once.</summary>
     /// <param name="Results">In the order of the calls if they were answered; default otherwise.</param>
     public sealed record RequestCompleted(ulong Number, LeaseOutcome Outcome, ImmutableArray<TrackResult> Results) : LeaseEffect;
 
-    /// <summary>
-    /// Notify the shards that another node has tracked or renewed these leases since they were ended, so the ends are obsolete.
-    /// </summary>
+    /// <summary>Make the shards forget these ends, because another node has tracked or renewed the leases since.</summary>
     public sealed record ForgetEnds(ImmutableArray<LeaseEnd> Ends) : LeaseEffect;
 
     /// <summary>Count these ends as dropped. The core does not resend them, because too many requests already wait for an answer.</summary>

@@ -1,12 +1,12 @@
 namespace PresenceTracker.Protocol.Leases;
 
-/// <summary>The limits of the lease core.</summary>
+/// <summary>Limits on requests (batches of calls) to renew or end leases, which are presences that expire unless renewed.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record LeaseOptions
 {
     /// <summary>
-    /// How long the holder of a lease has to answer. Default 1 s: a backend should wait no longer for one renewal, and a healthy node
-    /// always answers within that time, which is one SWIM protocol period.
+    /// How long the node that holds a lease has to answer. Default 1 s: a backend should wait no longer for one renewal, and a healthy node
+    /// always answers within that time, which is one period of the failure detector (SWIM).
     /// </summary>
     public TimeSpan AnswerWait { get; init; } = TimeSpan.FromSeconds(1);
 
@@ -22,9 +22,7 @@ public sealed record LeaseOptions
     /// </summary>
     public int RepeatedMax { get; init; } = 256;
 
-    /// <summary>
-    /// The most requests of other nodes that may wait for local shards. Default 1,280: as many as one node may have outstanding.
-    /// </summary>
+    /// <summary>The most requests of other nodes that may wait for local shards. Default 1,280: the sum of the two limits above.</summary>
     public int ServingMax { get; init; } = 1_280;
 
     /// <summary>The most calls in one message. Default 1,000: one batch of a shard. The answers stay far below 64 KB.</summary>

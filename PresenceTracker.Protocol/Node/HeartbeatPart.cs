@@ -3,7 +3,7 @@ using PresenceTracker.Protocol.Membership;
 
 namespace PresenceTracker.Protocol.Node;
 
-/// <summary>Runs <see cref="GossipCore"/>, and routes its effects to the shards and the other parts (actors) of the node.</summary>
+/// <summary>Replicates presences between nodes: runs <see cref="GossipCore"/>, and routes its effects to the node's other actors.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class HeartbeatPart(GossipOptions options, NodeId self, Prng prng)
 {

@@ -2,21 +2,20 @@ using System.Runtime.InteropServices;
 
 namespace PresenceTracker.Protocol.Replication;
 
-/// <summary>A view for each topic of a shard, and the changes that the current batch has made to them.</summary>
+/// <summary>Holds an immutable view of each of a shard's topics, and collects a batch of changes into new views and diffs.</summary>
 internal sealed class TopicTable
 {
     // Few batches change more topics than this, or have more events in one topic. Memory beyond this limit is not kept for reuse.
     private const int PooledMax = 1_000;
 
-    // The event list capacity that is kept for reuse. The first topic of a batch keeps up to PooledMax instead, because a busy topic often
-    // fills a whole batch.
+    // The event list capacity that is kept for reuse. A batch's first topic keeps PooledMax, because a busy topic often fills a batch.
     private const int PooledEventsMax = 16;
 
     // A TopicView, or a TopicBatch while this batch changes the topic. One table, because each lookup hashes the name again.
     private readonly LookupTable<string, object> _topics = new();
 
-    // First the topics of this batch, in the order of their first change, then spare objects from earlier batches. So most batches need
-    // no new ones.
+    // The first _batchCount items are this batch's topics, in the order of their first change. The rest are spares from earlier batches.
+    // Tree nodes marked with _editToken were created in this batch, so no reader has them yet and they may be changed in place.
     private readonly List<TopicBatch> _batches = [];
     private int _batchCount;
     private object _editToken = new();
@@ -82,7 +81,7 @@ internal sealed class TopicTable
 
         public List<PresenceEvent> Events { get; } = new(1);
 
-        /// <summary>The presences that replaced an identical-looking one without an event. Usually null.</summary>
+        /// <summary>Presences that replaced identical-looking ones, as after a shard restart, without an event. Usually null.</summary>
         public List<Presence>? Exchanged { get; set; }
 
         public void Begin(TopicView before, object? editToken)

@@ -3,24 +3,26 @@ using PresenceTracker.Protocol.Logins;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>An operation that a caller may request on one presence of this node.</summary>
+/// <remarks>
+/// A presence has an owner: a connection, an actor or a lease. A lease expires unless it is renewed, and the node that tracks it is said to
+/// hold it. <c>Ref</c> is the unique id that the new version of the presence gets. The leave grace is how long a presence stays listed
+/// after its connection is lost.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record WriteOperation(PresenceId Id)
 {
     /// <summary>The prefix of the id of every owner that is a lease.</summary>
     public const string LeasePrefix = "lease:";
 
-    /// <summary>
-    /// Returns the operation that ends a presence of any owner. A lease must also end on other nodes, even on those that are unreachable
-    /// now.
-    /// </summary>
+    /// <summary>Returns the operation that ends a presence of any owner. A lease must also end on other, even unreachable, nodes.</summary>
     /// <param name="text">The reason text for <see cref="RemovalCause.Removed"/>; null otherwise.</param>
     public static WriteOperation EndOf(PresenceId id, RemovalCause cause = RemovalCause.Untracked, string? text = null) =>
         id.Owner.StartsWith(LeasePrefix, StringComparison.Ordinal) ? new EndLease(id, text) : new Untrack(id, cause, text);
 
-    /// <param name="Ref">The ref (unique version id) that the new or updated presence gets.</param>
-    /// <param name="OrUpdate">Whether a presence that is tracked already gets the meta.</param>
+    /// <summary>Adds a presence.</summary>
+    /// <param name="OrUpdate">Whether to update the meta (metadata) if the presence already exists.</param>
     /// <param name="Lease">How long the lease keeps the presence without a renewal; zero for other owners.</param>
-    /// <param name="Since">As <see cref="Presence.SinceUnixSeconds"/>, for a presence that is new.</param>
+    /// <param name="Since">For a new presence, when it came online, in Unix seconds.</param>
     /// <param name="Actor">The owning actor, in the form that <see cref="Node.IPartContext.Watch"/> takes; null for other owners.</param>
     public sealed record Track(
         PresenceId Id,
@@ -33,9 +35,7 @@ public abstract record WriteOperation(PresenceId Id)
         object? Actor = null
     ) : WriteOperation(Id)
     {
-        /// <summary>
-        /// Whether another node may take the presence over. Such a presence gets a term, a number that rises with each takeover.
-        /// </summary>
+        /// <summary>Whether this is a lease, which another node may take over. A number (its term) rises with each takeover.</summary>
         public bool IsLease => Lease > TimeSpan.Zero;
 
         /// <summary>The requested visibility. With null, an existing presence keeps its visibility and a new one is visible.</summary>
@@ -50,9 +50,7 @@ public abstract record WriteOperation(PresenceId Id)
 
     /// <summary>Renews a lease for another node. Nothing changes if this node does not hold the lease.</summary>
     /// <param name="Meta">Null leaves the meta as it is.</param>
-    /// <param name="Until">
-    /// The deadline for the renewal, by this node's clock. A later renewal has no effect. Null means no deadline.
-    /// </param>
+    /// <param name="Until">A renewal that arrives after this time, by this node's clock, has no effect. Null means no deadline.</param>
     /// <param name="Lease">As in <see cref="Track"/>.</param>
     public sealed record Renew(PresenceId Id, string Ref, Meta? Meta, MonotonicTime? Until = null, TimeSpan Lease = default)
         : WriteOperation(Id)
@@ -73,13 +71,11 @@ public abstract record WriteOperation(PresenceId Id)
     public sealed record Update(PresenceId Id, string Ref, Meta Meta, string? ExpectedRef = null, TimeSpan Lease = default)
         : WriteOperation(Id);
 
-    /// <summary>
-    /// Ends a lease that has expired. Nothing ends if the lease was renewed since, because the renewal and this operation may have crossed.
-    /// </summary>
+    /// <summary>Ends a lease that has expired, unless a renewal has arrived since its expiry timer was set.</summary>
     /// <param name="RenewedAt">The last renewal that the expiry timer knows of: <see cref="WriteResult.RenewedAt"/>.</param>
     public sealed record Expire(PresenceId Id, MonotonicTime RenewedAt) : WriteOperation(Id);
 
-    /// <summary>A caller ends a lease, here or through another node. The shard remembers the end, whichever node holds the lease.</summary>
+    /// <summary>A caller ends a lease. The shard remembers that, to repeat it to a node that holds the lease and missed the end.</summary>
     /// <param name="Text">The reason, if a caller other than the owner ends the lease; null otherwise.</param>
     public sealed record EndLease(PresenceId Id, string? Text = null) : WriteOperation(Id);
 

@@ -1,15 +1,15 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// Finds the <em>stable time</em>: every reporter has seen what any of them had seen by then, and they all have the same reporters and
-/// members. A node forgets only what is stable, so a stall of replication delays the forgetting, however long it lasts.
+/// Finds the <em>stable time</em> of the reporters (the nodes that send events to one webhook or handler): each has received all
+/// that any of them had received by then. A reporter forgets only older events, so it can still resend after a long stall.
 /// </summary>
 /// <remarks>
-/// The reporters (the nodes that send events to one webhook or handler) each publish a round number in a presence, as in the alpha
-/// synchronizer (Awerbuch, 1985): a reporter enters the next round only when all have reached its own. Three rounds make a
-/// <em>barrier</em>, after which every reporter has received what the others had written when it began. Deviation: those presences
-/// replicate in one shard, and nodes that do not report take no part, so a barrier takes effect only after
-/// <see cref="ReportingOptions.ReplicationLagMax"/>.
+/// Each reporter publishes a round number in its status, which replicates as a presence. It enters the next round only when all have
+/// reached its own and know the same nodes (the alpha synchronizer; Awerbuch, 1985). Three rounds, from a multiple of three, make a
+/// <em>barrier</em>. When it ends, every reporter has received what the others had written when it began, so its start becomes the stable
+/// time. Deviation: the statuses replicate in only one shard, and nodes that do not report take no part, so a barrier takes effect only
+/// after <see cref="ReportingOptions.ReplicationLagMax"/>.
 /// </remarks>
 internal sealed class Stability(ReportingOptions options)
 {
@@ -18,6 +18,7 @@ internal sealed class Stability(ReportingOptions options)
     // Each round is one update per reporter, so larger clusters wait longer between barriers.
     private const double ReportersPerInterval = 5;
 
+    // The barriers that have ended but not yet taken effect, the one in progress, and the start of the last one that ended.
     private readonly Queue<(MonotonicTime BegunAt, MonotonicTime EffectiveAt)> _passed = [];
     private (MonotonicTime BegunAt, long LastRound)? _barrier;
     private MonotonicTime? _lastPassed;
@@ -42,18 +43,13 @@ internal sealed class Stability(ReportingOptions options)
     /// <summary>Whether all reporters have received a status that this node wrote after <see cref="RequestAcknowledgement"/>.</summary>
     public bool IsAcknowledged { get; private set; }
 
-    /// <summary>
-    /// Starts rounds at once. Another reporter can reach <c>Round + 2</c> only after it has received this node's status with <c>Round +
-    /// 1</c>.
-    /// </summary>
+    /// <summary>Starts rounds at once, so that a stopping node learns when its last status has reached the others.</summary>
+    /// <remarks>Another reporter reaches <c>Round + 2</c> only after it has received our status with <c>Round + 1</c>.</remarks>
     public void RequestAcknowledgement() => _acknowledgingRound = Round + 2;
 
     public bool IsStableThrough(MonotonicTime time) => time <= Time;
 
-    /// <summary>
-    /// Keeps barriers running until the stable time is <see cref="ReportingOptions.StabilityWait"/> past now. An idle cluster runs no
-    /// barriers.
-    /// </summary>
+    /// <summary>Requests barriers until the stable time is <c>StabilityWait</c> past now. An idle cluster runs none.</summary>
     public void KeepAdvancing(MonotonicTime now) => _neededUntil = now + options.StabilityWait;
 
     /// <summary>Enters the rounds that the other reporters' statuses allow, and updates the stable time.</summary>
@@ -65,7 +61,8 @@ internal sealed class Stability(ReportingOptions options)
             KeepAdvancing(now);
         }
 
-        // Nodes of release 0.2.0 count no rounds, so a longer margin replaces their part in the barrier.
+        // Nodes of release 0.2.0 count no rounds, so a longer margin replaces their part in the barrier. A node that lags by more than one
+        // round, such as a new one, skips ahead and gives up its barrier.
         var peers = listed.Where(other => other.Round is not null).ToList();
         var margin = peers.Count < listed.Count ? options.SettleTime : options.ReplicationLagMax;
         var (lowest, highest) = (peers.Min(other => other.Round) ?? long.MaxValue, peers.Max(other => other.Round) ?? 0);
@@ -84,6 +81,7 @@ internal sealed class Stability(ReportingOptions options)
 
             if (Round % RoundsPerBarrier == 0)
             {
+                // Begin a barrier if this node needs one, or another reporter has begun one. A null _lastPassed makes the <= false.
                 var isDue = (!(_neededUntil <= _lastPassed) && now >= _nextAt) || Round < _acknowledgingRound;
                 if (!isDue && highest <= Round)
                     break;

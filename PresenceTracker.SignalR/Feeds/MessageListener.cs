@@ -2,7 +2,10 @@ using PresenceTracker.Messages;
 
 namespace PresenceTracker.SignalR.Feeds;
 
-/// <summary>One client's subscription to the messages of one topic. Thread-safe.</summary>
+/// <summary>
+/// One client's subscription to the messages of one topic. The feed (the node's shared subscription) offers it each message, the outbox
+/// (the connection's send queue) queues it, and the sink writes it. A gap means that messages may have been lost. Thread-safe.
+/// </summary>
 internal sealed class MessageListener(
     MessageFeeds feeds,
     MessageFeeds.Feed feed,
@@ -21,11 +24,13 @@ internal sealed class MessageListener(
 
     public void Start()
     {
+        // Add first and check afterwards, because EndAsync may run at the same time.
         feed.Listeners.Add(this);
         if (Volatile.Read(ref _isReleased))
             feed.Listeners.Remove(this);
     }
 
+    /// <summary>Whether that user must appear offline to this client.</summary>
     public bool Hides(string sender) => hiddenKeys.Current.Contains(sender);
 
     public void Offer(SharedMessage message)
@@ -62,7 +67,7 @@ internal sealed class MessageListener(
 /// <summary>Writes a topic's messages in the wire format of an endpoint. A connection's outbox makes one call at a time.</summary>
 internal interface IMessageSink
 {
-    /// <summary>Whether the client has asked for notices, so that reporting a gap does not end its subscription.</summary>
+    /// <summary>Whether the client accepts gap notices. If not, a report ends its subscription, so a possible gap is ignored.</summary>
     bool WantsNotices => false;
 
     /// <summary>Completes when the connection has room for more.</summary>

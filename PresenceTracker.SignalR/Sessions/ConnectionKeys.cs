@@ -4,16 +4,19 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Sessions;
 
-/// <summary>Turns a connection's friends list and its lookups of keys into calls of its session. Thread-safe.</summary>
+/// <summary>
+/// Handles a connection's requests about keys (user ids) across all topics: one-off lookups, and the list of keys that it watches, such as
+/// its friends. Each runs as a call of the session, which asks the application's authorizer first and when access changes. Thread-safe.
+/// </summary>
 internal sealed class ConnectionKeys(ClientSession session, IFeedClient client)
 {
     private volatile Parts? _parts;
 
-    /// <summary>The keys of a list that arrives in parts, until its last part is received.</summary>
+    /// <summary>A client sends a long list in several calls (parts). These are the keys so far; empty after the last part.</summary>
     public IReadOnlyList<string> EarlierParts => _parts?.Keys ?? [];
 
-    /// <summary>Looks up a value for each key, if the client may watch them all. A key that must appear offline gets the default.</summary>
-    /// <param name="read">Receives the distinct keys. Those that must appear offline are replaced by random ones.</param>
+    /// <summary>Looks up a value for each key, if the client may watch them all. A key hidden from the client gets the default.</summary>
+    /// <param name="read">Receives the distinct keys. Hidden ones are replaced by random ones, to look like unknown users.</param>
     public async Task<IReadOnlyDictionary<string, T>> LookUpAsync<T>(
         IReadOnlyCollection<string> keys,
         Func<IReadOnlyCollection<string>, CancellationToken, Task<IReadOnlyDictionary<string, T>>> read
@@ -35,7 +38,6 @@ internal sealed class ConnectionKeys(ClientSession session, IFeedClient client)
         return (IReadOnlyDictionary<string, T>)(await session.CallAsync(new(SlotKind.Requests), request).ConfigureAwait(false))!;
     }
 
-    /// <summary>Like the other overload, for values that are in memory.</summary>
     public Task<IReadOnlyDictionary<string, T>> LookUpAsync<T>(IReadOnlyCollection<string> keys, Func<string, T> read) =>
         LookUpAsync(keys, (visible, _) => Task.FromResult<IReadOnlyDictionary<string, T>>(visible.ToDictionary(key => key, read)));
 
@@ -101,12 +103,14 @@ internal sealed class ConnectionKeys(ClientSession session, IFeedClient client)
         // On a node that is not ready, the feed subscribes later, so that the call does not wait.
         if (feed is not null && session.Tracker.Ready.IsCompleted)
             await feed.SubscribeAsync().ConfigureAwait(false);
+        // Without a call, the session is asking the authorizer again. An empty report then tells the client that no key is rejected now.
         return new Feed(feed, source, attempt.Call is null || !rejected.IsEmpty ? rejected : null);
     }
 
     private sealed record Parts(ImmutableList<string> Keys, int Total);
 
-    /// <param name="rejected">The keys to report before the state; null for no report.</param>
+    /// <summary>Sends the client the rejected keys, then the presences of the allowed keys and their changes.</summary>
+    /// <param name="rejected">Null to send no report of rejected keys.</param>
     private sealed class Feed(KeyFeed? keys, PresenceSource source, ImmutableDictionary<string, Refusal>? rejected) : ITopicFollower
     {
         public Task RejectedKeysSent { get; private set; } = Task.CompletedTask;

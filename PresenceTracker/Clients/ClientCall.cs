@@ -26,7 +26,7 @@ internal abstract record ClientCall
 
     public abstract void Fail(Exception cause);
 
-    /// <summary>Renews or ends a lease.</summary>
+    /// <summary>Starts, renews or ends a lease: a presence that expires unless the client keeps renewing it in the background.</summary>
     public sealed record WriteLease(LeaseCall Call) : ClientCall
     {
         private bool _isRetained;
@@ -40,13 +40,14 @@ internal abstract record ClientCall
 
         public override bool IsAbandoned => Lease is { Callers: 0 };
 
-        /// <summary>Counts this call among the lease's callers, until the call is rejected or abandoned.</summary>
+        /// <summary>Counts this call as a reason to keep the lease. The client gives up a lease whose count falls to zero.</summary>
         public void Retain(KeptLease lease)
         {
             (Lease, _isRetained) = (lease, true);
             lease.Callers++;
         }
 
+        /// <summary>Undoes <see cref="Retain"/>, because the caller has canceled or the cluster has rejected the call.</summary>
         public void Abandon()
         {
             if (!_isRetained)
@@ -78,7 +79,7 @@ internal abstract record ClientCall
 
         public void Complete(ImmutableArray<TopicCount> counts, int index)
         {
-            // A gateway omits the counts only if it rejects the token.
+            // The node that answers a batch of calls omits the counts only if it rejects the client's token.
             if (index < counts.Length)
                 Completion.TrySetResult(counts[index]);
             else

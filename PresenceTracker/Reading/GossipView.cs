@@ -9,7 +9,7 @@ namespace PresenceTracker.Reading;
 /// </summary>
 internal sealed class GossipView
 {
-    // Taking a snapshot costs O(peers), which is too much for every input. Even an idle node has one input per second.
+    // A snapshot costs O(peers), too much for every input to the core. An idle node has one input per second, hence the maximum age.
     private static readonly TimeSpan RefreshInterval = TimeSpan.FromMilliseconds(100);
 
     private IReadOnlyList<PeerProgress> _peers = [];

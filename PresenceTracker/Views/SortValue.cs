@@ -3,7 +3,7 @@ using System.Text.Json;
 
 namespace PresenceTracker.Views;
 
-/// <summary>Encodes a meta field as bytes whose order is the order of pages.</summary>
+/// <summary>Encodes one JSON field of a presence's metadata (meta) as bytes, so that lists sort by comparing those bytes.</summary>
 internal static class SortValue
 {
     public const string ValidFields = "the name of one meta field, such as name or user.name, without spaces or a sort direction";
@@ -29,9 +29,10 @@ internal static class SortValue
 
     public static byte[] OfText(string text, Collation collation) => collation.SortKeyOf(TextTag, text);
 
-    /// <summary>Returns the bytes that a text's value can start with if it starts with the prefix. They ascend and are disjoint.</summary>
+    /// <summary>Returns the byte prefixes of the encoded texts that match a typed prefix. They ascend, and none starts another.</summary>
     public static byte[][] OfPrefix(string prefix, Collation collation)
     {
+        // There can be several, because the next keystroke can still change the last letter of a Korean text.
         var values = Hangul.Continuations(prefix).Select(text => OfText(text, collation)).ToList();
         values.Sort((one, other) => one.AsSpan().SequenceCompareTo(other));
         return [.. values.Where((value, index) => !values.Take(index).Any(shorter => value.AsSpan().StartsWith(shorter)))];

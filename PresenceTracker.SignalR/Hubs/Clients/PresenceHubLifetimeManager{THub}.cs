@@ -19,7 +19,7 @@ internal sealed class PresenceHubLifetimeManager<THub>(HubLifetimeManager<THub> 
         return inner.OnConnectedAsync(connection);
     }
 
-    /// <summary>Starts the leave grace of the connection's presences. If their key rejoins in time, it never appears offline.</summary>
+    /// <summary>The connection's presences stay listed for a grace period, so a user who rejoins in time never appears offline.</summary>
     public override async Task OnDisconnectedAsync(HubConnectionContext connection)
     {
         try
@@ -86,6 +86,8 @@ internal sealed class PresenceHubLifetimeManager<THub>(HubLifetimeManager<THub> 
         CancellationToken cancellationToken
     ) => inner.SendUsersAsync(userIds, methodName, args, cancellationToken);
 
+    // SignalR lets a connection's next call start once the running one requests a result from the client. ConnectionCalls makes a dummy
+    // request to let calls overlap. It is recognized by its argument array, and is never sent.
     public override Task<T> InvokeConnectionAsync<T>(
         string connectionId,
         string methodName,

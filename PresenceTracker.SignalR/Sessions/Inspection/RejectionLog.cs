@@ -14,7 +14,7 @@ internal sealed partial class RejectionLog(SessionRegistry sessions, ILogger log
     private const int PerUserMax = 8;
     private const int TextLengthMax = 256;
 
-    // Both start with the least recent. They are not by key, and are separate, so that anonymous clients cannot push out a user's entries.
+    // Least recent first. Not indexed by the key that a client asks for, and separate, so anonymous clients cannot evict a user's entries.
     private readonly OrderedDictionary<string, List<Rejection>> _byUser = [];
     private readonly OrderedDictionary<string, List<Rejection>> _byAnonymousConnection = [];
 
@@ -96,7 +96,7 @@ internal sealed partial class RejectionLog(SessionRegistry sessions, ILogger log
                 table.RemoveAt(0);
             table.Add(user, entries ??= []);
 
-            // A client that retries must not push out the first cause.
+            // To keep the first cause when a client retries, replace an equal entry, or else one with the same code, before the oldest.
             var same = entries.Find(other =>
                 (other.Action, other.Code, other.Topic, other.Key) == (action, entry.Code, entry.Topic, entry.Key)
             );

@@ -82,7 +82,7 @@ export class RefusedError extends Error {
     }
   }
 
-  /** The key that the message names. Takes the longest, because an ordinary word in the message can be a key too. @internal */
+  /** Finds which of the requested keys was rejected: the longest one in the message, as an ordinary word can be a key too. @internal */
   namedOf(keys: Iterable<string>): string | undefined {
     const named = [...keys].filter(key => this.message.includes(key) && asWord(key).test(this.message));
     return named.sort((one, other) => other.length - one.length)[0];
@@ -93,7 +93,7 @@ export class RefusedError extends Error {
     return new RefusedError(reason, { code });
   }
 
-  /** @internal */
+  /** Converts SignalR's error. `sent` is the server's code: empty if its HubException has none, undefined for other errors. @internal */
   static from(error: unknown): RefusedError {
     const text = error instanceof Error ? error.message : String(error);
     const [, sent, message = text] = HUB_EXCEPTION.exec(text) ?? [];

@@ -11,12 +11,12 @@ import { callTokenCallback, TokenSource } from "./token-source.js";
 const RENEW_AHEAD_MAX_MS = 60_000;
 const RENEW_INTERVAL_MIN_MS = 1000;
 
-// A new token may not help a rejected subscription. These pauses spread a few attempts over more than a minute.
+// Backoff for request(). A new token may not help a rejected subscription, so a few attempts are spread over more than a minute.
 const REQUEST_PAUSE_MIN_MS = 2000;
 const REQUEST_PAUSE_MAX_MS = 60_000;
 const REQUEST_PAUSE_GROWTH = 8;
 
-/** When a renewal reconnects, if it cannot send a new token on the open connection. */
+/** Whether a renewal that cannot send a new token on the open connection reconnects. Timed renewals use "never". */
 type Reconnect = "never" | "ifTokenChanged" | "always";
 
 export interface RenewalObserver {
@@ -26,7 +26,10 @@ export interface RenewalObserver {
   attempted(error: Error | undefined): void;
 }
 
-/** Calls the application's token callback, and replaces the token of the open connection before it expires. */
+/**
+ * Calls the application's token callback, and replaces the token of the session (the open connection) before it expires. If the server or
+ * the transport cannot accept the new token, it is kept for the next connection. A shared session also carries the application's own calls.
+ */
 export class TokenRenewal {
   readonly #connection: Connection;
   readonly #observer: RenewalObserver;
@@ -76,7 +79,7 @@ export class TokenRenewal {
   wrap(callback: AbortableTokenCallback): () => Promise<string> {
     const source = (this.#source ??= new TokenSource(signal => callTokenCallback(callback, this.#passesSignal ? signal : undefined)));
     return async () => {
-      // SignalR also needs tokens for HTTP requests and stateful reconnects. The next renewal must still send such a token.
+      // On an open shared session, SignalR wants the token for an HTTP request or a stateful reconnect, so it is not a connection attempt.
       const { session, phase } = this.#connection;
       if (session?.isShared) {
         return source.fetch(phase);
@@ -121,10 +124,7 @@ export class TokenRenewal {
     this.#source?.discardLateTokens();
   }
 
-  /**
-   * Renews now.
-   * @param includingCookie Whether to reconnect if the client has no token, because only a new connection can send a new cookie.
-   */
+  /** Renews now. With `includingCookie`, a client without a token reconnects, because only a new connection can send a new cookie. */
   async renew({ includingCookie }: { includingCookie: boolean }): Promise<void> {
     const { session } = this.#connection;
     this.discardUnused();
@@ -217,6 +217,7 @@ export class TokenRenewal {
     }
 
     if (isAccepted && (!session.isShared || trySetHttpToken(session.hub, token))) {
+      // The open connection now has a newer token than the latest connection attempt had.
       this.#current = token;
       this.#isOutdated = true;
       this.discardPrefetched();
