@@ -1,14 +1,15 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// Handles the messages of a digest round, in which two nodes compare their state: one root hash over all contexts, then a hash per shard
-/// and bucket, then the contexts of the unequal buckets. Equal states cost one hash and its response, whatever their size.
+/// Handles a digest round, in which two nodes compare their contexts. A context is the sequence number up to which a node has applied all
+/// operations of a replica (one shard of one node). The nodes exchange a root hash over all contexts, then a hash per bucket (a group of
+/// contexts; the grid is the division into buckets), then the contexts of the unequal buckets. Equal states cost one hash and its response.
 /// </summary>
 /// <remarks>
 /// Follows the version-vector digests of scuttlebutt reconciliation (van Renesse et al., 2008). Deviation: hashes come before the contexts.
 /// The absence of a replica from a digest means nothing, because only the membership removes replicas.
-/// A context is the sequence number up to which a node has applied all operations of a replica (one shard of one node). A node is synced
-/// once it has caught up with the cluster after its start.
+/// A starting node also collects each peer's differing contexts in <c>Peer.Reading</c> (see <c>Compare</c>, <c>Read</c> and <c>Finish</c>).
+/// They become its target: the node is synced (caught up with the cluster) once it has reached them.
 /// </remarks>
 internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRule sync, DigestRounds rounds)
 {

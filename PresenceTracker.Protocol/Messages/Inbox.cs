@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Messages;
 
-/// <summary>Keeps the position in the stream of one peer, and the parts of an incomplete message.</summary>
+/// <summary>Receives one peer's message batches (frames) in order, acknowledges them, and reassembles messages that span several.</summary>
 /// <remarks>A stream is a numbered sequence of frames. The peer begins a new stream when it gives up on the frames in flight.</remarks>
 internal sealed class Inbox(NodeId peer, DeliveryOptions options)
 {
@@ -17,6 +17,7 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
 
     public NodeId Peer { get; } = peer;
 
+    /// <summary>The message groups, such as topics, that have subscribers on the peer. It sends their changes in the same stream.</summary>
     public PeerGroups Groups { get; } = new();
 
     /// <summary>The number of streams that the peer's process has begun, also under earlier incarnations.</summary>
@@ -83,9 +84,8 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
         SendAck(effects);
     }
 
-    /// <param name="hasRoom">
-    /// Whether the peer may send more. If not, the inbox repeats its last acknowledgement, which shows that this node is alive.
-    /// </param>
+    /// <summary>Answers the peer's question whether all frames up to a number have arrived.</summary>
+    /// <param name="hasRoom">Whether the peer may send more. If not, the previous acknowledgement is repeated as a sign of life.</param>
     public void Answer(DeliveryMessage.Ask ask, bool hasRoom, List<DeliveryEffect> effects)
     {
         if (ask.Stream < _stream)
@@ -106,9 +106,7 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
         }
     }
 
-    /// <summary>
-    /// Drops an incomplete message. Keeps the stream position, to detect duplicates, and the groups, which are not resent.
-    /// </summary>
+    /// <summary>Drops an incomplete message. Keeps the position, to detect duplicates, and the groups, which are not resent.</summary>
     public void OnPeerGone()
     {
         _isSkipping |= _partBytes > 0;

@@ -1,6 +1,9 @@
 namespace PresenceTracker.Protocol.Messages;
 
-/// <summary>Holds the messages that are queued for one peer or in flight to it.</summary>
+/// <summary>
+/// Queues the messages for one peer, and sends them in batches (frames), with a limit on unacknowledged bytes (the window). While the queue
+/// is full, senders wait. A silent peer is asked what it has received; after too many unanswered asks, its excess messages are dropped.
+/// </summary>
 /// <param name="streams">
 /// A stream is a numbered sequence of frames; a new one begins when the frames in flight are given up. All queues share this source of
 /// stream numbers, because a peer that returns with a higher incarnation may remember earlier streams.
@@ -16,17 +19,17 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
 
     private readonly Queue<ReadOnlyMemory<byte>> _queue = [];
     private readonly Queue<ReadOnlyMemory<byte>> _groupUpdates = [];
-    private readonly Queue<(ulong Number, long End)> _callers = [];
+    private readonly Queue<(ulong Number, long End)> _callers = []; // Waiting senders, and _totalEnqueuedBytes after their message.
     private readonly Queue<DeliveryMessage.Frame> _inFlight = [];
     private ulong _stream = streams.Next();
     private ulong _sequence;
-    private int _currentOffset;
+    private int _currentOffset; // The bytes already sent of a message that spans several frames.
     private int _inFlightBytes;
     private long _totalEnqueuedBytes;
     private long _totalDequeuedBytes;
     private MonotonicTime _silentSince;
     private int _unansweredAsks;
-    private int _asksWhileTrusted;
+    private int _asksWhileTrusted; // The unanswered asks that were sent while the peer was not suspected of having failed.
     private (ulong Stream, ulong Sequence) _drainAsked;
     private bool _isSendingGroupUpdate;
     private bool _isSuspected;
@@ -44,7 +47,7 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
     /// <summary>Whether the peer has stayed silent although it is not suspected. The queue then drops messages for it.</summary>
     public bool IsLinkBroken => _asksWhileTrusted >= options.BrokenLinkAsks;
 
-    /// <summary>Whether sends and group joins wait for the peer.</summary>
+    /// <summary>Whether the peer is worth waiting for: by senders, and by new subscribers until it knows of their group.</summary>
     public bool IsResponsive => !IsGone && !IsLinkBroken && !_isSuspected && _unansweredAsks < options.SilentAsksMax;
 
     /// <summary>Whether the peer is down. The queue then drops messages for it.</summary>
@@ -191,9 +194,7 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
         effects.Add(new DeliveryEffect.SendMessage(peer, last));
     }
 
-    /// <summary>
-    /// Stops senders from waiting for the peer. Keeps the messages that fit into the queue, so they are not lost if the suspicion is wrong.
-    /// </summary>
+    /// <summary>Stops senders from waiting for the peer. Keeps what fits into the queue, in case the suspicion is wrong.</summary>
     public void Suspect(List<DeliveryEffect> effects)
     {
         _isSuspected = true;

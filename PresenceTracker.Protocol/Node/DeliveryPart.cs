@@ -3,27 +3,26 @@ using PresenceTracker.Protocol.Messages;
 
 namespace PresenceTracker.Protocol.Node;
 
-/// <summary>Delivers callers' messages to other nodes, and follows the membership to know which nodes are reachable.</summary>
+/// <summary>
+/// Runs <see cref="DeliveryCore"/>, which sends application messages to peers in numbered streams of batches (frames), and feeds it the
+/// membership changes. A leaving peer marks its last frame. Removing it before that arrives reports missed messages, so the removal waits.
+/// </summary>
 /// <param name="self">This node's id at startup. The handshake with its peers may still change the id.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
 {
     private readonly List<DeliveryEffect> _effects = [];
     private readonly SortedSet<NodeId> _reachable = [];
-    private readonly SortedSet<NodeId> _withoutLastFrame = [];
-    private readonly LookupTable<NodeId, ulong> _leaving = new();
+    private readonly SortedSet<NodeId> _withoutLastFrame = []; // Peers of release 0.5 or earlier, which mark no last frame.
+    private readonly LookupTable<NodeId, ulong> _leaving = new(); // The token of each peer's pending RemovalDue.
     private readonly TokenSource _tokens = new();
     private readonly TimeSpan _lastFrameWait = options.SilenceMax;
     private bool _isFlushQueued;
 
-    // Messages to a peer travel in numbered streams. This process may receive a peer's response to an earlier process at this address. Each
-    // process starts its stream numbers at a different value, so this process ignores such a response.
+    // Each process starts at a different stream number, so that it ignores responses meant for an earlier process at this address.
     public DeliveryCore Core { get; } = new(options, lastStream: (self.Incarnation.ProcessId & 0xffff) << 12);
 
-    /// <summary>
-    /// The node id that messages are sent with. It changes only when the streams restart, because a peer would treat messages that are
-    /// resent with another id as new.
-    /// </summary>
+    /// <summary>The sender id. It changes only when the streams restart: a peer treats a message resent with another id as new.</summary>
     public NodeId Self { get; private set; } = self;
 
     /// <summary>The other nodes that callers can send to.</summary>

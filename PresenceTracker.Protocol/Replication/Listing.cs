@@ -1,12 +1,12 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Decides which presences readers see. That includes held presences, which stay listed for a leave grace after their connection or node
-/// is lost, and for as long as that node's <see cref="DepartureHold"/> lasts.
-/// If several nodes hold the same lease, each node ends its own presence once it lists a newer one.
-/// If a client has an ID, each topic lists only its latest connection attempt.
+/// Decides which of a shard's presences readers see. A <em>held</em> presence stays listed after its connection or node is lost: for its
+/// leave grace, and while that node's users are still reconnecting elsewhere (<see cref="DepartureHold"/>). Such a reconnect is an
+/// <em>arrival</em>: the key joins on another node. A <em>suppressed</em> presence is live, but hidden because its user has a newer one.
+/// A lease (a presence with a <c>Term</c> above 0) can be on several nodes. Each ends its own presence once it lists a newer one.
+/// A client that has an ID numbers its connections (<em>attempts</em>), and each topic lists only the latest.
 /// </summary>
-/// <remarks>A user <em>arrives</em> when their key joins on another node. A dot numbers the operation that last wrote a presence.</remarks>
 /// <param name="self">Identifies the presences that this run of the local shard writes.</param>
 /// <param name="version">The initial version of the topic views.</param>
 /// <param name="untrackOwn">Untracks a local presence that ends without a caller's request, so that the peers learn of the end.</param>
@@ -74,7 +74,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         ResolveLeaseConflict(presence);
     }
 
-    /// <summary>Replaces the presences of a departing node whose users have arrived, now and from now on.</summary>
+    /// <summary>Unlists the presences of a suspect or departed node whose users have reconnected elsewhere, now and from now on.</summary>
     public void BeginHold(DepartureHold hold)
     {
         foreach (var earlier in Arrivals.Begin(hold))
@@ -94,7 +94,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
             _suppressed.TakeReplaced(node.Incarnation.ProcessId).ForEach(Relist);
     }
 
-    /// <summary>Unlists another node's presence that a moderator has removed, if it is held. Otherwise it never will be.</summary>
+    /// <summary>Unlists another node's presence that a moderator has removed, if it is held. Otherwise prevents a later hold.</summary>
     /// <param name="shown">The presences with this id that their replicas show. A key can have too many presences to scan.</param>
     public void RemoveHeld(PresenceId id, IEnumerable<Presence> shown, string? text)
     {
@@ -127,7 +127,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
         if (hasReconnected || (_readable.SameKeyAs(presence).Count == 1 && !_superseded.Contains(presence)))
         {
-            // The successor of a replaced login is known to exist, so it is worth the full wait.
+            // The successor of a reconnected client, or of a login that a newer one replaced, is known to exist. Wait the maximum for it.
             var waitMin = presence.LoginStamp == 0 && !hasReconnected ? SuccessorWaitMin : SuccessorWaitMax;
             var wait = TimeSpan.FromTicks(Math.Clamp(presence.LeaveGrace.Ticks, waitMin.Ticks, SuccessorWaitMax.Ticks));
             _holds.Add(presence, now + wait, LeaveReason.Replaced);
@@ -138,9 +138,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         }
     }
 
-    /// <summary>
-    /// Lists a presence whose node is back. If the presence was held meanwhile and is still listed, this only ends the hold.
-    /// </summary>
+    /// <summary>Lists a presence whose node is back. If it was held meanwhile and is still listed, this only ends the hold.</summary>
     public void Return(Presence presence)
     {
         if (Release(presence))
@@ -267,7 +265,8 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     private bool IsListedElsewhere(Presence presence) =>
         _readable.SameKeyAs(presence).Take(PresencesPerUserMax).Any(other => !IsSameProcess(other, presence) && !_holds.Contains(other));
 
-    // A lease has no client that reconnects, and a user who is listed elsewhere cannot appear offline.
+    // Returns the time to which a DepartureHold extends the leave grace. Null for a lease, which has no client that reconnects, and for a
+    // user who is listed elsewhere, and so cannot appear offline.
     private MonotonicTime? EndOfHold(Presence presence) =>
         presence.Term == 0 && Arrivals.HoldOf(presence.Node)?.End is { } end && !IsListedElsewhere(presence) ? end : null;
 
@@ -306,8 +305,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         // An early leave of a visible presence would reveal that its user has come back invisibly.
         held.RemoveAll(present => present.IsInvisible != presence.IsInvisible);
 
-        // If another node's held presence comes back under a new dot, readers see no leave. A local presence stays live until it is
-        // untracked.
+        // If another node's held presence is tracked again, readers see no leave. A local presence stays live until it is untracked.
         if (held.Find(present => present.HasSameId(presence) && present.Replica != self && IsInLeaveGrace(present)) is { } previous)
         {
             held.Remove(previous);

@@ -4,8 +4,8 @@ using PresenceTracker.Protocol.Membership;
 
 namespace PresenceTracker.Protocol.Replication;
 
-/// <summary>Every input of a shard's replication core.</summary>
-/// <remarks>An epoch is one run of a shard. A shard that crashes restarts in the next epoch.</remarks>
+/// <summary>An input of <see cref="ReplicationCore"/>, the state machine of one shard's presences, which answers with effects.</summary>
+/// <remarks>An epoch is one run of a shard. After a crash, the next epoch asks for its local presences and the live nodes again.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ReplicationInput
 {
@@ -28,9 +28,7 @@ public abstract record ReplicationInput
 
     /// <summary>The request of one caller.</summary>
     /// <param name="Token">Given back in <see cref="ReplicationEffect.Written"/>.</param>
-    /// <param name="Operations">
-    /// May be empty. The response then only says that the epoch has everything that readers saw of the previous epoch.
-    /// </param>
+    /// <param name="Operations">May be empty, to wait until this epoch has everything that readers saw of the previous one.</param>
     /// <param name="MayBeRejected">
     /// Whether the core may answer with <see cref="ReplicationEffect.WriteRejected"/>. False for the end of a presence whose owner is
     /// gone, because no caller would retry it.
@@ -38,15 +36,11 @@ public abstract record ReplicationInput
     public readonly record struct Write(ulong Token, ImmutableArray<WriteOperation> Operations, bool MayBeRejected);
 
     /// <summary>Local presences of the previous epoch, in response to <see cref="ReplicationEffect.RequestReplay"/>.</summary>
-    /// <param name="Epoch">
-    /// The epoch of the request. The core ignores answers to an earlier epoch, because those presences may have ended since.
-    /// </param>
+    /// <param name="Epoch">The epoch that asked. Answers to an earlier one are ignored: those presences may have ended since.</param>
     /// <param name="IsLast">Whether this is the last batch.</param>
     public sealed record Replayed(int Epoch, ImmutableArray<ReplayedPresence> Presences, bool IsLast) : ReplicationInput;
 
-    /// <summary>
-    /// The shard has been notified of every node that is up, in response to <see cref="ReplicationEffect.RequestLiveNodes"/>.
-    /// </summary>
+    /// <summary>Answers <see cref="ReplicationEffect.RequestLiveNodes"/>: the shard has been notified of every node that is up.</summary>
     public sealed record LiveNodesSent : ReplicationInput;
 
     /// <summary>
@@ -58,11 +52,14 @@ public abstract record ReplicationInput
     /// <summary>A decision of the membership core about a node. The core ignores those that do not concern presences.</summary>
     public sealed record FromMembership(MembershipEffect Effect) : ReplicationInput
     {
-        /// <summary>Set if the node is suspect, down or removed. Without it, the node's presences get only their leave grace.</summary>
+        /// <summary>
+        /// Set if the node is suspect, down or removed. It keeps the node's users listed while they are still reconnecting to other nodes.
+        /// Without it, they stay listed only for their leave grace.
+        /// </summary>
         public DepartureHold? Hold { get; init; }
     }
 
-    /// <summary>The lease core has found that a holder has tracked or renewed the lease since it was ended through this node.</summary>
+    /// <summary>A lease that was ended through this node has since been tracked or renewed, so the shard forgets that end.</summary>
     public sealed record EndedLeaseRenewed(LeaseEnd End) : ReplicationInput;
 
     /// <summary>A timer of <see cref="ReplicationEffect.ScheduleTimer"/> is due.</summary>

@@ -1,10 +1,10 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// The undelivered events of one shard, in order. An entry is one event, or the net change between two views of a topic. Views share their
-/// memory with the live state, so a net change costs the same however many events it replaces.
+/// Queues one shard's events for a webhook or handler. An entry is one event or, when memory is short, the net change between two views
+/// (snapshots) of a topic. Views share memory with the live state, so a net change costs the same however many events it replaces.
 /// </summary>
-/// <param name="unstable">Records the latest reports, whose changes may not have replicated to the other nodes yet.</param>
+/// <param name="unstable">Remembers the latest events. A stopping node publishes them, so that the others find what they missed.</param>
 internal sealed class EventBacklog(UnstableReports unstable)
 {
     private const int NetChangeBytes = 200;
@@ -31,7 +31,7 @@ internal sealed class EventBacklog(UnstableReports unstable)
         Add(new Single(report) { Since = since });
     }
 
-    /// <summary>Adds a join for every presence in the view.</summary>
+    /// <summary>Adds a join for every presence in the view. <c>at</c> is the time that the events carry, in Unix milliseconds.</summary>
     public void AddJoinsOfAll(TopicView topic, long at, MonotonicTime now)
     {
         // Later changes must follow the joins.
@@ -40,7 +40,7 @@ internal sealed class EventBacklog(UnstableReports unstable)
     }
 
     /// <summary>
-    /// Merges the diff into its topic's net change. Until that net change is sent, every later diff of the topic must be merged too.
+    /// Merges the diff into its topic's net change (dropped if both views are empty). Until that is sent, later diffs must be merged too.
     /// </summary>
     public void Coalesce(TopicDiff diff, KeyEvent[] events, long at, MonotonicTime now)
     {
@@ -57,7 +57,7 @@ internal sealed class EventBacklog(UnstableReports unstable)
         Remove(node);
     }
 
-    /// <summary>Makes the queued events count as waiting since this time or longer, before older events are appended.</summary>
+    /// <summary>Call it before appending older events inherited from another node, so that <see cref="OldestSince"/> covers them.</summary>
     public void Backdate(MonotonicTime since)
     {
         if (_inFlightSince > since)

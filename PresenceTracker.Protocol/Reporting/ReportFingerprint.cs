@@ -3,12 +3,12 @@ using System.Buffers.Text;
 
 namespace PresenceTracker.Protocol.Reporting;
 
-/// <summary>Hashes that identify a reported join or leave in 12 bytes. They are part of the wire contract.</summary>
+/// <summary>
+/// Identifies, in 12 bytes, a join or leave that was sent to a webhook or handler. A stopping node publishes its latest fingerprints, so
+/// that the other sending nodes (reporters) can find the events that they have missed. The hashes are part of the wire contract.
+/// </summary>
 /// <param name="Key">The hash of the topic in the upper half, and that of the key in the lower half.</param>
-/// <param name="Event">
-/// The hash of the presence's ref (version id), followed by one bit each for <see cref="MayPredateReporter"/>, a leave, and the key's last
-/// leave.
-/// </param>
+/// <param name="Event">The hash of the presence's ref (version id), followed by the three flag bits that are declared below.</param>
 internal readonly record struct ReportFingerprint(ulong Key, uint Event)
 {
     private const int Bytes = sizeof(ulong) + sizeof(uint);
@@ -18,10 +18,10 @@ internal readonly record struct ReportFingerprint(ulong Key, uint Event)
 
     public uint Topic => (uint)(Key >> 32);
 
-    /// <summary>Whether the key was online after the event, in the view of its reporter.</summary>
+    /// <summary>False if the event was the key's last leave from the topic, as its reporter saw it.</summary>
     public bool IsOnline => (Event & OfflineBit) == 0;
 
-    /// <summary>Whether a new reporter may have joined too late to see the event, although it has replicated.</summary>
+    /// <summary>Whether a newer reporter may lack the event without a loss: it joined later, or the presence's node has ended.</summary>
     public bool MayPredateReporter
     {
         get => (Event & PredatesBit) != 0;

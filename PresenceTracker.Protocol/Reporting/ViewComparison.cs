@@ -9,10 +9,10 @@ namespace PresenceTracker.Protocol.Reporting;
 /// </summary>
 internal sealed class ViewComparison(ReportingClock clock, MemberHistory members, Stability stability, ReporterTable reporters)
 {
-    /// <summary>Whether a reporter that started before this node has ever had the same view.</summary>
+    /// <summary>Whether a reporter that started before this node (it has no <c>JoinedAt</c>) has ever had the same view.</summary>
     public bool HasAgreedWithOlder { get; private set; }
 
-    /// <summary>Call <see cref="MemberHistory.Update"/> first.</summary>
+    /// <summary>Compares our view with those of the listed (running) reporters. Call <see cref="MemberHistory.Update"/> first.</summary>
     public void Compare()
     {
         var listed = reporters.Listed.ToList();
@@ -25,7 +25,8 @@ internal sealed class ViewComparison(ReportingClock clock, MemberHistory members
             members.Registered(reporter.Node, reporter.Status, clock.Now);
             HasAgreedWithOlder |= reporter.JoinedAt is null && HasOurView(reporter.Status, listed);
 
-            // This node stops reporting the topics of a new reporter once the time at which that one got them is stable.
+            // A new reporter skips the changes that it received before it started, so it cannot be relied on to send those. This node
+            // has them all (is caught up) once the stable time reaches the moment when it began to assign events to that reporter.
             if (reporter.ActiveSince <= stability.Time)
                 reporter.CaughtUpSince ??= clock.Now;
         }

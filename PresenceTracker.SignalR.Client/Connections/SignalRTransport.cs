@@ -16,8 +16,8 @@ internal sealed class SignalRTransport : IHubTransport
     private readonly HubConnection _connection;
     private readonly TimeProvider _time;
     private readonly HttpConnectionOptions? _http;
-    private readonly IdentifyingConnectionFactory? _factory;
-    private readonly EventReceiver? _events;
+    private readonly IdentifyingConnectionFactory? _factory; // Adds the client's ID to the URL. Otherwise OpenAsync sends it in a call.
+    private readonly EventReceiver? _events; // Handles events as they are parsed, so that they do not wait for other handlers.
     private readonly bool _usesMessagePack;
     private ClientIdentity? _identity;
     private volatile TaskCompletionSource<Exception?>? _closed;
@@ -100,7 +100,7 @@ internal sealed class SignalRTransport : IHubTransport
         void Handle(object?[] arguments) => handler(Array.ConvertAll(arguments, WireValues.ToJson));
     }
 
-    // On the thread pool, because connecting runs the application's HTTP handlers and socket factory.
+    // The inner task completes when the connection closes. Connects on the thread pool, because that runs the application's HTTP handlers.
     public Task<Task<Exception?>> ConnectAsync(CancellationToken cancellationToken) =>
         Task.Run<Task<Exception?>>(() => OpenAsync(cancellationToken), cancellationToken);
 
@@ -149,7 +149,7 @@ internal sealed class SignalRTransport : IHubTransport
     }
 
     // SignalR raises its events on the thread pool in no order, so this one may be about an earlier connection. Without a connection id
-    // that cannot be detected, and the rooms rejoin once more.
+    // that cannot be detected, and the client rejoins its topics once more.
     private Task OnClosed(Exception? error)
     {
         var isStale = _connection.State == HubConnectionState.Connected && _connectionId is { } id && id == _connection.ConnectionId;

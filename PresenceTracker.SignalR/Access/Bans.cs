@@ -10,8 +10,8 @@ internal static class Bans
 
     /// <summary>Waits until a starting node knows who is banned. Every check of a ban must follow this or the node's readiness.</summary>
     /// <param name="mayActFirst">
-    /// True for a join or subscription, which a node without a store accepts at once. Its peers are about to send the bans, and they would
-    /// show a reconnecting user as offline in the meantime. Nothing is delivered until the subscriptions of banned users have ended.
+    /// True to skip the wait on a node without a store, which gets the bans from its peers shortly. Joins and subscriptions use it, because
+    /// waiting would show a reconnecting user as offline. Nothing is delivered until the subscriptions of banned users have ended.
     /// </param>
     /// <returns>Null if the caller can continue; otherwise an error that clients retry.</returns>
     public static async ValueTask<Refusal?> WaitUntilLoadedAsync(Tracker tracker, bool mayActFirst, CancellationToken cancellationToken) =>

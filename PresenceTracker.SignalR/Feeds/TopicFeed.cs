@@ -6,7 +6,8 @@ namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>
 /// This node's only subscription to a topic on behalf of clients. It gives each <see cref="FeedSubscriber"/> a snapshot, and then the
-/// changes in batches. The first change after a quiet period is delivered immediately. Thread-safe.
+/// changes in batches, about one per window: an interval that grows with the number of subscribers and the rate of change. The first
+/// change after a quiet period is delivered immediately. An enricher is application code that adds fields to keys. Thread-safe.
 /// </summary>
 internal sealed class TopicFeed(string topic, TopicFeeds feeds)
 {

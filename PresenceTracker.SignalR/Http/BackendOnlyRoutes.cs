@@ -6,8 +6,8 @@ using Microsoft.Extensions.Options;
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>
-/// The group for routes that require the API key even if none is configured, unless the admin page is open to all. An application
-/// without a key may guard the routes of release 0.4 one by one, and would not know that it has to guard these later ones.
+/// HTTP routes that reject any request without the API key, and so every request if no key is set (except on an open standalone server).
+/// They are newer than release 0.4: an application without a key that guards each older route itself would expose them by upgrading.
 /// </summary>
 internal static class BackendOnlyRoutes
 {

@@ -1,8 +1,8 @@
 namespace PresenceTracker.SignalR.Sending;
 
 /// <summary>
-/// Finds the connections that have stopped reading or read too slowly, and disconnects those that hold memory which other clients need. A
-/// stalled connection that delays no other client is left to its transport's timeout. Thread-safe.
+/// Disconnects clients that do not read, or read too slowly, if they hold memory that others need. A send queue (outbox) is blocked while a
+/// write waits for its client, and stalled after too long without progress. Harmless ones are left to the transport's timeout. Thread-safe.
 /// </summary>
 internal sealed class StallMonitor : IDisposable
 {
@@ -103,7 +103,8 @@ internal sealed class StallMonitor : IDisposable
                 stalled.Where((outbox, rank) => rank >= _stalledMax || (_budget.Presence.IsFull && outbox.HasPendingPresence))
             );
 
-            // A client that keeps reading is never stalled, so it also has a deadline for the whole payload while others wait for it.
+            // The blockers are large payloads in flight whose memory other clients are waiting for. A client that keeps reading is never
+            // stalled, so it also has a deadline for such a payload as a whole.
             foreach (var copy in blockers)
             {
                 if (copy.Owner is not Outbox outbox || !_blocked.TryGetValue(outbox, out var blocked))
@@ -127,9 +128,9 @@ internal sealed class StallMonitor : IDisposable
     {
         public int Writes { get; set; }
 
-        public long? Progress { get; set; }
+        public long? Progress { get; set; } // A counter that changes while the client reads; null if the transport has none.
 
-        public long Ticks { get; set; }
+        public long Ticks { get; set; } // Since the last progress or completed write.
 
         public long TicksMax { get; set; } = GraceTicks;
 

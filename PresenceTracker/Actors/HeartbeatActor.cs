@@ -14,6 +14,8 @@ namespace PresenceTracker.Actors;
 internal sealed class HeartbeatActor(NodeRuntime runtime, NodeId self) : PeerActor(runtime, Part.Heartbeat)
 {
     private readonly HeartbeatPart _part = new(OptionsOf(runtime.Settings), self, new Prng(runtime.RandomSeed));
+
+    // Tracks which peers accept the brief encoding, in which a hash replaces the node id of the sender.
     private readonly KnownSenders _senders = PresenceSerializer.Of((ExtendedActorSystem)Context.System).Senders;
 
     protected override void OnReceive(object message)

@@ -7,8 +7,8 @@ using static PresenceTracker.Protocol.Leases.LeaseMessage;
 
 namespace PresenceTracker.Wire;
 
-/// <summary>Encodes and decodes the requests to the node that holds a presence, and their responses.</summary>
-/// <remarks>A lease request renews or ends leases. A holder request removes, disconnects or refreshes presences of any owner.</remarks>
+/// <summary>Encodes and decodes requests to a presence's holder (the node that tracks it), and their responses.</summary>
+/// <remarks>Lease requests renew or end presences that expire (leases). Holder requests remove, disconnect or refresh any kind.</remarks>
 internal static class LeaseCodec
 {
     public static MessageKind[] Kinds => [Kind("lq", DecodeRequest), Kind("la", DecodeAnswer), Kind("lh", DecodeHolderRequest)];

@@ -7,7 +7,10 @@ using PresenceTracker.SignalR.Hubs.Clients;
 
 namespace PresenceTracker.SignalR.Hubs.Admission;
 
-/// <summary>Passes hub connections through the <see cref="HubAdmission"/>, and attaches a <see cref="ClientActivity"/>.</summary>
+/// <summary>
+/// Extends SignalR's handler: <see cref="HubAdmission"/> throttles new connections and closes open ones at shutdown, and
+/// <see cref="ClientActivity"/> notes when each last received data. A hub that serves presence may also have to wait for the bans to load.
+/// </summary>
 internal class GatedConnectionHandler<THub>(
     HubLifetimeManager<THub> lifetimeManager,
     IHubProtocolResolver protocols,

@@ -11,7 +11,7 @@ using PresenceTracker.SignalR.Hubs.Tokens;
 
 namespace PresenceTracker.SignalR.Hubs.Clients;
 
-/// <summary>The hub connections of this node, of all hubs. Thread-safe.</summary>
+/// <summary>Creates and keeps the presence state (<see cref="HubClient"/>) of each hub connection on this node. Thread-safe.</summary>
 internal sealed class HubConnections(SessionRegistry sessions, TopicFeeds feeds, AccessPolicy policy, IOptions<PresenceApiOptions> api)
 {
     private static readonly InvocationMessage Sample = new("presence_state", [PresencePayload.Keys(["ann"])]);
@@ -26,7 +26,7 @@ internal sealed class HubConnections(SessionRegistry sessions, TopicFeeds feeds,
         var presences = client.Presences;
         _connections[connection.ConnectionId] = (client, NameIfUnsupported(connection.Protocol));
 
-        // The backplane writes through the same send queue.
+        // The backplane (messages from other nodes' hubs) finds the connection's send queue here, and writes through it too.
         connection.Features.Set(presences.Session.Outbox);
         connection.Features.Set(new ConnectionCalls(client));
 
@@ -49,7 +49,7 @@ internal sealed class HubConnections(SessionRegistry sessions, TopicFeeds feeds,
     public Task RemoveAsync(HubConnectionContext connection) =>
         _connections.TryRemove(connection.ConnectionId, out var removed) ? removed.Client.Presences.CloseAsync() : Task.CompletedTask;
 
-    /// <summary>For calls that send the client none of our payloads.</summary>
+    /// <summary>Like <see cref="Of"/>, for calls that send no presence data. Only that needs a supported hub protocol.</summary>
     public HubClient OfAnyProtocol(HubCallerContext connection) => Find(connection).Client;
 
     public HubClient Of(HubCallerContext connection)
