@@ -4,13 +4,13 @@ using PresenceTracker.Protocol.Tables;
 namespace PresenceTracker.Protocol.Bans;
 
 /// <summary>
-/// Decides when every reader of a starting node has the bans. A node with a store needs them from its store or from a peer. Every node
-/// waits for its neighbors' tables, because its own store may be too old to know that a ban was lifted. It then waits until the bans topic
-/// lists them.
+/// Decides when a starting node has loaded the bans, and reports that once, with <c>BansLoaded</c>. Step 1 waits for the replicated ban
+/// table. A node with a store (a database) needs it from there or, if that fails, from a peer. Every node also waits for its neighbors'
+/// tables, because its store may predate an unban. Step 2 waits until the bans topic, which applications read, has an entry for each ban.
 /// </summary>
 internal sealed class BanLoading(TableSync<BanKey, BanValue> sync, BanListing listing)
 {
-    // For each wait, because a neighbor may be unreachable, and the bans topic may have no room.
+    // Ends the wait for the neighbors, which may be unreachable (TransferOverdue), and for the topic, which may be full (ListingOverdue).
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(5);
 
     private bool _hasStoreFailed;
@@ -23,7 +23,7 @@ internal sealed class BanLoading(TableSync<BanKey, BanValue> sync, BanListing li
     /// <summary>Whether this node has received its peers' presences.</summary>
     public bool IsSynced { get; private set; }
 
-    /// <summary>Call this after the part has handled the message.</summary>
+    /// <summary>Sees each message of <c>BansPart</c>, including the two timeouts, after that class has handled it.</summary>
     /// <param name="now">The wall clock in UTC ticks.</param>
     public void Observe(object message, long now, IPartContext context)
     {
@@ -43,7 +43,7 @@ internal sealed class BanLoading(TableSync<BanKey, BanValue> sync, BanListing li
         }
         else if (isFirst)
         {
-            // Without peers, no lease can be on its way, so there is no reason to wait for the next repair.
+            // Repair writes the missing entries. It is normally delayed in case they are on their way from a peer, but there is none.
             if (!sync.LivePeers.Any())
                 listing.Repair(now, context);
             context.Schedule(new ListingOverdue(), StepTimeout);

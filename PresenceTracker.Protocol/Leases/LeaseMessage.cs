@@ -2,13 +2,13 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Leases;
 
-/// <summary>A message between the lease cores of two nodes. The wire format has exactly these messages.</summary>
+/// <summary>A request to the node that tracks some presences (their holder), or its answer. The wire format has exactly these.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record LeaseMessage
 {
     private LeaseMessage() { }
 
-    /// <summary>Asks the holder of these leases (the node that tracks them) to renew, update or end them.</summary>
+    /// <summary>Asks the holder to renew, update or end these leases (presences that expire unless they are renewed).</summary>
     /// <param name="Token">Repeated in the answer.</param>
     public sealed record LeaseRequest(ulong Token, ImmutableArray<LeaseCall> Calls) : LeaseMessage;
 
@@ -23,6 +23,6 @@ public abstract record LeaseMessage
     /// The result of each call, in the order of the request. A result is <see cref="TrackStatus.NotTracked"/> if the node does not hold the
     /// lease.
     /// </summary>
-    /// <param name="Clock">The time on the answering node's clock after it carried out the calls.</param>
+    /// <param name="Clock">The holder's time after the calls. The requester uses it to express later deadlines in that clock.</param>
     public sealed record LeaseAnswer(ulong Token, ImmutableArray<TrackResult> Results, MonotonicTime Clock) : LeaseMessage;
 }

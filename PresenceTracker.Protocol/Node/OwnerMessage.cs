@@ -2,14 +2,14 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Node;
 
-/// <summary>A message to <see cref="OwnersPart"/>. That part also accepts <see cref="OwnerGone"/>.</summary>
-/// <remarks>An epoch is one run of a shard. A shard that crashes restarts in the next epoch.</remarks>
+/// <summary>A message to <see cref="OwnersPart"/>, which ends presences when their owner (an actor, lease or connection) is gone.</summary>
+/// <remarks>Shards store the presences. OwnersPart copies this node's, to restore a crashed shard in its next run (epoch).</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record OwnerMessage
 {
     private OwnerMessage() { }
 
-    /// <summary>A shard has executed these requests in one batch, in this order.</summary>
+    /// <summary>A shard has executed these requests in one batch, in this order. They keep the copy up to date.</summary>
     public sealed record Changes(IReadOnlyList<OwnerChange> All) : OwnerMessage;
 
     /// <summary>The shard has begun a new epoch and needs its local presences.</summary>
@@ -19,7 +19,7 @@ public abstract record OwnerMessage
     /// <param name="Owner">The owner, in the same form as <see cref="Presence.Owner"/>.</param>
     public sealed record ActorStopped(string Owner) : OwnerMessage;
 
-    /// <summary>The first lease expires at that time, unless it was renewed.</summary>
+    /// <summary>A timer for the earliest time at which a lease expires, unless it was renewed.</summary>
     public sealed record LeaseDue(MonotonicTime At) : OwnerMessage;
 }
 
@@ -31,9 +31,9 @@ public abstract record OwnerMessage
 public readonly record struct OwnerChange(ImmutableArray<WriteOperation> Operations, ImmutableArray<WriteResult> Results);
 
 /// <summary>
-/// Tells a shard that an owner is gone. The shard passes this notice to <see cref="OwnersPart"/> after all earlier requests, including
-/// those whose callers gave up. <see cref="OwnersPart"/> answers with an <see cref="OwnerCleanup"/>, which lists the owner's presences in
-/// this shard.
+/// Tells a shard that an owner is gone. It is an empty request, so it ends after all earlier ones, including those whose callers gave up.
+/// The shard then calls <c>Complete</c> or <c>Fail</c>, which pass it to <see cref="OwnersPart"/>. That sends the shard the owner's
+/// presences in batches of <see cref="OwnerCleanup"/>, which report the outcome to <c>OnCompleted</c> or <c>OnFailed</c>.
 /// </summary>
 /// <param name="owner">The owner, in the same form as <see cref="Presence.Owner"/>.</param>
 /// <param name="isConnectionLost">Whether the owner's presences stay listed for their leave grace. Otherwise they end immediately.</param>
@@ -67,7 +67,7 @@ public abstract class OwnerGone(string owner, int shard, bool isConnectionLost) 
         }
         else
         {
-            // OwnersPart already knows every presence that the epoch tracked, and every track call that was still pending has failed.
+            // The cleanup can proceed: OwnersPart knows every presence that the failed shard tracked, and pending track calls have failed.
             context.Tell(Part.Owners, this);
         }
     }

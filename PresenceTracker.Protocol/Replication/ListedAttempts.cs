@@ -3,8 +3,8 @@ using PresenceTracker.Protocol.Logins;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Indexes the listed presences by topic and client, so that a reconnect (a later <em>attempt</em> of a client that has an ID) finds the
-/// presence of its previous connection. A key can have too many presences to scan.
+/// Indexes the presences that readers see (the listed ones) by topic and client, because a key can have too many to scan. A reconnect thus
+/// finds the presence of its previous connection. An attempt is one connection of a client; a client without an ID (0) is not indexed.
 /// </summary>
 internal sealed class ListedAttempts
 {
@@ -20,7 +20,7 @@ internal sealed class ListedAttempts
 
     public Presence? EarlierThan(Presence presence) => Find(presence) is { } listed && Supersedes(presence, listed) ? listed : null;
 
-    /// <returns>Both presences, if the client is now listed twice.</returns>
+    /// <returns>Both presences if the client is now listed twice; the caller unlists the earlier. The index keeps the later.</returns>
     public (Presence Earlier, Presence Later)? Add(Presence presence)
     {
         if (presence.Attempt.Client == 0 || _listed.Add(presence))

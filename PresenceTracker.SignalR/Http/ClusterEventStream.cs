@@ -134,7 +134,7 @@ internal sealed class ClusterEventStream(EventSubscription events, StreamClient 
         return accessCache.MayList(topic) ?? await AuthorizeAsync(session, topic).WaitAsync(end).ConfigureAwait(false);
     }
 
-    // The answer is cached as part of the reply, so that no recheck can miss the topic.
+    // The answer is cached within the session's call, so that a later access change, which rechecks the cached topics, cannot miss it.
     private async Task<bool> AuthorizeAsync(ClientSession session, string topic)
     {
         var request = new RequestCall(

@@ -3,7 +3,7 @@ using System.Text;
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>
-/// Writes the events of one stream, and comments while there are none. A client that reads nothing for 30 s is disconnected. Thread-safe.
+/// Writes server-sent events, and keep-alive comment lines while idle. A client that reads nothing for 30 s is disconnected. Thread-safe.
 /// </summary>
 internal sealed class EventStreamWriter(HttpContext context, Outbox outbox, TimeProvider time)
 {

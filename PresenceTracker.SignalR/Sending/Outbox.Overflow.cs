@@ -1,7 +1,8 @@
 namespace PresenceTracker.SignalR.Sending;
 
-// What happens when a connection's send queue is full, and how the node takes memory back from it. The queue has one lane per overflow
-// policy: Collapse for presence diffs, ReportGap for topic messages, and Disconnect for backplane messages.
+// What happens when a connection's send queue is full, and how the node takes memory back from it. Each producer (source) has an overflow
+// policy, and each policy a queue (lane). Collapse rejects a presence diff, which its source merges into a later one. ReportGap drops the
+// queued topic messages and notifies the client. Disconnect closes the connection, because SignalR backplane messages must not be skipped.
 internal sealed partial class Outbox
 {
     private static readonly Refusal Evicted = new(
@@ -21,7 +22,6 @@ internal sealed partial class Outbox
     /// <summary>The timestamp of the last progress with topic messages.</summary>
     public long WaitingSince => _lanes[(int)Overflow.ReportGap]?.ProgressAt ?? 0;
 
-    /// <summary>Whether states or diffs wait for this connection.</summary>
     public bool HasPendingPresence => _lanes[(int)Overflow.Collapse] is { Pending: > 0 } or { Bytes: > 0 };
 
     /// <summary>The topic message that is being written, or is next; null if there is none.</summary>
@@ -74,7 +74,6 @@ internal sealed partial class Outbox
         diff.Release(Budget.Presence);
     }
 
-    /// <summary>Drops all topic messages, unless one is partly written.</summary>
     public bool TryDropUnwritten()
     {
         lock (_gate)
@@ -87,7 +86,7 @@ internal sealed partial class Outbox
         }
     }
 
-    /// <summary>Drops a backlog of topic messages because the node is over its budget. A connection that keeps up has none.</summary>
+    /// <summary>The node is short of memory: drops the topic messages if the client has stalled, or many bytes wait in line.</summary>
     public void DropBacklog()
     {
         var isStalled = Budget.Stalls.IsStalled(this);
@@ -112,7 +111,7 @@ internal sealed partial class Outbox
         ThreadPool.UnsafeQueueUserWorkItem(static session => session.Drop(Evicted), owner!, preferLocal: false);
     }
 
-    /// <summary>Applies the source's policy if the payload does not fit.</summary>
+    /// <summary>Applies the source's policy if the payload does not fit. Returns whether to queue the payload.</summary>
     private bool TryMakeRoom(OutboxSource source, SharedPayload payload)
     {
         switch (source.Overflow)

@@ -3,7 +3,8 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Sessions;
 
-/// <summary>Turns a client's views (live queries for keys, a page or counts) into calls of its session. It holds no state.</summary>
+/// <summary>Opens and closes a client's views: live queries for some keys of a topic, a page of it, or the counts of many topics.</summary>
+/// <remarks>The session holds each view's state, in a slot. It calls back to check the limits (Plan), authorize, and then open.</remarks>
 internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, IViewClient client)
 {
     private const int IdLengthMax = 64;
@@ -35,6 +36,7 @@ internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, I
     public Task UnwatchAsync(string id) =>
         session.CallAsync(new(SlotKind.View, id ?? throw new ArgumentNullException(nameof(id))), new UnsubscribeCall());
 
+    // Returns what the view must omit: topics for a counts view (whose Topic is null), or keys if the client may only watch single keys.
     private async Task<AuthorizerAnswer> AuthorizeAsync(ViewQuery query, Attempt attempt, CancellationToken token)
     {
         if (query.Topic is null)
@@ -51,7 +53,7 @@ internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, I
             : throw refusal.ToException();
     }
 
-    // This runs before the previous view ends, so scrolling keeps the topic's feed and sort index.
+    // This runs before the replaced view ends, so scrolling keeps the node's subscription to the topic (its feed) and its sort index.
     private async Task<ITopicFollower> OpenAsync(string id, ViewQuery query, AuthorizerAnswer answer, CancellationToken token)
     {
         var allowed =
@@ -86,7 +88,7 @@ internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, I
             SessionLimits.CheckCount("keys of a view", Query.Keys.Length, options.KeysMax, nameof(PresenceHubOptions.KeysMax));
             SessionLimits.CheckCount("keys, page rows and topics in all views", items, options.ViewKeysMax, nameof(options.ViewKeysMax));
 
-            // Hidden keys can use half of the budget, so at least a quarter is left for the send queue.
+            // The keys that are hidden from this client can use half of the limit, so at least a quarter is left for the send queue.
             var (bytes, bytesMax) = (Sum(view => view.Bytes), options.ConnectionQueueBytesMax / 4);
             return bytes <= bytesMax
                 ? base.Plan(slot)

@@ -2,7 +2,7 @@ using PresenceTracker.SignalR.Sessions.Inspection;
 
 namespace PresenceTracker.SignalR.Socket;
 
-// Handles the events that Supabase clients send on a joined channel.
+// Handles the events that Supabase Realtime clients send on a joined channel (a topic): presence, broadcast and access_token.
 internal sealed partial class SocketSession
 {
     private static readonly TimeSpan RateLimitNoticeInterval = TimeSpan.FromSeconds(1);
@@ -13,7 +13,7 @@ internal sealed partial class SocketSession
 
     public void DropExpiredToken() => _user.DropToken();
 
-    // A generated key is never reused after a reconnect, so it needs no leave grace.
+    // How long a disconnected user stays listed; null for the default. A generated key is random, so it never returns after a reconnect.
     public TimeSpan? LeaveGraceOf(string topic, string key) =>
         _channels.GetValueOrDefault(SocketJoin.TopicOf(topic))?.GeneratedKey == key ? TimeSpan.Zero : null;
 

@@ -6,12 +6,13 @@ using PresenceTracker.Wire;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>Ends this node's sessions that newer logins have replaced. The decisions are in <see cref="LoginsPart"/>.</summary>
+/// <summary>Enforces the limit on a user's concurrent sessions (logins) by ending this node's logins that newer ones replace.</summary>
+/// <remarks><see cref="LoginsPart"/> decides, after asking the newer logins' nodes. This actor passes it input and does its I/O.</remarks>
 internal sealed class LoginsActor(NodeRuntime runtime) : PartActor(runtime, Part.Logins)
 {
     private readonly LoginsPart _part = new(runtime.StartedAs.Incarnation.ProcessId, runtime.Settings.ShardCount, runtime.Logins);
 
-    // Opened at the first login that has a limit.
+    // Carries those queries and their answers between nodes. Opened at the first login that has a limit.
     private NodeChannel? _channel;
 
     public override void Execute(object effect)
@@ -24,6 +25,7 @@ internal sealed class LoginsActor(NodeRuntime runtime) : PartActor(runtime, Part
             case LoginEffect.NotifyOwner(var replaced):
                 Runtime.Logins.Find(replaced.Key).FirstOrDefault(login => login.State == replaced)?.NotifyReplaced();
                 break;
+            // Not over the limit: the same client has reconnected, so its previous connection is closed.
             case LoginEffect.CloseSuperseded(var superseded):
                 Runtime.Logins.CloseSuperseded(superseded);
                 break;

@@ -1,9 +1,9 @@
 namespace PresenceTracker.Messages;
 
 /// <summary>
-/// Holds callers' requests until a new node knows its peers, because an earlier message would miss some recipients. A node can have loaded
-/// the cluster's presences (be synced) before it has connected to all the members that its seed has listed, so the gate waits for both. Not
-/// thread-safe.
+/// Holds callers' requests until a new node knows its peers, because an earlier message would miss some recipients. <c>DeliveryActor</c>
+/// queues them in <see cref="Held"/> until <see cref="CanOpen"/> or a timeout. The node must have loaded the cluster's presences (be
+/// synced), and also have connected to all the members that its seed node has listed, which can take longer. Not thread-safe.
 /// </summary>
 /// <param name="self">The address of this node.</param>
 internal sealed class JoinGate(string self)

@@ -5,11 +5,11 @@ namespace PresenceTracker.Protocol.Membership.FailureDetection;
 /// the member does not refute the suspicion in time. <see cref="Suspicion"/> computes the timeout.
 /// </summary>
 /// <remarks>
-/// An accuser is a node whose own probe of the member failed. The member refutes a suspicion by raising its refutation number.
+/// An accuser is a node whose own probe of the member failed. The member refutes a suspicion by raising its refutation number. Where all
+/// traffic goes through a server such as Redis, a <see cref="LinkOutage"/> is a loss of that server, during which silence proves nothing.
 /// </remarks>
 internal sealed class Suspicions(MembershipState state, Dissemination dissemination)
 {
-    /// <summary>The members that are down, the latest first.</summary>
     private IEnumerable<Member> DownMembers =>
         state.Members.All.Where(member => member.State == MemberState.Down).OrderByDescending(member => member.Since);
 
@@ -50,7 +50,7 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     /// Handles another node's report that the member is down. Deviation: in SWIM §4.2 that report is final. But a node that returns from a
     /// network partition reports every node on the other side as down. So unless this node's own probe has failed too, the report only
     /// counts as a fully confirmed suspicion, which the member can refute. HashiCorp's memberlist library does the same when it merges
-    /// another node's state. During a <see cref="LinkOutage"/>, a report from a witness (a member from before it) replaces that probe.
+    /// another node's state. During an outage, that probe is replaced by a report from a witness: a member that joined before the outage.
     /// </summary>
     public void OnDownUpdate(Member member, ulong refutation, string reporter, MembershipStep step)
     {
@@ -165,8 +165,8 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
 
     private bool IsAccusedByThisNode(Member member) => member.Suspicion?.HasAccuser(state.Self.Address) == true;
 
-    // The seeds are the nodes that announce themselves on the server. A witness can be wrong about those: in a failover, it may have been
-    // alone with the previous primary.
+    // A report about a seed (here, a node that announces itself on the Redis server) does not count. In a Redis failover, the witness may
+    // have been alone on the previous primary, and so have lost contact with nodes that are alive.
     private bool IsWitnessed(Member member, string reporter) =>
         state.Members.TryGet(reporter, out var witness)
         && state.Outage.IsWitness(witness)
@@ -177,8 +177,8 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
         var nodes = state.Members.LiveNodes;
         var swim = state.Options.Swim;
 
-        // Deviation: Lifeguard waits for confirmations because the accuser may be the badly connected node. Through a server such as Redis,
-        // a node finds that out from its own messages (LinkOutage).
+        // Deviation: Lifeguard (an extension of SWIM) waits for more accusers, because the first may be the badly connected node. With a
+        // server such as Redis that is not needed: a node detects its own bad connection from its own messages (LinkOutage).
         var confirmationsMax = state.Outage.UsesServer ? 0 : swim.ConfirmationsMax(nodes);
         var suspicion = new Suspicion(swim.SuspicionMin(nodes), swim.SuspicionMax(nodes), confirmationsMax, accuser, step.Now);
         state.Members.Suspect(member, suspicion, step);

@@ -50,7 +50,9 @@ export interface ConnectionObserver {
   failed(error: Error | undefined, isForToken: boolean): void;
 }
 
-/** Keeps a SignalR connection open from `start` to `stop`. It knows nothing about subscriptions. */
+// Keeps a SignalR connection (a "hub") open from `start` to `stop`. It knows nothing about subscriptions. A session lasts from one connect
+// to the next disconnect. A node that is stopping asks the client to move: to connect to another node before it closes this connection.
+// `Mover` does that with `openNext`, `switchTo` and `closeOther`.
 export class Connection {
   /** Undefined while disconnected. */
   session: Session | undefined;
@@ -61,7 +63,7 @@ export class Connection {
   readonly #askedToMove = new WeakSet<HubConnection>();
   #hub: HubConnection | undefined;
 
-  // The open connection that has sent `presence_login`.
+  // The open connection that has sent `presence_login` with our "place" among the user's logins, of which a server may close the oldest.
   #loginHub: HubConnection | undefined;
 
   // The second connection of a move: first the next one, and then the previous one.

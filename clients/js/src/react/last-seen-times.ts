@@ -3,7 +3,8 @@ import type { FriendsList } from "../friends-list.js";
 import type { Reconciler, Step, Subscription } from "../subscriptions/reconciler.js";
 import { Retry } from "../subscriptions/retry.js";
 
-/** Keeps the last-seen times of offline friends up to date, with one query for all the keys that lack one. */
+// Keeps the last-seen times of offline friends up to date for the React hooks, with one query for all the keys that lack one. The client's
+// sync loop, `Reconciler`, calls `nextStep` for the next server call, `reset` on a disconnect, and `publish` to report to the application.
 export class LastSeenTimes implements Subscription {
   readonly retries: readonly Retry[];
   error: RefusedError | undefined;
@@ -12,7 +13,7 @@ export class LastSeenTimes implements Subscription {
   readonly #notify: () => void;
   readonly #retry: Retry;
 
-  // An entry is replaced when its time becomes outdated, so a reply that was in flight then has no effect.
+  // `isConfirmed`: no query is needed. An outdated entry is replaced by a new object, so a reply that was in flight then has no effect.
   #entries = new Map<string, { time?: Date | undefined; isConfirmed?: boolean }>();
 
   constructor(friends: FriendsList, reconciler: Reconciler, notify: () => void) {
@@ -23,7 +24,7 @@ export class LastSeenTimes implements Subscription {
     this.retries = [this.#retry];
     friends.addListener("change", key => this.#entries.has(key) && this.#entries.set(key, {}));
 
-    // The server sends a state when it hides or reveals an offline key, which then loses or regains its time.
+    // The server resends the whole friends list when it hides or reveals an offline key, which then loses or regains its time.
     friends.subscription.onState = () => this.reset();
     reconciler.subscriptions.add(this);
   }
@@ -62,6 +63,7 @@ export class LastSeenTimes implements Subscription {
     return isDue ? { kind: "change", run, rejected: error => this.#retry.revoked(error) } : undefined;
   }
 
+  /** Also drops the times of keys that the server now rejects, except while disconnected or resubscribing on another node. */
   publish(): void {
     if (this.#missingKeys.length === 0) {
       this.#retry.clear();
