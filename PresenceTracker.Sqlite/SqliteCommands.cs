@@ -3,7 +3,7 @@ using Microsoft.Data.Sqlite;
 
 namespace PresenceTracker.Sqlite;
 
-/// <summary>Runs SQL with the positional parameters <c>$1</c>, <c>$2</c> and so on. Strings are bound as UTF-8 blobs.</summary>
+/// <summary>Runs SQL with the positional parameters <c>$1</c>, <c>$2</c> and so on.</summary>
 internal static class SqliteCommands
 {
     /// <returns>The number of changed rows.</returns>
@@ -32,6 +32,7 @@ internal static class SqliteCommands
     {
         var command = connection.CreateCommand();
         command.CommandText = sql;
+        // Strings are bound as UTF-8 blobs, because parts of SQLite and its driver end a text at the first NUL.
         foreach (var value in values)
             command.Parameters.AddWithValue(
                 $"${command.Parameters.Count + 1}",

@@ -7,8 +7,10 @@ using PresenceTracker.Protocol.Tables;
 namespace PresenceTracker.Protocol.Bans;
 
 /// <summary>
-/// Holds every ban of the cluster, in one last-writer-wins register per key and topic. A ban and an unban are both writes, and the later
-/// one wins on every node. The part receives the diffs of the bans topic, in which each ban is also listed as a lease.
+/// The message handler that holds every ban of the cluster, in a replicated table with one row per key (user) and topic. The latest ban or
+/// unban wins on every node. Each ban is also listed as a lease (an expiring presence) in the bans topic, which applications read, and
+/// which is all that nodes of release 0.2 have. So changes of that topic are merged into the table, and a delayed repair fixes the leases
+/// that differ from the table. A request completes when its lease is written and the neighbor nodes have its row, or after a timeout.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class BansPart
@@ -25,12 +27,12 @@ public sealed class BansPart
     private static readonly TimeSpan SweepInterval = TimeSpan.FromMinutes(10);
 
     private readonly Func<long> _utcNow;
-    private readonly Part _shard;
+    private readonly Part _shard; // The handler that holds the bans topic, and so writes the leases.
     private readonly BanTable _table;
     private readonly TableSync<BanKey, BanValue> _sync;
     private readonly BanListing _listing;
-    private readonly BanLoading _loading;
-    private readonly Queue<Decided> _unacknowledged = [];
+    private readonly BanLoading _loading; // Decides when a starting node has all bans.
+    private readonly Queue<Decided> _unacknowledged = []; // Requests that wait for the neighbors, oldest first.
     private bool _isRepairScheduled;
     private bool _isSweepScheduled;
 
@@ -165,8 +167,8 @@ public sealed class BansPart
             if (change.Kind == PresenceEventKind.Left && !isUnban)
                 continue;
 
-            // An unban that was made by ending the lease has no timestamp. It cancels only the ban that it ended, so every node derives
-            // the same stamp.
+            // Release 0.2 unbans by ending the lease, without a timestamp. With now: 0, the unban is dated just after the ban that it ends,
+            // so it cancels only that ban, and every node derives the same row.
             var value = lease.ApplyTo(_table[lease.Key]);
             _table.Merge(lease.Key, isUnban && lease.Matches(value) ? value.Next(now: 0, until: 0, reason: "") : value, 0, now, context);
         }

@@ -1,13 +1,13 @@
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>The nodes that are up or suspect, in address order.</summary>
+/// <summary>The other nodes that are up or suspect, in address order, each with the state of this node's gossip with it.</summary>
 /// <remarks>
 /// A context is the sequence number up to which a node has applied all operations of one shard of one node. Nodes push new changes, compare
 /// digests (hashes of their contexts), and pull the changes that they lack.
 /// </remarks>
 internal sealed class PeerTable(Prng prng)
 {
-    // Sorted arrays instead of a tree: each round iterates over all peers, and peers are rarely added or removed.
+    // Sorted arrays instead of a tree: each gossip round iterates over all peers, and peers are rarely added or removed.
     private readonly SortedList<NodeId, Peer> _peers = [];
 
     public int Count => _peers.Count;
@@ -41,9 +41,9 @@ internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens)
     /// <summary>When the peer last sent its root hash, which covers all its contexts; null if it never has.</summary>
     public MonotonicTime? RootReceivedAt { get; set; }
 
-    public PushWindow Window { get; } = new(options);
+    public PushWindow Window { get; } = new(options); // Limits the unacknowledged pushes to the peer.
 
-    public PushReceipts Receipts { get; } = new(options, id, tokens);
+    public PushReceipts Receipts { get; } = new(options, id, tokens); // Acknowledges the pushes from the peer.
 
     /// <summary>How long the peer takes to send the contexts whose hashes differ from ours.</summary>
     public RetryTimeout DigestTimeout { get; } = new(options);
@@ -54,7 +54,7 @@ internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens)
     /// <summary>The open request for the peer's differing contexts, or null if there is none.</summary>
     public DigestRequest? PendingRequest { get; set; }
 
-    /// <summary>The current read of the peer's contexts, or null if this node no longer needs them.</summary>
+    /// <summary>Collects the peer's contexts, to learn how far this node must catch up; null once it no longer needs them.</summary>
     public DigestReading? Reading { get; set; } = new();
 
     /// <summary>The unanswered requests for the peer's own contexts: at most one for each shard and requesting address.</summary>

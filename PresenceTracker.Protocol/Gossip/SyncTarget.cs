@@ -3,13 +3,10 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// The contexts that a new node must reach before it is synced: the pointwise maximum of the contexts that synced peers had when they were
-/// first read. It ignores their later changes, so that the target does not keep moving.
+/// How far a new node must catch up before it counts as synced. A replica is the data that one run (epoch) of one shard on one node writes,
+/// and a node's context for it is the sequence number up to which the node has applied all its operations. For each replica, the target is
+/// the highest context that a synced peer had when it was first read. Later changes are ignored, so that the target does not keep moving.
 /// </summary>
-/// <remarks>
-/// A replica is the data that one run of one shard on one node writes. A context is the sequence number up to which a node has applied all
-/// of a replica's operations.
-/// </remarks>
 internal sealed class SyncTarget(GossipState state)
 {
     private readonly SortedDictionary<ReplicaId, (ulong Context, MonotonicTime ReadAt)> _missing = [];
@@ -23,9 +20,9 @@ internal sealed class SyncTarget(GossipState state)
     }
 
     /// <summary>
-    /// Raises the target to the latest version of the replica that the message's sender knew. The message omits presences
-    /// that were updated after its range, so this node also needs those updates. Messages that begin at or above the target leave it alone.
-    /// The first range of a replica can arrive before the replica is in the target.
+    /// Call for a received range of a replica's operations, which starts after <c>From</c>. It omits the presences that were updated after
+    /// the range, so the target rises to the latest version that its sender knew. A range that starts at or above the target is not needed
+    /// to reach it, and leaves it alone. The first range (<c>From</c> is 0) always counts, as the replica may not be in the target yet.
     /// </summary>
     public void Extend(ReplicaChanges changes, MonotonicTime now)
     {

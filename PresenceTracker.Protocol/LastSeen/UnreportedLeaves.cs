@@ -1,8 +1,8 @@
 namespace PresenceTracker.Protocol.LastSeen;
 
 /// <summary>
-/// The recent leaves of other nodes' presences, with the times at which this node saw them. They answer reads until the report of the
-/// user's own node arrives. They are kept in two generations, so that adding one costs a single look-up.
+/// Provisional last-seen times: when this node saw users of other nodes leave. They answer reads until the user's own node has written the
+/// time to the replicated table. They expire in bulk, in two generations, so that adding one costs a single look-up.
 /// </summary>
 internal sealed class UnreportedLeaves
 {
@@ -20,7 +20,7 @@ internal sealed class UnreportedLeaves
     /// <returns>When this node last saw the key leave, in UTC ticks; 0 if that was not recently.</returns>
     public long TimeOf(string key) => _young.TryGetValue(key, out var leave) || _old.TryGetValue(key, out leave) ? leave.At : 0;
 
-    /// <summary>Begins a new generation, and removes and returns the old one.</summary>
+    /// <summary>Begins a new generation. Returns the expired one, so that the caller can write the times that no node reported.</summary>
     public IEnumerable<KeyValuePair<string, SeenLeave>> Rotate()
     {
         var expired = _old;

@@ -1,6 +1,10 @@
 namespace PresenceTracker.Protocol.Reporting;
 
-/// <summary>What this node knows about another node that sends events to the same receiver (a webhook or event handler).</summary>
+/// <summary>
+/// What this node knows about another reporter: a node that sends events to the same receiver (a webhook or event handler). Each topic's
+/// events are assigned to one reporter. <see cref="ReporterChoice"/> uses these times to decide whether this one is sure to see an event,
+/// and <see cref="ReporterMonitor"/>, which sets <see cref="State"/>, to decide what to resend when it disappears.
+/// </summary>
 internal sealed class Reporter(NodeId node, long startedAt, ReporterStatus status)
 {
     public NodeId Node { get; } = node;
@@ -21,7 +25,7 @@ internal sealed class Reporter(NodeId node, long startedAt, ReporterStatus statu
     /// <summary>Since when this node assigns events to it; null if it does not.</summary>
     public MonotonicTime? ActiveSince { get; set; }
 
-    /// <summary>Since when this node has every change that was in the reporter's list when it started; null if it may not yet.</summary>
+    /// <summary>Since when this node has all changes that the reporter got before it started, and so skips; null until then.</summary>
     public MonotonicTime? CaughtUpSince { get; set; }
 
     /// <summary>The earliest time from which it may have undelivered events; null if it keeps up.</summary>
@@ -39,7 +43,6 @@ internal sealed class Reporter(NodeId node, long startedAt, ReporterStatus statu
     /// <summary>Whether its port is closed or it is no longer a member.</summary>
     public bool HasExited { get; set; }
 
-    /// <param name="activeSince">The value for <see cref="ActiveSince"/>, if that has none yet.</param>
     public void Update(Presence registration, ReporterStatus next, MonotonicTime activeSince, MonotonicTime now, MonotonicTime? stableTime)
     {
         if (next.BehindSeconds is not { } behind || behind <= 0)
@@ -74,7 +77,7 @@ internal enum ReporterState
     /// <summary>It has crashed, or it is still reporting from the other side of a partition.</summary>
     Missing,
 
-    /// <summary>It has been missing too long to wait for its corrections, so this node will have the receiver rebuild its state.</summary>
+    /// <summary>It has been missing too long to wait for it to correct its events, so the receiver must rebuild its state.</summary>
     WrittenOff,
 
     /// <summary>Its process has ended.</summary>

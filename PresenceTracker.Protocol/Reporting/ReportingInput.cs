@@ -1,17 +1,17 @@
 namespace PresenceTracker.Protocol.Reporting;
 
-/// <summary>An input of the <see cref="ReportingCore"/>. The set of subtypes is closed.</summary>
+/// <summary>
+/// An input of the <see cref="ReportingCore"/>, the state machine with which a node (a reporter) sends its share of the joins and leaves to
+/// a webhook or handler. <see cref="Started"/> comes first, then changes, ticks and the answers to the core's effects, in any order.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record ReportingInput
 {
     private ReportingInput() { }
 
-    /// <summary>
-    /// The node has loaded the cluster's presences, and has given older nodes time to start reporting (<see cref="FirstReporter"/>). This
-    /// must be the first input.
-    /// </summary>
+    /// <summary>The node has loaded the cluster's presences, and has given older nodes time to start reporting.</summary>
     /// <param name="Topics">The application's topics.</param>
-    /// <param name="Registry">The topic in which the reporters (the nodes that send events to a webhook or handler) register.</param>
+    /// <param name="Registry">The topic in which each reporter registers, with a presence that carries its status.</param>
     public sealed record Started(IReadOnlyList<TopicView> Topics, TopicView Registry) : ReportingInput;
 
     /// <summary>One of the application's topics has changed.</summary>
@@ -23,18 +23,18 @@ public abstract record ReportingInput
     /// <summary>Another <see cref="ReportingOptions.TickInterval"/> has passed.</summary>
     public sealed record Tick : ReportingInput;
 
-    /// <summary>The answer to <see cref="ReportingEffect.Probe"/> if nothing listens at the address.</summary>
+    /// <summary>The answer to <see cref="ReportingEffect.Probe"/> if nothing listens at a suspected reporter's address.</summary>
     public sealed record PortClosed(string Address) : ReportingInput;
 
-    /// <summary>The answer to <see cref="ReportingEffect.Send"/>.</summary>
+    /// <summary>The answer to <see cref="ReportingEffect.Send"/>, which delivers a batch of events.</summary>
     /// <param name="IsDelivered">False if the retries ran out.</param>
     public sealed record BatchCompleted(int Shard, bool IsDelivered) : ReportingInput;
 
-    /// <summary>The answer to <see cref="ReportingEffect.SendReset"/>.</summary>
+    /// <summary>The answer to <see cref="ReportingEffect.SendReset"/>, which makes the webhook or handler rebuild its state.</summary>
     /// <param name="IsDelivered">False if the retries ran out.</param>
     public sealed record ResetCompleted(bool IsDelivered) : ReportingInput;
 
-    /// <summary>The node is about to leave its cluster, so the other reporters must learn of its backlog now.</summary>
+    /// <summary>The node is about to leave its cluster, so the other reporters must learn of its undelivered events now.</summary>
     public sealed record Stopping : ReportingInput;
 
     /// <summary>No more changes or ticks will come. The core's view is out of date from now on, so it only delivers its backlog.</summary>

@@ -31,11 +31,11 @@ internal sealed class TokenRenewal
 
     // The token of the latest connection attempt.
     private string? _attempted;
-    private int _attempts;
+    private int _attempts; // Since the last successful one.
 
     // A new token that could not be used on the open connection. It saves the next connection attempt a call of the callback.
     private string? _prefetched;
-    private bool _canRenewInPlace;
+    private bool _canRenewInPlace; // Whether a new token can be sent on the open connection. Assumed until the server rules it out.
     private TimeSpan? _expiresAt;
     private IDisposable? _timer;
     private int _failures;
@@ -44,7 +44,7 @@ internal sealed class TokenRenewal
     private int _generation;
     private bool _isRenewing;
 
-    // A required renewal sends the token even if it has not changed, and reconnects if the connection cannot renew it.
+    // Set by RenewNow and TryRecover: send the token even if it has not changed, and reconnect if the connection cannot renew it.
     private bool _isRequired;
     private TaskCompletionSource? _renewNowResult;
     private IDisposable? _renewNowDeadline;
@@ -87,7 +87,7 @@ internal sealed class TokenRenewal
 
     public event Action<Exception>? Failed;
 
-    /// <summary>Whether the token of the latest connection attempt is older than one that was requested or accepted since.</summary>
+    /// <summary>Whether a token was requested or accepted since the last connection attempt. A move to another node then retries.</summary>
     public bool IsAttemptOutdated { get; private set; }
 
     /// <summary>Gets a token now, at the application's request.</summary>
@@ -108,7 +108,7 @@ internal sealed class TokenRenewal
         return result.Task;
     }
 
-    /// <summary>Call it after every change.</summary>
+    /// <summary>Completes a waiting <see cref="RenewNow"/> if the connection is usable or stopped. Call it after every change.</summary>
     /// <param name="isRestored">Whether the server has answered every join and watch that is due.</param>
     public void CompleteIfUsable(bool isRestored)
     {
@@ -145,7 +145,7 @@ internal sealed class TokenRenewal
 
     private Task<string?> TokenFor(IHubTransport transport)
     {
-        // SignalR also needs tokens for the HTTP requests of an open connection. The next renewal must still send such a token.
+        // SignalR also asks for tokens for an open connection's HTTP requests. Those are not recorded, so a renewal still sends them.
         var isAttempt = _connector.Session is null || transport != _connector.Transport;
         IsAttemptOutdated &= !isAttempt;
         if (_prefetched is not null && _connector.Session is null)
@@ -222,7 +222,7 @@ internal sealed class TokenRenewal
     {
         switch (ErrorPolicy.RecoveryFrom(error))
         {
-            case Recovery.None:
+            case Recovery.None: // A retry cannot help, so stop renewing on this connection.
                 (_isRenewing, _canRenewInPlace, _prefetched) = (false, false, token);
                 ReconnectIfRequired();
                 break;

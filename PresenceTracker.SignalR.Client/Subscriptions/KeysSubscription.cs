@@ -7,8 +7,9 @@ using PresenceTracker.SignalR.Client.Connections;
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>
-/// The keys that the <see cref="FriendsList"/> watches. Any change resends the whole list: in batches with <c>WatchPresenceKeys</c>, or
-/// with the older <c>SubscribeKeys</c>. The server answers with a state (the keys that are online), and then sends diffs.
+/// Keeps the server's list of watched keys (users) equal to the one that the <see cref="FriendsList"/> wants. Any change resends the whole
+/// list: in batches with <c>WatchPresenceKeys</c>, or with the older <c>SubscribeKeys</c>. The server answers with a state (the keys that
+/// are online), then sends diffs. The reconciler asks <see cref="Plan"/> for the next call, and <see cref="Publish"/> to update the status.
 /// </summary>
 internal sealed class KeysSubscription(Reconciler reconciler) : Subscription
 {
@@ -19,7 +20,7 @@ internal sealed class KeysSubscription(Reconciler reconciler) : Subscription
     // With SubscribeKeys, the rejected keys that are left out of the list, least recently tried first.
     private readonly List<string> _omitted = [];
     private ImmutableSortedSet<string> _desired = NoKeys;
-    private ImmutableSortedSet<string>? _shownAsActive;
+    private ImmutableSortedSet<string>? _shownAsActive; // The list last shown as Active. It stays so while moving to another node.
     private string[] _sent = [];
     private bool _mustSend;
 
@@ -33,7 +34,7 @@ internal sealed class KeysSubscription(Reconciler reconciler) : Subscription
     // Whether the hub does not support WatchPresenceKeys: it is older than 0.4, or a custom hub.
     private bool _usesSubscribeKeys;
     private bool _hasAccessToAnyKey;
-    private bool _hadAccessOnEarlierConnection;
+    private bool _hadAccessOnEarlierConnection; // If so, and this one is denied every key, a reconnect with a new token may help.
 
     public override string Subject => "the friends list";
 
@@ -44,7 +45,7 @@ internal sealed class KeysSubscription(Reconciler reconciler) : Subscription
     /// <summary>The keys that the server's last state on this connection was about, including rejected ones.</summary>
     public ImmutableSortedSet<string> Reported { get; private set; } = NoKeys;
 
-    public long StateCount { get; private set; }
+    public long StateCount { get; private set; } // A new state makes the last-seen times that were looked up outdated.
 
     /// <summary>Set if the server has rejected or ended the list as a whole since its last state.</summary>
     public Retry? ListFailure { get; private set; }

@@ -27,7 +27,7 @@ internal sealed record Refusal(PresenceErrorCode Code, string Message)
                 + "or one of its shards (which each handle a subset of the topics) is down."
         );
 
-    /// <summary>The part of the access that is granted nevertheless. Code that does not know the scope denies everything.</summary>
+    /// <summary>What an authorizer still allows, such as publishing only. Only a caller that checks for that scope honors it.</summary>
     public GrantScope Scope { get; init; }
 
     /// <summary>Whether a ban in the tracker is the cause. An authorizer can use the same code for bans of its own.</summary>

@@ -1,13 +1,12 @@
 namespace PresenceTracker.SignalR.Feeds;
 
-/// <summary>The receivers of one feed. Every change visits all of them, which is fastest in an array. Thread-safe.</summary>
+/// <summary>A thread-safe set of a topic's subscribers. Every send visits all of them, so they are also cached as an array.</summary>
 internal sealed class MemberSet<T>
     where T : class
 {
     private readonly HashSet<T> _members = [];
     private volatile T[]? _all;
 
-    /// <summary>A snapshot.</summary>
     public T[] All
     {
         get

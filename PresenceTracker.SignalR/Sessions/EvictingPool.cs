@@ -1,6 +1,8 @@
 namespace PresenceTracker.SignalR.Sessions;
 
-/// <summary>A memory limit that evicts its oldest holders, so that clients that stop halfway cannot keep others out. Thread-safe.</summary>
+/// <summary>
+/// A memory limit shared by holders such as uploads. It evicts the oldest, so that stalled clients cannot keep others out. Thread-safe.
+/// </summary>
 internal sealed class EvictingPool(long bytesMax)
 {
     private readonly OrderedDictionary<Action, long> _oldestFirst = [];
@@ -19,7 +21,7 @@ internal sealed class EvictingPool(long bytesMax)
             if (bytes == 0)
                 _oldestFirst.Remove(evict);
 
-            // A single holder passes, whatever its size.
+            // The last remaining holder is never evicted, even if it exceeds the limit alone.
             while (Bytes > bytesMax && _oldestFirst.Count > 1)
             {
                 var (oldest, size) = _oldestFirst.GetAt(0);

@@ -23,7 +23,7 @@ namespace PresenceTracker.Actors;
 /// </summary>
 internal abstract class PartActor(NodeRuntime runtime, Part part) : UntypedActor, IWithTimers, IPartContext
 {
-    // The message types of the parts that are public, because they cross from the protocol's assembly into this one.
+    // The public types that parts accept as messages. They are public only because they cross from the protocol's assembly into this one.
     private static readonly Type[] PublicMessageTypes =
     [
         typeof(BanRequest),
@@ -96,7 +96,7 @@ internal abstract class PartActor(NodeRuntime runtime, Part part) : UntypedActor
     private static bool IsPartMessage(object message) =>
         message is ShardRequest || MessageTypes.GetOrAdd(message.GetType(), IsPartMessageType);
 
-    // No other code can create our non-public types. The exception is an envelope, which comes from a peer.
+    // A non-public type of our assemblies is trusted, as only our code can create it. An envelope is not: it comes from a peer.
     private static bool IsPartMessageType(Type type) =>
         PublicMessageTypes.Any(type.IsAssignableTo)
         || (

@@ -2,7 +2,7 @@ using PresenceTracker.Wire;
 
 namespace PresenceTracker.Clients;
 
-/// <summary>Lets a program outside the cluster prove that it has the cluster's token.</summary>
+/// <summary>Lets an outside client prove to the gateway (the actor that serves it) that it has the cluster's secret token.</summary>
 /// <remarks>An eavesdropper can reuse a proof at the gateway, but cannot recover the token or join the cluster with it.</remarks>
 internal static class GatewayToken
 {
@@ -13,17 +13,17 @@ internal static class GatewayToken
 
     public static bool IsProven(SharedToken token, ImmutableArray<byte> proof) => token.IsProven(Statement, proof.AsSpan());
 
-    /// <summary>Returns a response that rejects every part of the request, or null if the message expects no response.</summary>
+    /// <summary>Returns the response to a request without a valid proof, or null if the message expects no response.</summary>
     public static ClientMessage? Reject(ClientMessage request)
     {
         var reason = RefusedByClusterException.TokenRequired;
         switch (request)
         {
-            case ClientMessage.ClientCalls calls:
+            case ClientMessage.ClientCalls calls: // A batch of calls. Its Token is only a request id.
                 var results = calls.Leases.Select(_ => new ClientResult(default, reason)).ToArray();
                 ClientResult.ShortenRefusals(results);
                 return new ClientMessage.ClientResults(calls.Token, [.. results], Topics: []);
-            case ClientMessage.Follow follow:
+            case ClientMessage.Follow follow: // A request to subscribe. The error is sent as the session's first update.
                 return new ClientMessage.News(follow.Session, Number: 1, follow.SubscriptionId, NewsKind.Change, [], reason);
             default:
                 return null;

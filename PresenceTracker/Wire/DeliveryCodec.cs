@@ -6,9 +6,9 @@ namespace PresenceTracker.Wire;
 
 /// <summary>Encodes and decodes the frames and acknowledgements that deliver application messages between nodes.</summary>
 /// <remarks>
-/// <c>Received</c> acknowledges frames, and <c>Ask</c> requests that acknowledgement. Group news lists the topics and groups whose messages
-/// a node wants, and <c>GroupsKnown</c> acknowledges it. <c>LinkRequest</c> and <c>LinkOffer</c> negotiate the direct connections of
-/// release 0.2, and are only decoded.
+/// A frame is numbered within its sender's stream, and carries parts: whole messages, or pieces of long ones. <c>Received</c> acknowledges
+/// frames, and <c>Ask</c> requests that. A part marked as group news lists the topics and groups whose messages a node wants, and
+/// <c>GroupsKnown</c> acknowledges it. <c>LinkRequest</c> and <c>LinkOffer</c> set up direct connections in 0.2, and are only decoded.
 /// </remarks>
 internal static class DeliveryCodec
 {

@@ -3,9 +3,9 @@ using System.Diagnostics.CodeAnalysis;
 namespace PresenceTracker.Protocol.Membership.Join;
 
 /// <summary>
-/// Decides which addresses to contact, and when. A node's address stays in the book when its presences are hidden or purged. Deviation:
-/// the SWIM paper never contacts a failed member again, so the two sides of a partition stay apart forever. Here each side keeps
-/// contacting the other.
+/// Decides which addresses to contact, and when: those of the seeds (the nodes to contact at startup) and of former members. An address
+/// with no live member is lost, and stays pending (to be contacted) until it answers. Deviation: the SWIM paper never contacts a failed
+/// member again, so the two sides of a partition stay apart forever. Here each side keeps contacting the other.
 /// </summary>
 internal sealed class AddressBook(MembershipOptions options, LocalIncarnation self, MemberTable members)
 {
@@ -38,7 +38,6 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
         return contact;
     }
 
-    /// <summary>Like <see cref="GetOrAdd"/>, and also marks the address as a seed.</summary>
     public Contact? GetOrAddSeed(string address)
     {
         var contact = GetOrAdd(address);
@@ -127,6 +126,7 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
         return next;
     }
 
+    /// <summary>Marks the address as pending if it is newly lost, and returns whether it is pending.</summary>
     private bool UpdatePending(Contact contact, MonotonicTime now)
     {
         if (contact.IsSelf)
@@ -143,8 +143,7 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
         {
             contact.IsMember = false;
 
-            // A node that left has no reason to come back to this address. A seed is different, because its successor will use the same
-            // address.
+            // A node that left gracefully will not return, so it gets only slow attempts. But a seed's successor will reuse its address.
             contact.MarkPending(now, hasLeft: members.HasLeft(contact.AdvertisedAddress) && !contact.IsSeed);
         }
 

@@ -3,16 +3,18 @@ using PresenceTracker.SignalR.Feeds;
 namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>
-/// The subscription that is in effect in a slot. It orders what the client observes of a change: the previous feeds and presence end, then
-/// any notice is sent, then the new feeds start, and then the call gets its reply.
+/// Holds what one subscription of a client has now, its <see cref="Grant"/>: the client's own presence, and the feeds (open streams) that
+/// send it presences or messages. The <see cref="Slot"/>, that subscription's state machine, calls this class so that the client observes a
+/// change in order: the old feeds and presence end (<see cref="Replace"/>, <see cref="Revoke"/>); once those cleanups are done, any notice
+/// of a revocation is sent; then the new feeds start and the call gets its reply (<see cref="Confirm"/>). All I/O is emitted as effects.
 /// </summary>
 internal sealed class SlotContent(Slot slot, SessionCore core)
 {
     private ITopicFollower[] _unstarted = [];
     private SessionCall? _unconfirmed;
     private SessionEffect.ReportEnded? _notice;
-    private int _cleanups;
-    private bool _isKnownToClient;
+    private int _cleanups; // Emitted effects that have not reported back to OnCleanedUp yet.
+    private bool _isKnownToClient; // Whether a grant was confirmed, so that revoking it needs a notice.
 
     public Grant? Grant { get; private set; }
 
@@ -64,7 +66,7 @@ internal sealed class SlotContent(Slot slot, SessionCore core)
 
     public void Reject(Refusal reason) => Reply(_unconfirmed is null ? null : reason.ToException());
 
-    /// <summary>Releases what an attempt has acquired and will not use.</summary>
+    /// <summary>Releases what was acquired for an abandoned change: its feeds, and its admission (a place within the limits).</summary>
     public void Discard(Preparation? preparation)
     {
         ReplaceFeed(preparation?.List, next: null);
