@@ -6,8 +6,9 @@ using PresenceTracker.SignalR.Sessions;
 namespace PresenceTracker.Blazor;
 
 /// <summary>
-/// Runs the hub calls of a Blazor Server page's in-process client on the thread pool. Listens and sends are ordered with the page's joins,
-/// which bypass that client, because only members of a topic may be allowed to listen or send. Thread-safe.
+/// Runs the hub calls of a Blazor Server page's in-process client on the thread pool. The page's joins and leaves bypass that client, and
+/// run one at a time per topic in <c>page.Queues</c>. Calls that listen to a topic's messages or send one use that queue too, because they
+/// may be allowed only while the page is listed (present) in the topic. Thread-safe.
 /// </summary>
 internal sealed class CircuitCalls(CircuitPresence page, Task<CircuitConnection> opening)
 {
@@ -44,6 +45,7 @@ internal sealed class CircuitCalls(CircuitPresence page, Task<CircuitConnection>
         await ((Task)first).ConfigureAwait(
             ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.ForceYielding
         );
+        // Only a failure from before the page was listed is retried, after the pending joins.
         if (first.IsCompletedSuccessfully || wasListed)
             return await first.ConfigureAwait(false);
 
@@ -51,7 +53,7 @@ internal sealed class CircuitCalls(CircuitPresence page, Task<CircuitConnection>
         return await RunInQueueAsync(page.Queues, topic, () => page.IsListedIn(topic) ? listen() : first).ConfigureAwait(false);
     }
 
-    /// <summary>Starts sends in order: after the joins that are in progress, and before a later leave.</summary>
+    /// <summary>Starts a send after the pending joins and before a later leave. <c>_sends</c> keeps the order while sends wait.</summary>
     private async Task<Task<JsonElement>> StartSendAsync(string topic, Func<Task<Task<JsonElement>>> start)
     {
         if (!_freeSends.Wait(millisecondsTimeout: 0))

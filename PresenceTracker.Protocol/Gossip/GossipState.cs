@@ -1,6 +1,9 @@
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>The state that the parts of one <see cref="GossipCore"/> share.</summary>
+/// <summary>
+/// The state shared by the helper classes of one <see cref="GossipCore"/>, which replicates presences between nodes. A replica is the data
+/// that one shard of one node writes. <c>Contexts</c> holds how far this node has applied each replica's operations.
+/// </summary>
 internal sealed class GossipState(GossipOptions options, NodeId self, Prng prng)
 {
     public GossipOptions Options { get; } = options;
@@ -15,10 +18,10 @@ internal sealed class GossipState(GossipOptions options, NodeId self, Prng prng)
 
     public Prng Prng { get; } = prng;
 
-    /// <summary>Whether this process writes the replica. Ignores the incarnation counter, because a running process may raise it.</summary>
+    /// <summary>Whether this process writes the replica. Ignores the node id's incarnation counter, which can rise as it runs.</summary>
     public bool Owns(ReplicaId replica) => replica.Node.IsSameProcess(Self);
 
-    /// <summary>Called when a shard adds a replica. Adopts its incarnation if the replica is this node's and that one is higher.</summary>
+    /// <summary>Called when a shard adds a replica. If it is this process's and has a newer node id, that becomes <c>Self</c>.</summary>
     public void UpdateIncarnation(ReplicaId replica)
     {
         if (Owns(replica) && replica.Node.Supersedes(Self))
@@ -37,7 +40,6 @@ internal readonly record struct GossipStep(MonotonicTime Now, List<GossipEffect>
 
     public void Report(GossipViolation violation, NodeId from) => Emit(new GossipEffect.ReportViolation(violation, from));
 
-    /// <returns>The token of the timer.</returns>
     public ulong Schedule(GossipTimer timer, TimeSpan after)
     {
         Emit(new GossipEffect.ScheduleTimer(timer, after));

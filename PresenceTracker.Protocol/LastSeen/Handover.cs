@@ -1,13 +1,12 @@
 namespace PresenceTracker.Protocol.LastSeen;
 
-/// <summary>The node is about to leave, and must first pass its last-seen times to its neighbors.</summary>
-/// <param name="Shards">The number of running shards.</param>
+/// <summary>
+/// Starts the handover, in which a stopping node passes its users' last-seen times to its neighbors. <see cref="LastSeenPart"/> sends
+/// <see cref="DeparturesRequested"/> to each running shard, passes on their answers, and emits <see cref="HandoverEnded"/>.
+/// </summary>
 internal sealed record HandoverBegan(int Shards);
 
-/// <summary>
-/// Asks a stopping node's shard for the presences that no staying node will report: its own, and those of departed nodes that are still in
-/// their leave grace.
-/// </summary>
+/// <summary>Asks a shard for the presences that no staying node will report: this node's, and those of nodes that have left.</summary>
 /// <param name="Staying">The process ids of the other live nodes.</param>
 internal sealed record DeparturesRequested(ImmutableSortedSet<ulong> Staying)
 {
@@ -27,7 +26,7 @@ internal sealed record DeparturesRequested(ImmutableSortedSet<ulong> Staying)
     }
 }
 
-/// <summary>A shard's answer to <see cref="DeparturesRequested"/>, as arguments for <see cref="LastSeenPart.Record"/>.</summary>
+/// <summary>A shard's answer: a leave for each such presence, and for the disconnected ones, how long ago they were last seen.</summary>
 internal sealed record ShardDepartures(ImmutableArray<PresenceEvent> Leaves, ImmutableArray<(PresenceId Id, TimeSpan Silence)> TimedOut);
 
 /// <summary>The effect that lets a stopping node leave: its neighbors have its times, or it has stopped waiting for them.</summary>

@@ -18,7 +18,7 @@ public sealed record LastSeenOptions
     /// </summary>
     public TimeSpan ReportTimeout { get; init; } = TimeSpan.FromSeconds(15);
 
-    /// <summary>How long a node may have been silent before its presences leave. Default 1 min: twice the maximum on a LAN.</summary>
+    /// <summary>The longest that detecting a failed node is assumed to take. Default 1 min: twice the maximum on a LAN.</summary>
     public TimeSpan SilenceMax { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>

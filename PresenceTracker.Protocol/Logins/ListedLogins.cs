@@ -1,6 +1,6 @@
 namespace PresenceTracker.Protocol.Logins;
 
-/// <summary>Counts the listed presences of each login (session) by client ID, to find a client's connections without a scan.</summary>
+/// <summary>Finds the connections (logins) of a client ID that have presences on any node. Add and Remove count one presence.</summary>
 internal sealed class ListedLogins
 {
     private readonly LookupTable<ulong, (LoginId Id, int Presences)[]> _byClient = new();
@@ -9,6 +9,7 @@ internal sealed class ListedLogins
 
     public void Add(LoginId id)
     {
+        // Client is a hash of the client ID, or 0 if the connection has sent none.
         if (id.Attempt.Client == 0)
             return;
 

@@ -1,15 +1,16 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// The keys that this node has reported and whose last change is not yet stable (seen by every reporting node). This node keeps reporting
-/// them, whichever node their topic is assigned to, because only this node knows what it has sent.
+/// Remembers the keys (users in a topic) that this node has recently reported to the receiver, a webhook or handler, and resends the
+/// current state (a <em>correction</em>) of those that it may have wrong. Each topic is assigned to one reporting node (reporter), but this
+/// node reports the next changes of these keys in any topic, because only it knows what it has sent: it <em>follows</em> them. It forgets a
+/// key once the last change is stable (seen by every reporter). A key is listed while it is present in <c>topics</c>.
 /// </summary>
 /// <remarks>
-/// The receiver (a webhook or handler) skips known event ids. All nodes derive the same <em>shared</em> id for a change, whereas a
-/// <em>unique</em> id is used only once. A key is <em>disputed</em> once another node may have reported it too. The two may see its next
-/// changes in different orders or at different times, so the receiver could skip a shared id and keep the opposite state. Those changes
-/// therefore get unique ids. A <em>key change</em> is a key's first join or last leave. A <em>correction</em> resends the key's current
-/// state.
+/// A <em>key change</em> is a key's first join or last leave. The receiver skips known event ids. All nodes derive the same shared id for a
+/// change, whereas a unique id is used only once. A key is <em>disputed</em> once another node may have reported it too. The two may see
+/// its next changes in different orders or at different times, so the receiver could skip a shared id and keep the opposite state. Those
+/// changes therefore get unique ids. The <c>PlanCorrection</c> methods only mark keys; <see cref="Correct"/> queues the events.
 /// </remarks>
 internal sealed class FollowedKeys(long bytesMax, ReportingClock clock, EventDispatch dispatch, SortedDictionary<string, TopicView> topics)
 {
@@ -33,7 +34,6 @@ internal sealed class FollowedKeys(long bytesMax, ReportingClock clock, EventDis
 
     public bool HasCorrections => _toCorrect.Count > 0;
 
-    /// <summary>The last key change of each followed key.</summary>
     public IEnumerable<KeyEvent> LastEvents => _byAge.Select(key => key.Last);
 
     public bool Contains(Presence presence) => Find(presence) is not null;
@@ -42,7 +42,7 @@ internal sealed class FollowedKeys(long bytesMax, ReportingClock clock, EventDis
 
     public bool WasInferredGone(Presence presence) => Find(presence) is { Last.IsInferredLeave: true };
 
-    /// <summary>Whether the event is a key change that agrees with the current list.</summary>
+    /// <summary>Whether the event is a key change that still holds: a join of a listed key, or a leave of an unlisted one.</summary>
     public bool IsCurrent(KeyEvent report) => report.ChangesKey && report.IsLeave != IsListed(report.Presence);
 
     /// <summary>Records a key change that this node reports as it sees it.</summary>
@@ -63,14 +63,15 @@ internal sealed class FollowedKeys(long bytesMax, ReportingClock clock, EventDis
         if (known is null && !mayOthersReport)
             return;
 
+        // With a leave among the key's events, another reporter that sees them in another order may report the opposite state.
         var isAmbiguous = known is { IsDisputed: true, WasReportedWithUniqueId: false } && (seen.IsLeave || known.HasLeave);
         Touch(seen).IsDisputed |= mayOthersReport;
         if (isAmbiguous)
             PlanCorrection(seen);
     }
 
-    /// <summary>Records the repetition of an event that a vanished reporter may have sent.</summary>
-    /// <param name="isHandedOver">Whether that reporter stopped gracefully and had no backlog.</param>
+    /// <summary>Records that this node resends an event in place of a stopped or failed reporter, which may have sent it already.</summary>
+    /// <param name="isHandedOver">Whether that reporter stopped gracefully with an empty send queue.</param>
     public void Inherit(KeyEvent copy, bool isHandedOver)
     {
         // The key needs a correction if that reporter may have seen its events in another order. With a leave among them, the order is
@@ -104,7 +105,7 @@ internal sealed class FollowedKeys(long bytesMax, ReportingClock clock, EventDis
             PlanCorrection(key);
     }
 
-    /// <summary>Marks the keys that were reported since this time, in Unix milliseconds, as disputed.</summary>
+    /// <summary>Disputes the keys that were reported since this time, in Unix milliseconds, at which another reporter started.</summary>
     public void Dispute(long since)
     {
         foreach (var key in _byAge.Where(key => key.Last.At >= since))
@@ -131,8 +132,8 @@ internal sealed class FollowedKeys(long bytesMax, ReportingClock clock, EventDis
     }
 
     /// <summary>
-    /// Plans a correction of the keys that a batch may have put online after a reset at this time, although they have left. No leave may
-    /// follow, because the reset took its place. A report with a unique id has already corrected the key.
+    /// A reset makes the receiver discard its state, but an older batch can arrive after it. Plans a correction of the keys that the batch
+    /// put online and that have left since, as the reset took the place of their leave. A report with a unique id was such a correction.
     /// </summary>
     public void PlanCorrectionOfOvertaken(IEnumerable<KeyEvent> batch, long? resetAt)
     {
@@ -144,7 +145,8 @@ internal sealed class FollowedKeys(long bytesMax, ReportingClock clock, EventDis
     /// <summary>Queues the current state of the keys that the receiver may have wrong.</summary>
     public void Correct()
     {
-        // While the backlog is full, keys that were evicted or reported again must not pile up.
+        // Keys that were evicted or reported again must not pile up while corrections wait. They wait while the send queue (backlog) is
+        // full, or is coalescing their topic: merging its changes into one net change, which would not undo a state sent in between.
         if (_toCorrect.Count > 2 * _byAge.Count)
             _toCorrect = [.. _toCorrect.Where(key => key.NeedsCorrection).Distinct()];
         if (!HasCorrections || dispatch.IsFull)
@@ -189,8 +191,8 @@ internal sealed class FollowedKeys(long bytesMax, ReportingClock clock, EventDis
 
     public void ForgetStable(Stability stability, MemberHistory members, ReporterTable reporters)
     {
-        // The leave grace of an ended node's presence runs out at a different time on each node, so the topic's reporter may have reported
-        // that leave already. Keep following a disputed key while it has such a presence.
+        // Keep a key while its topic's reporter sends only net changes, which may omit the one that reverses this node's report. Also keep
+        // a disputed key with a presence of an ended node: nodes remove that at different times, so another may have reported its leave.
         var stable = _byAge
             .TakeWhile(key => stability.IsStableThrough(key.ChangedAt))
             .Where(key =>
@@ -266,7 +268,6 @@ internal sealed class FollowedKeys(long bytesMax, ReportingClock clock, EventDis
 
         public bool IsDisputed { get; set; }
 
-        /// <summary>Whether the last report has a unique id, so that the receiver cannot skip it.</summary>
         public bool WasReportedWithUniqueId { get; set; }
 
         /// <summary>Whether the receiver could skip the last report as a duplicate, and so keep the opposite state.</summary>

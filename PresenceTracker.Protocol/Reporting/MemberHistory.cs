@@ -3,19 +3,17 @@ using PresenceTracker.Protocol.Membership;
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// What this node remembers about the members of the cluster, whether they report or not. A node lists only the presences of the members
-/// that it has met, and each node decides for itself when a member is down. Two reporters therefore see the same changes only while they
-/// agree on the members.
+/// Remembers when each other node (member) was alive, so that this node can judge which joins and leaves the other reporters have seen. A
+/// reporter is a node that sends those events to a shared webhook or handler, and registers by publishing its status to the others. A node
+/// sees only the presences of members that it has met, and decides for itself when one is down (has ended). Two reporters therefore see the
+/// same changes only while they agree on the members, which they check by comparing hashes that include <see cref="Checksum"/>.
 /// </summary>
-/// <remarks>
-/// A reporter is a node that sends events to a shared webhook or handler. It announces itself with a presence, its registration.
-/// </remarks>
 internal sealed class MemberHistory(NodeDirectory directory)
 {
-    // Longer than any sensible leave grace.
+    // Longer than any sensible leave grace: the time for which the presences of an ended member stay visible.
     private static readonly TimeSpan RememberedFor = TimeSpan.FromDays(1);
 
-    // A member that has been up for this long without a registration is assumed not to have the handler.
+    // A member that has been up for this long without registering is assumed not to be a reporter.
     private static readonly TimeSpan RegistersWithin = TimeSpan.FromMinutes(1);
 
     private readonly SortedDictionary<ulong, Member> _byProcess = [];
@@ -74,16 +72,16 @@ internal sealed class MemberHistory(NodeDirectory directory)
     }
 
     /// <summary>
-    /// Whether the event is a key's last leave, caused by the graceful stop of a reporter whose stop notice never arrived. Its last changes
-    /// were then lost too. It may have listed another presence of the key, and so have reported this leave as not being the key's last.
+    /// Whether the event is a user's last leave, caused by the graceful stop of a reporter whose final status (<c>IsStopping</c>) was lost
+    /// along with its last changes. It may have seen another presence of the user, and used this event's id for a leave that was not last.
     /// </summary>
     public bool IsAtUnannouncedStop(KeyEvent seen) =>
         seen is { ChangesKey: true, Change.LeaveReason: LeaveReason.NodeLeft } && Find(seen.Presence.Node) is { OwesStopNotice: true };
 
-    /// <summary>Records that all reporters have the members that this node has.</summary>
+    /// <summary>Records that all reporters currently see the same live members as this node.</summary>
     public void Agreed(MonotonicTime now) => _alive.ForEach(member => member.AgreedAt = now);
 
-    /// <summary>Whether all reporters have had this member at some point since that time.</summary>
+    /// <summary>Whether all reporters saw this member alive at some point since that time. True for this node and unknown ones.</summary>
     public bool WasAgreedSince(NodeId node, MonotonicTime time) => Find(node) is not { } member || member.AgreedAt >= time;
 
     public bool HasConnectedSince(NodeId node, MonotonicTime time) => Find(node)?.AliveSince >= time;
@@ -115,7 +113,7 @@ internal sealed class MemberHistory(NodeDirectory directory)
 
         public MonotonicTime LastAlive { get; set; }
 
-        /// <summary>When all reporters last had it as a member; null if they never did.</summary>
+        /// <summary>When all reporters last saw it alive; null if they never did.</summary>
         public MonotonicTime? AgreedAt { get; set; }
 
         /// <summary>Whether it may be a reporter whose registration has not arrived yet.</summary>

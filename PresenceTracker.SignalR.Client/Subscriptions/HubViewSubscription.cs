@@ -5,9 +5,9 @@ using PresenceTracker.SignalR.Client.Connections;
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>
-/// One view (a live query) on the server. Its frames, the <c>presence_view</c> events, do not name their query: only the first frame of a
-/// query is marked, with <c>reset</c>. The next query is therefore held back until that frame has arrived, and the changes made in the
-/// meantime are merged.
+/// Keeps one view (a live query) on the server in step with the query that the application wants. The reconciler sends the hub call that
+/// <c>Plan</c> returns, and calls <c>Publish</c> to notify the application. Results arrive as frames (<c>presence_view</c> events) that do
+/// not name their query: only a query's first frame is marked, with <c>reset</c>. The next query therefore waits for that frame.
 /// </summary>
 /// <param name="changed">Called when the data or the error has changed.</param>
 internal sealed class HubViewSubscription(Reconciler reconciler, string id, Action changed) : Subscription
@@ -22,18 +22,17 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
     private HubViewQuery? _sent;
     private HubViewQuery? _confirmed;
 
-    // Set when the server closes the view.
+    // Set when the server closes the view, so that the query that it last accepted (_confirmed) is sent again.
     private bool _mustResend;
 
-    // A presence_view_closed event that arrives during a call may concern the old or the new query, so even an accepted call is then
-    // repeated.
+    // A close that arrives during a call may concern the old or the new query, so even an accepted call is then repeated.
     private bool _wasClosedDuringCall;
     private bool _hasFirstFrame;
     private IDisposable? _firstFrameTimer;
     private IDisposable? _intervalTimer;
     private bool _receivesFrames;
 
-    // Whether the server keeps the data up to date. Unlike _receivesFrames, it stays true while the client resubscribes on another node.
+    // Whether the application sees the data as live. Unlike _receivesFrames, it stays true while the client moves to another node.
     private bool _isActive;
     private bool _hasNewData;
     private (bool IsActive, HubException? Error, PresenceSubscriptionStatus? Status) _published;
@@ -50,6 +49,7 @@ internal sealed class HubViewSubscription(Reconciler reconciler, string id, Acti
 
     public bool IsUnused => Desired is null && _confirmed is null;
 
+    /// <param name="hasResult">Whether the data covers the key, topic or page whose status the caller wants.</param>
     public ViewPart AsPart(bool hasResult) => new(HasData: Data is not null, hasResult, _isActive, _retry);
 
     /// <param name="query">Null to close the view permanently.</param>

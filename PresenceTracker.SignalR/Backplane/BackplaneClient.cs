@@ -42,13 +42,11 @@ internal sealed class BackplaneClient : OutboxSource
 
     public bool IsBacklogged => Bytes >= _budget.ClientBytesMax / 2;
 
-    /// <inheritdoc cref="Outbox.IsBackplaneFull"/>
     public bool IsFull => _outbox.IsBackplaneFull;
 
-    /// <inheritdoc cref="Outbox.IsWriting"/>
     public bool IsWriting => _outbox.IsWriting;
 
-    /// <summary>The timestamp at which the client completed its last MiB, or began to lag.</summary>
+    /// <summary>When the client completed its last MiB, or began to lag. If memory runs out, the earliest are disconnected first.</summary>
     public long ProgressAt => Volatile.Read(ref _progressAt);
 
     public void Send(OutgoingMessage message)
@@ -95,7 +93,7 @@ internal sealed class BackplaneClient : OutboxSource
         _budget.Background.Observe(nameof(BackplaneClient), Task.Run(() => CloseConnectionAsync(option)));
     }
 
-    /// <summary>Requests node-wide memory for the copy of a large message that SignalR makes in this connection's buffer.</summary>
+    /// <summary>Called by the outbox before it writes a large message, to wait for node-wide memory for SignalR's copy of it.</summary>
     public override CopyLimiter.Reservation ReserveWriteBuffer(SharedPayload payload)
     {
         var copy = _budget.Copies.Reserve(this, ((OutgoingMessage)payload).Lane, payload.Bytes);

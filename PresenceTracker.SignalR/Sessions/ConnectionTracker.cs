@@ -4,7 +4,11 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Sessions;
 
-/// <summary>Tracks the presences of clients on every endpoint, within the per-user and per-room limits. Thread-safe.</summary>
+/// <summary>
+/// Writes clients' presences to the tracker, within the limits per key (user) and per topic (room). An <see cref="Attempt"/> is one join or
+/// update: a client's call or, if its <c>Call</c> is null, a recheck of the client's access. A <c>ClientAttempt</c> is unrelated: it
+/// identifies one connection of a client (device) that has sent an ID, and its <c>Client</c> is 0 otherwise. Thread-safe.
+/// </summary>
 /// <remarks>
 /// A single node never exceeds a limit. Joins on different nodes within the few milliseconds that replication takes can exceed it by the
 /// number of such joins. Serializing them would require consensus among the nodes, which a partitioned cluster cannot reach.
@@ -15,20 +19,19 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
     private static readonly TimeSpan CloseDetectionTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(100);
 
-    // Joins wait for each other only if they share a login or a limit: by session, then key, then topic. The locks are striped.
+    // Striped locks, taken in this order. Joins wait for each other only if they share a connection (session), key or topic.
     private readonly SemaphoreSlim[] _sessionLocks = NewLocks();
     private readonly SemaphoreSlim[] _keyLocks = NewLocks();
     private readonly SemaphoreSlim[] _topicLocks = NewLocks();
 
     private bool ClosesOldest => options.ConnectionsPerKeyPolicy == ConnectionsPerKeyPolicy.CloseOldest;
 
-    /// <summary>The number of connections of a key at which another one is rejected.</summary>
     private int? RejectAtConnections => ClosesOldest ? null : options.ConnectionsPerKeyMax;
 
     private bool HasLimits => (RejectAtConnections ?? options.TopicsPerKeyMax ?? options.KeysPerTopicMax) is not null;
 
-    /// <summary>Waits until the attempt's presence can be written without further delay.</summary>
-    /// <returns>Keeps competing joins waiting; null if there are no limits. Dispose it after <see cref="WriteAsync"/>.</returns>
+    /// <summary>Checks the limits for a presence that is new or turns visible. Waits briefly for other connections to close.</summary>
+    /// <returns>Locks that keep competing joins waiting; null if there are no limits. Dispose it after <see cref="WriteAsync"/>.</returns>
     /// <exception cref="LimitExceededException">A limit has been reached.</exception>
     public async ValueTask<IDisposable?> AdmitAsync(ClientSession session, Attempt attempt, CancellationToken cancellationToken)
     {
@@ -37,7 +40,7 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
         if (!hasLimits && !ClosesOldest)
             return null;
 
-        // A login is certain to be newer only than the sessions that this node has seen.
+        // A key's connections are ordered by a timestamp (login stamp). A new one is sure to be later only than those this node has seen.
         if (ClosesOldest)
             await tracker.Synced.WaitAsync(cancellationToken).ConfigureAwait(false);
 
@@ -74,7 +77,7 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
         }
     }
 
-    /// <summary>Tracks the presence, or updates its visibility and meta, and returns its ref. A recheck of access has no call.</summary>
+    /// <summary>Tracks the presence, or updates its visibility and meta, and returns its ref.</summary>
     public async ValueTask<string?> WriteAsync(ClientSession session, Attempt attempt)
     {
         if (attempt.Change.Write == PresenceWrite.Track)
@@ -137,8 +140,7 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
     private static SemaphoreSlim LockOf(SemaphoreSlim[] locks, string name) =>
         locks[(uint)name.GetHashCode(StringComparison.Ordinal) % locks.Length];
 
-    /// <param name="closed">Owners that are listed and do not count.</param>
-    /// <returns>The limit that the connection would exceed, or null.</returns>
+    /// <param name="closed">The owner ids of connections that have closed. Their presences are still listed, but do not count.</param>
     private ExceededLimit? FindExceededLimit(TrackRequest request, HashSet<string> closed)
     {
         var (topic, key, _, _, _) = request;
@@ -163,7 +165,7 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
         var present = tracker.GetAllByKey(key);
         var others = present.Where(presence => !presence.IsOwnedBy(owner.Id) && !closed.Contains(presence.Owner)).ToList();
 
-        // What the application tracks directly for a connection has no attempt, but belongs to the same client.
+        // A presence that the application tracks directly for a connection has no client ID, so take it from the connection's others.
         var attempts = others
             .Where(presence => presence.Attempt.Client != 0)
             .ToLookup(presence => presence.Owner, presence => presence.Attempt);
@@ -190,7 +192,7 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
             : null;
     }
 
-    /// <summary>A new login must not be rejected because of the topics of the sessions that it replaces.</summary>
+    /// <summary>The presences of the oldest devices, which CloseOldest will close for the new one. Their topics must not count.</summary>
     private HashSet<Presence> PresencesToBeReplaced(List<Presence> others)
     {
         var logins = others.Where(presence => presence.LoginStamp != 0).OrderByDescending(presence => presence.LoginStamp);

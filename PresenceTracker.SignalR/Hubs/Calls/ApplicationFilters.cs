@@ -42,6 +42,7 @@ internal sealed class ApplicationFilters
         if (type.IsAssignableTo(typeof(IPassiveHubFilter)))
             return false;
 
+        // True unless the type is known to use the interface's default InvokeMethodAsync, which only passes the call on.
         return type.IsAbstract
             || !type.GetInterfaceMap(typeof(IHubFilter))
                 .TargetMethods.Contains(typeof(IHubFilter).GetMethod(nameof(IHubFilter.InvokeMethodAsync)));

@@ -7,12 +7,13 @@ using Microsoft.Extensions.Logging;
 namespace PresenceTracker.SignalR.Hubs.Calls;
 
 /// <summary>
-/// Lets hub filters written for older methods (<c>Join</c>) guard a newer one (<c>TrackPresence</c>). A pass is one run through the
-/// filters: one for each equivalent older call, and then one for the call itself. The method runs once, if every pass allows it.
+/// Runs one call of a newer hub method (<c>TrackPresence</c>) so that an application's hub filters, which may know only the equivalent
+/// older methods (<c>Join</c>), still guard it. A <em>pass</em> is one run through the filters. Each equivalent older call gets a pass,
+/// whose method never runs. Then the real call gets its own pass, and its method runs if the filters have let every pass through.
 /// </summary>
 /// <remarks>
-/// The older pass of a write stays open, so that it receives the method's outcome. A read can succeed in part, so each of its older passes
-/// ends first, with the answer of an <see cref="OlderCallCheck"/>.
+/// Filters can act on a call's result, so an older pass needs one. For a write, it waits inside the filters for the real outcome. A read
+/// can succeed in part, so each older pass ends at once with the authorizer's answer for that call, from <see cref="OlderCallCheck"/>.
 /// </remarks>
 internal sealed partial class StandInCall(
     HubInvocationContext call,
@@ -68,11 +69,13 @@ internal sealed partial class StandInCall(
         }
 
         var result = await RunOwnPassAsync(rewritten: AreEqual(allowed, method.ToOlderCalls(call)) ? null : allowed).ConfigureAwait(false);
+        // If only some keys were allowed, the filters saw the older call fail. Show them a successful one for the allowed keys.
         if (check?.FindAllowedPart() is { } part)
             await RunOlderPassAsync(part, check, arrived: new()).ConfigureAwait(false);
         return result;
     }
 
+    /// <param name="arrived">Receives the call when it has passed the last filter. Canceled if the wait for that has ended.</param>
     private async Task RunOlderPassAsync(HubCall older, OlderCallCheck? check, TaskCompletionSource<HubInvocationContext> arrived)
     {
         // Filters expect a scope for each call, for example to begin a transaction in.
@@ -104,7 +107,7 @@ internal sealed partial class StandInCall(
         }
     }
 
-    /// <param name="rewritten">The older calls, if a filter has changed them.</param>
+    /// <param name="rewritten">The older calls, if a filter has changed their arguments. The real call must then be changed alike.</param>
     private async Task<object?> RunOwnPassAsync(List<HubCall>? rewritten)
     {
         var arrived = new TaskCompletionSource<HubInvocationContext>();
@@ -119,7 +122,7 @@ internal sealed partial class StandInCall(
             return await HubRoutes.InvokeAsync(filtered).ConfigureAwait(false);
         });
 
-        // Filters that allow the older method but not this one may not know it, so the client is asked to fall back.
+        // Filters that reject only the newer method may not know it. An "invalid request" error makes the client retry with the older one.
         try
         {
             if (await WaitForFiltersAsync(pass, arrived).ConfigureAwait(false) is null && method.HasFallback)
