@@ -4,19 +4,19 @@ using PresenceTracker.Protocol.Tables;
 namespace PresenceTracker.Protocol.Bans;
 
 /// <summary>
-/// The ban registers of a node, within a memory limit. Bans in force get <see cref="BanOptions.BytesMax"/>, or twice that if they come
-/// from other nodes, because both sides of a network partition may have filled their tables. Unbans and expired bans get the same limit
-/// again, and the oldest of them are evicted first.
+/// Holds the latest decision (a ban or an unban) for each key and topic, within a memory limit. Such a row is called a register, and its
+/// stamp is the time of the decision. Active bans get <see cref="BanOptions.BytesMax"/>, or twice that if they come from other nodes,
+/// because both sides of a network partition may have filled their tables. Unbans and expired bans are kept for a while, to override older
+/// bans that other nodes may still send. They get the same limit again, and the oldest are evicted first.
 /// </summary>
-/// <remarks>
-/// A register holds the latest decision (a ban or an unban) for one key and topic. Its stamp is the time of that decision.
-/// </remarks>
 internal sealed class BanTable(BanOptions options)
 {
     // The objects and table slots of one register, here and in the copy that readers use.
     private const int RowBytes = 280;
 
     private long _activeBytes;
+
+    // Inactive registers with a stamp up to this one are evicted, and are not accepted again from other nodes.
     private long _evictedStamp;
 
     // A ban counts as active if it was in force at this time. That keeps the sum exact between two sweeps.
@@ -74,6 +74,7 @@ internal sealed class BanTable(BanOptions options)
     private static long SizeOf(BanKey key, BanValue value) =>
         RowBytes + (sizeof(char) * (key.Key.Length + (key.Topic?.Length ?? 0) + value.Reason.Length));
 
+    // Either no ban in the register could still be in force (KeepUntil) and it is old enough, or it is inactive and has been evicted.
     private bool IsRemovable(BanValue value, long now) =>
         (value.KeepUntil <= now && value.Stamp <= now - options.KeptFor.Ticks) || (value.Until <= now && value.Stamp <= _evictedStamp);
 

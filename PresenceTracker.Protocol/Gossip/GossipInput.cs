@@ -3,11 +3,12 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>An input of the gossip core.</summary>
-/// <remarks>
-/// A replica is the data that one run of one shard on one node writes. Nodes push new changes, compare
-/// digests (summaries of their state), and pull the changes that they lack.
-/// </remarks>
+/// <summary>
+/// An input of the gossip core, the state machine that replicates presences between nodes. Inputs come from the membership (which peers are
+/// up), from peers, and from this node's shards, which store the data. A replica is the data that one run of one shard on one node writes,
+/// and a context is the sequence number up to which a shard has applied it. Nodes push new changes, compare digests (summaries of their
+/// contexts) in periodic rounds, and pull the changes that they lack.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record GossipInput
 {
@@ -36,9 +37,7 @@ public abstract record GossipInput
     public sealed record PeerGone(NodeId Peer) : GossipInput;
 
     /// <summary>A shard now holds this replica. The replica belongs to this node, or to a node that is up or suspect.</summary>
-    /// <param name="Position">
-    /// How much of the replica the shard already has. If the node returns from down, the shard usually has everything.
-    /// </param>
+    /// <param name="Position">How much of it the shard already has: usually everything, if that node returns from down.</param>
     public sealed record ReplicaAdded(ReplicaId Replica, PullPosition Position) : GossipInput;
 
     /// <summary>A replica was hidden or removed. The core leaves it out of digests and does not pull it.</summary>
@@ -64,7 +63,7 @@ public abstract record GossipInput
     /// <param name="Token">A retry has the same token.</param>
     internal sealed record ContextRequested(ReplicaId Replica, ulong Token, bool IsRetry) : GossipInput;
 
-    /// <summary>A shard is still finding connections that broke during a pause. See <see cref="PauseRecovery"/>.</summary>
+    /// <summary>A shard is still finding connections that broke during a pause of the process. See <see cref="PauseRecovery"/>.</summary>
     internal sealed record LostConnectionFound : GossipInput;
 
     /// <summary>A shard could not apply a push from <paramref name="Via"/>, because earlier changes are missing.</summary>
@@ -76,11 +75,8 @@ public abstract record GossipInput
     /// </summary>
     public sealed record StateHashDiffers(NodeId Peer) : GossipInput;
 
-    /// <summary>
-    /// Tells the core to gossip with these neighbors and to broadcast its changes, or to gossip with all peers again, as it does at the
-    /// start.
-    /// </summary>
-    /// <param name="Neighbors">Null means all peers.</param>
+    /// <summary>Limits gossip to these neighbors, as in a large cluster. The core then broadcasts its changes through them.</summary>
+    /// <param name="Neighbors">Null to gossip with all peers again, as at the start.</param>
     public sealed record NeighborsChanged(ImmutableArray<NodeId>? Neighbors) : GossipInput;
 
     /// <summary>A broadcast has brought a change of another node.</summary>

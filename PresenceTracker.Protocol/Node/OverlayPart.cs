@@ -6,12 +6,11 @@ using PresenceTracker.Protocol.Topology;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// Runs <see cref="TopologyCore"/>, reports the current neighbors to gossip and membership, and broadcasts their messages. In a large
-/// cluster, each node gossips with only a few neighbors, and these links form the overlay.
+/// In a large cluster, each node talks to only a few neighbors, and these links form the overlay. This class runs
+/// <see cref="TopologyCore"/>, which chooses them, for two other components (parts) of the node: gossip (<see cref="Part.Heartbeat"/>) and
+/// membership (<see cref="Part.Monitor"/>). It reports the neighbors to both, and carries their broadcasts.
 /// </summary>
-/// <param name="encode">
-/// Encodes a broadcast of this node: <see cref="ReplicaChanges"/> or a <see cref="MembershipMessage.Announcement"/>.
-/// </param>
+/// <param name="encode">Encodes a broadcast: <see cref="ReplicaChanges"/> or a <see cref="MembershipMessage.Announcement"/>.</param>
 /// <param name="decode">
 /// Decodes another node's broadcast. Returns <see cref="ReplicaChanges"/> for presence changes. Any other result is a membership
 /// announcement, which is passed unchanged to <see cref="Part.Monitor"/>. Null means a malformed broadcast, which is ignored.

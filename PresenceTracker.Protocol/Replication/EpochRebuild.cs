@@ -3,16 +3,14 @@ using PresenceTracker.Protocol.Membership;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Tracks the recovery of a shard after a crash. The shard must restore its local presences, learn which nodes are up, and catch up with
-/// the remote state that readers saw before. Until then, readers keep the state of the previous epoch, and writes wait, because they
-/// would miss earlier presences.
+/// Tracks the recovery of a shard after a crash, which starts a new run (epoch). The shard must restore its local presences, learn which
+/// nodes are up, and catch up with the remote state that readers saw before. Until then, readers keep the state of the previous epoch
+/// (<c>before</c>), and writes wait, because they would miss earlier presences. The shard sets the three progress flags, and calls
+/// <see cref="Finish"/> once <see cref="IsComplete"/> is true. It then applies the waiting writes.
 /// </summary>
-/// <remarks>
-/// An epoch is one run of a shard, until it restarts. A context is the sequence number up to which a node has applied all of a replica's
-/// operations.
-/// </remarks>
 internal sealed class EpochRebuild(PresenceSet set, PublishedState before, ReplicationOptions options)
 {
+    // For each replica (what one epoch of one node's shard wrote), the sequence number (context) up to which this shard must catch up.
     private readonly SortedDictionary<ReplicaId, ulong> _targets = [];
     private readonly SortedDictionary<string, TopicView> _topics = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, TopicView> _invisibleTopics = new(StringComparer.Ordinal);
@@ -26,7 +24,7 @@ internal sealed class EpochRebuild(PresenceSet set, PublishedState before, Repli
 
     public bool KnowsLiveNodes { get; set; }
 
-    /// <summary>The shard has all local presences.</summary>
+    /// <summary>Whether the shard has restored all local presences. The timeout starts then.</summary>
     public bool IsReplayed { get; set; }
 
     public bool HasTimedOut { get; set; }
@@ -56,6 +54,7 @@ internal sealed class EpochRebuild(PresenceSet set, PublishedState before, Repli
         }
     }
 
+    /// <returns>False if too many operations wait. A write that no caller would retry is always queued, and is not counted.</returns>
     public bool TryEnqueue(ReplicationInput.Write write)
     {
         if (write.MayBeRejected)

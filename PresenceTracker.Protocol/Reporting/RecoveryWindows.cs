@@ -1,11 +1,12 @@
 namespace PresenceTracker.Protocol.Reporting;
 
-/// <summary>The periods in which a node reports more cautiously: after a failure, or after it has resent every presence.</summary>
-/// <remarks>
-/// A reporter is a node that sends events to a shared webhook or handler. During a repair, it corrects the events that it sent while
-/// another reporter was unreachable. A time is stable once all reporters have received each other's writes up to it. That is only
-/// established on demand, so opening a window requests it.
-/// </remarks>
+/// <summary>
+/// Tracks three periods in which a reporter (a node that sends presence events to a shared webhook or handler) takes extra care. Normally
+/// each topic has one reporter, and the receiver skips event IDs that it knows. While repairing, this node corrects what it sent when
+/// another reporter was unreachable. While views may differ, it uses unique IDs, so that no event is skipped. While it follows all keys, it
+/// reports first joins and last leaves in every topic. The first and the last period end only at a stable time: one up to which all
+/// reporters have received each other's writes. That is only established on demand, by <c>KeepAdvancing</c>.
+/// </summary>
 internal sealed class RecoveryWindows(ReportingOptions options, ReportingClock clock, Stability stability, FollowedKeys keys)
 {
     private MonotonicTime _viewsMayDifferUntil;
@@ -14,7 +15,6 @@ internal sealed class RecoveryWindows(ReportingOptions options, ReportingClock c
     /// <summary>The earliest time at which the latest repair can end; null if there has been none.</summary>
     public MonotonicTime? RepairEndsAt { get; private set; }
 
-    /// <summary>When this node last reported every key that it lists.</summary>
     public MonotonicTime ReportedAllKeysAt { get; private set; }
 
     /// <summary>Whether another reporter may be reporting the same topics while it sees different presences.</summary>
@@ -23,7 +23,6 @@ internal sealed class RecoveryWindows(ReportingOptions options, ReportingClock c
     /// <summary>Whether this node may have sent events while another reporter was unreachable, and may not have caught up since.</summary>
     public bool IsRepairing => RepairEndsAt is { } end && (clock.Now < end || !stability.IsStableThrough(end + -options.SettleTime));
 
-    /// <summary>Whether this node reports first joins and last leaves in all topics, because it has recently reported every key.</summary>
     public bool FollowsAllKeys => _followsAllKeysUntil is { } until && !stability.IsStableThrough(until);
 
     public void BeginRepair()
@@ -34,7 +33,7 @@ internal sealed class RecoveryWindows(ReportingOptions options, ReportingClock c
 
     public void AssumeViewsDiffer(TimeSpan duration)
     {
-        // Another reporter may also have reported any of these keys, so their next events need IDs that it cannot have used.
+        // Another reporter may also have reported the recently reported keys. Mark them all, so that their next events get unique IDs.
         if (!MayViewsDiffer)
             keys.Dispute(since: 0);
         if (clock.Now + duration > _viewsMayDifferUntil)
@@ -42,7 +41,7 @@ internal sealed class RecoveryWindows(ReportingOptions options, ReportingClock c
         stability.KeepAdvancing(clock.Now);
     }
 
-    /// <summary>Call this after reporting every key. Unlike <see cref="KeepFollowingAllKeys"/>, it also records that time.</summary>
+    /// <summary>Begins to follow all keys, for example after this node has sent a join for each, and must also send their leaves.</summary>
     public void FollowAllKeys(TimeSpan duration)
     {
         KeepFollowingAllKeys(duration);

@@ -4,24 +4,22 @@ using PresenceTracker.Protocol.Overlay;
 
 namespace PresenceTracker.Protocol.Topology;
 
-/// <summary>An input of the topology core.</summary>
+/// <summary>
+/// An input of <see cref="TopologyCore"/>, the state machine that decides whether this node talks to all others or, in a large cluster, to
+/// a few neighbors. It runs two more: the overlay core chooses the neighbors, and the broadcast core spreads payloads through them.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record TopologyInput
 {
     private TopologyInput() { }
 
-    /// <summary>
-    /// A decision of the membership core. The topology core uses only changes of a node's state or incarnation, and reports that a peer's
-    /// hash of the replicated state differs from this node's.
-    /// </summary>
+    /// <summary>A membership decision. Only changes of a node's state or incarnation, and <c>StateHashDiffers</c>, are used.</summary>
     public sealed record FromMembership(MembershipEffect Effect) : TopologyInput;
 
     /// <summary>A connection to the node that advertises that address was refused or has closed.</summary>
     public sealed record PeerUnreachable(string Address) : TopologyInput;
 
-    /// <summary>
-    /// Broadcasts the payload to every other node. Allowed only while <see cref="TopologyEffect.NeighborsChanged"/> has named neighbors.
-    /// </summary>
+    /// <summary>Broadcasts the payload to all other nodes. Allowed only while this node talks to neighbors instead of all nodes.</summary>
     public sealed record Publish(ImmutableArray<byte> Payload) : TopologyInput;
 
     /// <summary>A message of another node's overlay core.</summary>

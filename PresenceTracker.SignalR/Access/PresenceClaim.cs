@@ -2,12 +2,15 @@ using System.Text.Json;
 
 namespace PresenceTracker.SignalR.Access;
 
-/// <summary>The rights in a token's <c>presence</c> claim. See <see cref="ClaimsPresenceAuthorizer"/> for the format.</summary>
+/// <summary>
+/// The rights in a token's <c>presence</c> claim, a JSON object. Five members hold patterns: the topics to <c>join</c>, to <c>list</c>, to
+/// <c>track</c> (be present without reading) and to <c>watch</c> (see only friends), and the keys of those <c>friends</c>. <c>meta</c>
+/// overrides the client's fields, <c>invisible</c> makes the user appear offline, and <c>hide</c> lists keys that appear offline to it.
+/// </summary>
 internal sealed class PresenceClaim
 {
     private const string UserPlaceholder = "{sub}";
 
-    // By the name of their member, such as "join".
     private readonly Dictionary<string, string[]> _patterns = [];
 
     public Meta? Meta { get; private set; }

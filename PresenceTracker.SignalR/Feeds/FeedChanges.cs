@@ -1,8 +1,8 @@
 namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>
-/// The part of a batch that follows one version of the topic, in each form that subscribers need. A form is computed for the first
-/// subscriber that asks, and shared by the others. Thread-safe.
+/// The changes of a topic in one batching window, for the subscribers that have seen it up to <see cref="SinceVersion"/>. Each of the three
+/// forms (merged, separate, keys) is computed for the first subscriber that asks, and shared by the others. Thread-safe.
 /// </summary>
 internal sealed class FeedChanges(FeedBatch batch, ulong sinceVersion, List<TopicDiff> diffs)
 {

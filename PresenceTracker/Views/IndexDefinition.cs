@@ -3,14 +3,14 @@ using System.Text.Json;
 
 namespace PresenceTracker.Views;
 
-/// <summary>The meta fields by which a topic is sorted and grouped. The default value sorts by key, without groups.</summary>
+/// <summary>The fields of the meta (a presence's JSON) by which a topic's keys are sorted and grouped. The default sorts by key.</summary>
 internal readonly record struct IndexDefinition(string? SortBy, string? GroupBy, Collation Collation)
 {
     public const int GroupLengthMax = 128;
 
     public bool ReadsMetas => SortBy is not null || GroupBy is not null;
 
-    /// <returns>Null if there are no presences.</returns>
+    /// <returns>The key's row, with the lowest sort value and the lowest group of its presences; null if it has none.</returns>
     public IndexRow? RowOf(KeyPresences presences)
     {
         IndexRow? row = null;

@@ -9,7 +9,10 @@ using PresenceTracker.SignalR.Socket;
 
 namespace PresenceTracker.SignalR.Hubs.Clients;
 
-/// <summary>The server's side of one SignalR connection: sends its session's presence events and messages, and closes it.</summary>
+/// <summary>
+/// The server's side of one SignalR connection. Its <see cref="ClientSession"/> decides what to send and when to close. This class turns
+/// that into hub messages. Newer features are opt-in (the <c>Wants</c> flags), so that older clients keep working.
+/// </summary>
 internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
 {
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
@@ -49,7 +52,6 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
 
     public bool WantsJoinTimes { get; }
 
-    /// <summary>The time since the client last sent anything.</summary>
     public TimeSpan Silence => _activity?.Silence ?? TimeSpan.Zero;
 
     /// <summary>Whether the client handles <c>presence_ended</c>, <c>presence_missed</c> and <c>presence_closing</c>.</summary>
@@ -102,6 +104,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
                 : message.Encoded(WireFormat.Hub, static (message, _) => FeedMessage.Message(message, id: 0))
         );
 
+    /// <summary>Waits until the client has been sent every topic message that was published before the call, on any node.</summary>
     public async Task FlushMessagesAsync()
     {
         // The first flush is exempt from the rate limit, because a client needs it to move to another node.
@@ -121,9 +124,8 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
     public CopyLimiter.Reservation? ReserveWriteBuffer(SharedMessage message) =>
         ReserveWriteBuffer(message.Message.Topic, message.Message.Payload.Length);
 
-    // SignalR writes the result only if the application's hub method returns it, so memory that stayed reserved here might never be
-    // released. This only waits until the node and the connection have room. The result is encoded, and its memory reserved, when SignalR
-    // serializes it.
+    // Creates a hub method's result, within the node's memory limit for large payloads. SignalR writes it only if the application's method
+    // returns it, so a reservation kept here might leak. So wait for room, release it, and reserve again when SignalR serializes it.
     public async ValueTask<PresencePayload> CreateResultAsync(string topic, long bytes, Func<PresencePayload> encode)
     {
         if (bytes <= SharedPayload.LargeBytes)
@@ -157,7 +159,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
         // Clients of 0.3 and 0.4 rejoin after presence_ended, which would undo a moderator's removal.
         if (reason.Code == PresenceErrorCode.Disconnected)
         {
-            // They have no client ID, ignore the new event, and would keep showing an outdated list.
+            // Those clients, recognized by having no client ID, ignore presence_removed. Clear their list, or it would stay outdated.
             if (spec.JoinedWith == FeedKind.Members && !Session.HasClientId)
                 await NotifyAsync("presence_state", spec.Topic, PresencePayload.NoPresences).ConfigureAwait(false);
             await NotifyAsync("presence_removed", spec.Topic, PresencePayload.Notice(reason)).ConfigureAwait(false);

@@ -3,8 +3,8 @@ using PresenceTracker.SignalR.Feeds;
 namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>
-/// Describes a feed, which sends a subscription's presences or messages to the client: how to authorize it and how to open it. Only
-/// <see cref="SessionDriver"/> runs these functions. They run again if the client's access changes in the meantime.
+/// Describes a feed (a stream of presences or messages to one client): how to authorize it and how to open it. Only
+/// <see cref="SessionDriver"/> runs these functions, for an <see cref="Attempt"/> to subscribe. They run again if access changes.
 /// </summary>
 /// <param name="open">Returns a feed that sends nothing until it is started. Null if the endpoint delivers the presences itself.</param>
 internal sealed class FeedSource(Func<Attempt, CancellationToken, Task<ITopicFollower>>? open = null)
@@ -12,19 +12,21 @@ internal sealed class FeedSource(Func<Attempt, CancellationToken, Task<ITopicFol
     public Func<Attempt, CancellationToken, Task<ITopicFollower>> Open =>
         open ?? ((_, _) => Task.FromResult<ITopicFollower>(NoFeed.Instance));
 
-    /// <summary>Replaces the check for the right to list. Returns what the feed must omit, or throws to reject the feed.</summary>
+    /// <summary>Replaces the usual check that the client may list the topic. Returns what the feed must omit, or throws.</summary>
     public Func<Attempt, CancellationToken, Task<AuthorizerAnswer>>? Authorize { get; init; }
 
+    /// <summary>What the client asked for, if the feed is a view. The limits on a connection's views are checked against it.</summary>
     public ViewQuery? Query { get; init; }
 
-    /// <summary>The topics of a feed that covers several.</summary>
+    /// <summary>The topics of a view that covers several. The session enforces bans in each of them.</summary>
     public IEnumerable<string> Topics { get; init; } = [];
 
-    /// <summary>Whether a join does not replace the right to list. A Supabase channel reads the topic before it tracks.</summary>
+    /// <summary>Whether the client needs the right to list even if it may join. Set for Supabase, which reads before it tracks.</summary>
     public bool NeedsListAccess { get; init; }
 
-    /// <summary>A channel cannot join without a feed. If this key may only publish, the join succeeds, and the feed is silent.</summary>
+    /// <summary>The key of a Phoenix channel. If it may be present but not read, the join succeeds and the feed sends nothing.</summary>
     public string? PublishOnlyKey { get; init; }
 
+    /// <summary>Whether a ban in one of the <see cref="Topics"/> only removes that topic from the feed, instead of ending it.</summary>
     public bool CanOmitTopics => Query?.Kind == ViewKind.Counts;
 }

@@ -3,7 +3,12 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Sessions.Core;
 
-/// <summary>A call of a hub or socket connection about one topic.</summary>
+/// <summary>
+/// A call of a hub connection or a Phoenix channel about one topic. A <see cref="Slot"/> holds what the connection has there now
+/// (<c>Grant.Spec</c>): its presence, and its feeds (streams of presences or messages to the client). <c>Plan</c> changes nothing. It
+/// returns the next spec (null for none), the <see cref="Checks"/> that must pass first, and the presence write. <c>JoinedWith</c> is null
+/// until a join or a watch. <c>Owner</c> is set if there is a presence, and <c>IsServerTracked</c> if the application added it.
+/// </summary>
 internal abstract record TopicCall : SessionCall
 {
     public CallOrigin Origin { get; init; }
@@ -48,7 +53,7 @@ internal enum CallOrigin
 /// <param name="Feed">What the client receives from the topic; null keeps its current feed.</param>
 internal sealed record JoinCall(string Topic, string? Key, Meta Meta, FeedKind? Feed) : TopicCall
 {
-    /// <summary>The feed that sends <see cref="SubscriptionSpec.JoinedWith"/>.</summary>
+    /// <summary>The feed of presences, of the kind that <c>Feed</c> names.</summary>
     public FeedSource? List { get; init; }
 
     /// <summary>For a socket, the feed of the whole channel.</summary>
@@ -90,7 +95,7 @@ internal sealed record JoinCall(string Topic, string? Key, Meta Meta, FeedKind? 
             IsUntracked = false,
         };
 
-        // An authorizer may allow the key only so that the server can track it, which must not let the client read.
+        // An authorizer may allow the key only so that the server can track it (ServerJoin), which must not let the client read.
         var rights =
             Origin == CallOrigin.ServerTracking ? Checks.ServerJoin | Checks.Visibility
             : isServerTracked ? Checks.Join | Checks.List | Checks.Visibility
@@ -142,6 +147,7 @@ internal sealed record UpdateCall(Meta Meta) : TopicCall
         : new(spec with { Meta = Meta }, Checks.Meta, PresenceWrite.Update);
 }
 
+/// <summary>Ends the presence and the feeds. If the client may not end a server-tracked presence, only the feeds end.</summary>
 internal sealed record LeaveCall : TopicCall
 {
     public override Change Plan(Slot slot) =>
@@ -162,7 +168,8 @@ internal sealed record ListenCall(FeedSource Messages) : TopicCall
         CheckTopicCount(slot, static other => other?.Messages is null ? 0 : 1);
         var hasJoined = spec.HasClientJoined && slot.Core.Rules.IsListed(spec);
 
-        // The answer for a presence that the server tracks says nothing about the client's own rights.
+        // Reuse the answer to the join if it allows reading, unless the server tracks the presence: that answer says nothing about the
+        // client's own rights. If no check is needed, the first listen after a join does not count against the rate limit.
         var rights =
             hasJoined && spec.IsServerTracked ? Checks.Join | Checks.Read
             : hasJoined && slot.Grant!.Answer.JoinGrantsRead ? Checks.None
