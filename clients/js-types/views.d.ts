@@ -44,7 +44,7 @@ export declare class PageView<TMeta extends object = AnyMeta> extends View {
      */
     setRange({ offset, limit, search, prefix, group, anchor, anchorRow, ...others }: PageRange): void;
 }
-/** A view that has at most one item for each name in a list. A name is a key or a topic. */
+/** A view with at most one item for each name (key or topic) in a list. A long list is split into parts, with one query for each. */
 export declare abstract class LookupView<TItem> extends View {
     #private;
 }

@@ -182,7 +182,7 @@ var RefusedError = class RefusedError extends Error {
       throw error;
     }
   }
-  /** The key that the message names. Takes the longest, because an ordinary word in the message can be a key too. @internal */
+  /** Finds which of the requested keys was rejected: the longest one in the message, as an ordinary word can be a key too. @internal */
   namedOf(keys) {
     const named = [...keys].filter((key) => this.message.includes(key) && asWord(key).test(this.message));
     return named.sort((one, other) => other.length - one.length)[0];
@@ -191,7 +191,7 @@ var RefusedError = class RefusedError extends Error {
   static fromNotice({ code, reason }) {
     return new RefusedError(reason, { code });
   }
-  /** @internal */
+  /** Converts SignalR's error. `sent` is the server's code: empty if its HubException has none, undefined for other errors. @internal */
   static from(error) {
     const text = error instanceof Error ? error.message : String(error);
     const [, sent, message = text] = HUB_EXCEPTION.exec(text) ?? [];
@@ -463,7 +463,7 @@ function interceptWaits(hub, log, getSignal, wrapTokenCallback) {
   const interception = interceptions.get(hub) ?? { original: connection[field] };
   const options = connection[field] = { ...interception.original };
   interceptions.set(hub, interception);
-  if (options.accessTokenFactory && wrapTokenCallback) {
+  if (typeof options.accessTokenFactory === "function" && wrapTokenCallback) {
     const getToken = wrapTokenCallback(options.accessTokenFactory);
     const wrapper = async () => interception.token = await getToken();
     tokenCallbacks.add(options.accessTokenFactory).add(wrapper);
@@ -865,7 +865,7 @@ var PARAMETER = "presence_client=";
 var lastAttempt = 0;
 var addedQueries = /* @__PURE__ */ new WeakMap();
 var ClientIdentity = class {
-  /** The client's place in the order of the user's logins, from `presence_login`. */
+  /** This login's position among the user's logins, from a server that closes the oldest. Sent back so that a reconnect keeps it. */
   place;
   #chosenId;
   #id = "";
@@ -882,7 +882,7 @@ var ClientIdentity = class {
   nextAttempt() {
     return [this.#id, ++lastAttempt, this.place].filter(Boolean).join(".");
   }
-  /** Adds the next attempt to the URL of a connection that is not open, unless it is signed or has the application's own ID. */
+  /** Adds the value to a closed connection's URL, unless that is signed or has an ID. `canMove`: a stopping node may ask it to move. */
   addTo(hub, { canMove }) {
     this.removeFrom(hub);
     if (canChangeUrl(hub) && !hasSignedUrl(hub) && !hub.baseUrl.includes(PARAMETER)) {
@@ -922,7 +922,7 @@ var Connection = class {
   #log;
   #askedToMove = /* @__PURE__ */ new WeakSet();
   #hub;
-  // The open connection that has sent `presence_login`.
+  // The open connection that has sent `presence_login` with our "place" among the user's logins, of which a server may close the oldest.
   #loginHub;
   // The second connection of a move: first the next one, and then the previous one.
   #otherHub;
@@ -1312,10 +1312,7 @@ var TokenRenewal = class {
     this.discardPrefetched();
     this.#source?.discardLateTokens();
   }
-  /**
-   * Renews now.
-   * @param includingCookie Whether to reconnect if the client has no token, because only a new connection can send a new cookie.
-   */
+  /** Renews now. With `includingCookie`, a client without a token reconnects, because only a new connection can send a new cookie. */
   async renew({ includingCookie }) {
     const { session } = this.#connection;
     this.discardUnused();
@@ -1541,11 +1538,11 @@ var Reconciler = class {
   get isRestoring() {
     return this.moveStage === "restoring" && this.session !== void 0;
   }
-  /** Whether the new connection of a move has all that it is going to get soon. */
+  /** Whether no addition is due or in flight, and no subscription that `keepActive` covers is still waiting for the server. */
   get isRestored() {
     return !this.#isAnyKeptActive && !this.#has("add");
   }
-  /** Whether a subscription that was active, and is now waiting for the server, stays active. If so, the move waits for it. */
+  /** Called from `publish` while a formerly active subscription waits. If true, it keeps reporting "active", and the move waits for it. */
   keepActive() {
     this.#isAnyKeptActive ||= this.isRestoring;
     return this.isRestoring;
@@ -1669,7 +1666,7 @@ var RecentContents = class {
       this.#copies.set(key, (this.#copies.get(key) ?? 0) + 1);
     }
   }
-  /** Returns false if an earlier connection may have delivered the message. Each earlier message rules out one at most. */
+  /** Records a message to deliver. Returns false instead if an earlier connection may have delivered it. */
   tryAdd(topic, { id, name, sender, payload }) {
     const withoutId = 2 * hashOf(JSON.stringify([topic, name, sender, payload]));
     const [withId, at] = [withoutId + 1, performance.now()];
@@ -1743,8 +1740,8 @@ var MessageInbox = class {
     }
   }
   /**
-   * A duplicate is also possible after an ordinary reconnect, if the message reaches the new node late.
-   * @param gaps Collects the gaps that are reported later.
+   * Drops duplicates, which also occur after an ordinary reconnect: by ID, or by content because nodes before 0.5 send no IDs.
+   * @param gaps Collects the topics that may have lost a message, to report them when the overlap ends.
    */
   #deliverOnce(topic, message, gaps) {
     const { id } = message;
@@ -1771,17 +1768,18 @@ var ConfirmedTopic = class {
   feed;
   membership;
   isListening = false;
+  // Whether the server also sends the topic's messages.
   /** False once the hub has turned out not to offer `TrackPresence`, as before 0.4. */
   canTrack = true;
-  /** The server may have less than this, so everything must be removed and added again. */
+  /** The server may have dropped some of this state, so the caller must leave the topic and set everything up again. */
   isUncertain = false;
-  /** The server has rejected an update after its reply, so it may have another meta than `membership`. */
+  /** Set by the caller when the server rejects an update that it had already acknowledged. Its meta may differ from `membership`. */
   isMetaUncertain = false;
   #name;
   constructor(name) {
     this.#name = name;
   }
-  /** Returns the ref of the presence. */
+  /** Lists this client in the topic, and returns the ref (version id) of its presence. */
   async join(session, membership, feed) {
     if (feed === "none") {
       return this.#track(session, membership, () => this.join(session, membership, this.feed === "count" ? "count" : "list"));
@@ -2007,7 +2005,7 @@ var TopicData = class {
   #state = new TopicState();
   // Undefined if the count follows from the list.
   #count;
-  // What the server is keeping up to date.
+  // Which of the two the server is sending; a list also serves counts. While undefined, the last value stays readable.
   #live;
   #pendingDiffs = [];
   constructor(getRequests) {
@@ -2076,11 +2074,11 @@ var Topic = class Topic {
   #onUnused;
   // Separate, so that a rejected join does not affect requests that only watch or listen.
   #retry;
-  // The desired state, least recently changed first.
+  // The desired state, least recently changed first. `#generation` rises when the presence must end, even if a new join follows at once.
   #requests = [];
   #generation = 0;
   #confirmed;
-  // The presence on the old connection of a move.
+  // The presence on the old connection during a move: a switch to another node, in which both connections are open for a while.
   #previousMembership;
   #isLeavingPrevious = false;
   #leaveCallers = [];
@@ -2159,11 +2157,11 @@ var Topic = class Topic {
       this.#reconciler.run(() => this.#endByRemoval(error));
     }
   }
-  /** The server has rejected an update after its reply. The meta is sent again, and that call gets the verdict. */
+  /** The server acknowledged a meta update, but rejected it later. Sends the meta again, so that the new call returns the error. */
   resendMeta() {
     this.#reconciler.run(() => this.#confirmed.isMetaUncertain = true);
   }
-  /** A user who switches rooms must never be in no room, or friends would see them go offline. */
+  /** Whether the leave waits for pending joins. A user who switches rooms must never be in none, or friends would see them go offline. */
   mustOutlastAdditions() {
     const keepsUserOnline = (other) => other instanceof Topic && other.#confirmed.membership?.key === this.#confirmed.membership?.key && !other.#mustLeave;
     return this.#hasObsoleteMembership && ![...this.#reconciler.subscriptions].some(keepsUserOnline);
@@ -2223,7 +2221,7 @@ var Topic = class Topic {
   get #watchers() {
     return this.requests.filter((request) => !request.isPresent && request.feed);
   }
-  /** The list also serves requests for the count. */
+  /** The list also serves requests for the count. A hub that cannot join without a feed (`canTrack` is false) always sends one. */
   get #desiredFeed() {
     const { canTrack, feed } = this.#confirmed;
     const needed = ["list", "count"].find((candidate) => this.requests.some((request) => request.feed === candidate));
@@ -2255,7 +2253,7 @@ var Topic = class Topic {
     const { feed, membership, isUncertain } = this.#confirmed;
     return feed !== void 0 && (isUncertain || this.#hasObsoleteMembership || !membership && this.#watchers.length === 0);
   }
-  /** Whether the server has something that no request needs. */
+  /** Whether the server has something that no request needs, or its state is uncertain and must be rebuilt after a leave. */
   get #hasSurplus() {
     return this.#mustLeave || this.#confirmed.isListening && !this.#wantsMessages;
   }
@@ -2334,7 +2332,7 @@ var Topic = class Topic {
       this.data.suspend();
     }
   }
-  /** An operator has removed the presence, and a rejoin would undo that. */
+  /** A moderator has removed the presence, and a rejoin would undo that. */
   #endByRemoval(error) {
     this.#generation++;
     for (const request of this.#joiners) {
@@ -2407,6 +2405,7 @@ var Topic = class Topic {
       this.#firstDataTimer = void 0;
     }
   }
+  /** Runs the sends that `afterJoin` holds, unless a move, join, watch or listen is still to come. Without a connection, they fail. */
   #releaseSends() {
     const willListen = !this.#confirmed.isListening && this.#retry.listen.isDue;
     const isEntering = (request) => this.serves(request) ? request.wantsMessages && willListen : this.#retryOf(request).isDue;
@@ -2446,7 +2445,7 @@ var Topics = class {
     const topic = this.#reconciler.moveStage ? this.getOrAdd(topicName) : this.#byName.get(wellFormed(topicName));
     return topic ? new Promise((resolve) => topic.afterJoin((session) => resolve(send(session)))) : send();
   }
-  /** Ends every `Presence`. The requests of mounted components stay, and resume if the client is started again. */
+  /** Ends all requests but the declarative ones (of React hooks), which resume if the client is started again. */
   stop(reason) {
     const all = [...this.#byName.values()].flatMap((topic) => topic.requests.map((request) => ({ topic, request })));
     for (const { topic, request } of all) {
@@ -2856,7 +2855,7 @@ var QUERY_INTERVAL_MS = 100;
 var FIRST_FRAME_TIMEOUT_MS = 3e4;
 var ViewSubscription = class {
   retries;
-  /** Whether the content is that of the desired queries, and is up to date or being restored by a move. */
+  /** Whether the content matches the desired queries and is live. It stays true while the client moves to another node. */
   isActive = false;
   #reconciler;
   #router;
@@ -3413,7 +3412,7 @@ var PresenceClient = class PresenceClient extends Unproxied {
     this.#tokens.renew({ includingCookie: false }).catch(() => {
     });
   }
-  /** The first failure can be the end of the connection, or of the attempt, that has the previous token. */
+  /** Waits for a second failure, because the first can be the end of the connection, or of the attempt, with the previous token. */
   get #isRenewalOver() {
     const { isStarted, session } = this.#connection;
     return !isStarted || (session ? !this.#tokens.isRenewing && this.reconciler.isRestored : this.#failuresSinceRenewal > 1);
@@ -3434,6 +3433,7 @@ var PresenceClient = class PresenceClient extends Unproxied {
     this.#log.failure("The connection", error, { isObserved: this.#listeners.observes("status", "disconnected") });
     this.#listeners.emit("disconnected", error);
   }
+  /** Emits no "connected" if a listener has just ended the session, or if the client is only moving to another node. */
   #sessionStarted(session) {
     this.#hasConnected = true;
     this.#tokens.sessionStarted(session);

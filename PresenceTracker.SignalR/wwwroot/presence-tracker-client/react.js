@@ -161,7 +161,7 @@ var LastSeenTimes = class {
   #reconciler;
   #notify;
   #retry;
-  // An entry is replaced when its time becomes outdated, so a reply that was in flight then has no effect.
+  // `isConfirmed`: no query is needed. An outdated entry is replaced by a new object, so a reply that was in flight then has no effect.
   #entries = /* @__PURE__ */ new Map();
   constructor(friends, reconciler, notify) {
     this.#friends = friends;
@@ -201,6 +201,7 @@ var LastSeenTimes = class {
     const isDue = keys.length > 0 && this.#retry.isDue && this.#friends.subscription.hasState;
     return isDue ? { kind: "change", run, rejected: (error) => this.#retry.revoked(error) } : void 0;
   }
+  /** Also drops the times of keys that the server now rejects, except while disconnected or resubscribing on another node. */
   publish() {
     if (this.#missingKeys.length === 0) {
       this.#retry.clear();
@@ -332,9 +333,9 @@ var PresenceStore = class {
   client;
   lastSeen;
   views = new ResourcePool(viewIdOf);
-  /** When the components were last notified of a change, by performance.now(). */
+  /** When the components were last notified, by performance.now(). `usePresence` attributes a render soon after to that change. */
   notifiedAt = -Infinity;
-  /** Counts the renders that `requestProbe` has caused. */
+  /** Counts the extra renders (probes) that `requestProbe` has caused, so that `usePresence` can recognize them. */
   probes = 0;
   /** The log of the latest client. */
   log = new Log();
@@ -367,7 +368,7 @@ var PresenceStore = class {
   addView(request) {
     return this.#add(this.views.requests, request);
   }
-  /** Follows the keys until the returned function is called. */
+  /** Tracks whether the keys (user IDs) are online, until the returned function is called. */
   addKeys(keys, { withLastSeen = false } = {}) {
     return this.#add(this.#keyRequests, { keys, withLastSeen });
   }
@@ -385,12 +386,12 @@ var PresenceStore = class {
     }
     await this.client.topics.send(topic, name, payload ?? null);
   }
-  /** Renders every `usePresence` again shortly, because a meta can come from a parent component. See `MetaFilter`. */
+  /** Renders every `usePresence` again shortly. A meta that really changed keeps its value, while one like `Date.now()` does not. */
   requestProbe = coalesce(() => {
     this.probes++;
     this.#notify();
   }, (run) => setTimeout(run, PROBE_DELAY_MS));
-  /** Tries the new callback if a subscription lacks access. Uses a backoff, because an inline callback changes in every render. */
+  /** Tries a new access token callback if a subscription lacks access. Backs off, because an inline callback changes in every render. */
   tokenCallbackChanged() {
     if (!this.client?.reconciler.needsCredentials) {
       this.#tokenAttempts = 0;

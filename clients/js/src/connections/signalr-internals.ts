@@ -61,7 +61,7 @@ export function interceptWaits(
   const interception: Interception = interceptions.get(hub) ?? { original: connection[field] };
   const options = (connection[field] = { ...interception.original });
   interceptions.set(hub, interception);
-  if (options.accessTokenFactory && wrapTokenCallback) {
+  if (typeof options.accessTokenFactory === "function" && wrapTokenCallback) {
     const getToken = wrapTokenCallback(options.accessTokenFactory);
     const wrapper = async () => (interception.token = await getToken());
     tokenCallbacks.add(options.accessTokenFactory).add(wrapper);

@@ -98,6 +98,8 @@ export class Mover {
   async #when<T>(session: Session, condition: () => boolean, proceed: (holds: boolean) => T | Promise<T>): Promise<T> {
     const deadline = performance.now() + STAGE_TIMEOUT_MS[this.#reconciler.moveStage!];
     const isOver = () => session.ended.aborted || condition();
+
+    // `until` checks after each run of the reconciler, which includes the end of a session. It may no longer hold when we resume.
     let isInTime = true;
     while (isInTime && !isOver()) {
       isInTime = await this.#reconciler.until(isOver, Math.max(0, deadline - performance.now()));

@@ -344,7 +344,7 @@ export class Topic implements Subscription {
     }
   }
 
-  /** An operator has removed the presence, and a rejoin would undo that. */
+  /** A moderator has removed the presence, and a rejoin would undo that. */
   #endByRemoval(error: RefusedError): void {
     this.#generation++;
     for (const request of this.#joiners) {
