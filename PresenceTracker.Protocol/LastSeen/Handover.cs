@@ -6,7 +6,7 @@ namespace PresenceTracker.Protocol.LastSeen;
 /// </summary>
 internal sealed record HandoverBegan(int Shards);
 
-/// <summary>Asks a shard for the presences that no staying node will report: this node's, and those of nodes that have left.</summary>
+/// <summary>Asks a shard for the presences that no staying node will report: this node's, and those of departed or failed nodes.</summary>
 /// <param name="Staying">The process ids of the other live nodes.</param>
 internal sealed record DeparturesRequested(ImmutableSortedSet<ulong> Staying)
 {

@@ -20,7 +20,7 @@ public abstract record ReplicationEffect
     /// <summary>Records for readers that all operations of this replica up to the sequence number <c>Context</c> are applied.</summary>
     public sealed record PublishProgress(ReplicaId Replica, ulong Context) : ReplicationEffect;
 
-    /// <summary>Removes the progress that was published for a replica, because its data was dropped.</summary>
+    /// <summary>Removes the progress that was published for a replica, because it was hidden or dropped.</summary>
     public sealed record ForgetProgress(ReplicaId Replica) : ReplicationEffect;
 
     /// <summary>Passes an input to the gossip core of this node.</summary>
@@ -33,7 +33,7 @@ public abstract record ReplicationEffect
     /// <summary>A write was rejected, because too many operations already wait for the shard to recover. Nothing changed.</summary>
     public sealed record WriteRejected(ulong Token) : ReplicationEffect;
 
-    /// <summary>A local presence ended by itself: its grace period after a disconnect ended, or its lease moved to another node.</summary>
+    /// <summary>A local presence ended by itself, for example after its leave grace, or because its lease moved to another node.</summary>
     public sealed record EndedAutomatically(PresenceId Id) : ReplicationEffect;
 
     /// <summary>

@@ -105,7 +105,7 @@ internal sealed class FollowedKeys(long bytesMax, ReportingClock clock, EventDis
             PlanCorrection(key);
     }
 
-    /// <summary>Disputes the keys that were reported since this time, in Unix milliseconds, at which another reporter started.</summary>
+    /// <summary>Disputes the keys that were reported since this time, in Unix milliseconds, such as another reporter's start.</summary>
     public void Dispute(long since)
     {
         foreach (var key in _byAge.Where(key => key.Last.At >= since))

@@ -157,8 +157,8 @@ public sealed class ReportingCore
         if (!isFirst)
             return;
 
-        // If other nodes have presences, an earlier reporter may have lost contact with those nodes, and sent their leaves.
-        // The receiver would skip the real leaves, which have the same ids. So this node follows all keys for a while, with unique ids.
+        // If other nodes have presences, the cluster is older than this node, and an earlier reporter may have used their leaves' ids.
+        // The receiver would skip those leaves as duplicates. So this node follows all keys for a while, with unique ids.
         if (started.Topics.SelectMany(topic => topic).Any(presence => presence.Node.Address != _reporters.Self.Address))
             _recovery.FollowAllKeys(_options.StabilityWait);
 
