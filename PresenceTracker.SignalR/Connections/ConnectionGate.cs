@@ -2,7 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace PresenceTracker.SignalR.Connections;
 
-/// <summary>Throttles new client connections during a reconnect storm, and closes the open ones at shutdown. Thread-safe.</summary>
+/// <summary>Throttles new client connections during a reconnect storm, and lists the open ones for shutdown. Thread-safe.</summary>
 internal sealed class ConnectionGate(IServiceProvider services)
 {
     private static readonly TimeSpan RoundMin = TimeSpan.FromMilliseconds(20);
@@ -42,7 +42,7 @@ internal sealed class ConnectionGate(IServiceProvider services)
             new(perRound: 16 * Environment.ProcessorCount, NextRoundAsync, Tracker.SystemClock)
         );
 
-    /// <summary>Waits until the node has loaded the list of banned users, and has capacity for another connection.</summary>
+    /// <summary>Waits until the node has loaded the bans from its store, if it has one, and has capacity for another connection.</summary>
     /// <param name="needsBans">False for a hub that does not serve presence, and so works while the bans cannot be loaded.</param>
     /// <returns>Null if the connection is admitted.</returns>
     public async ValueTask<Refusal?> AdmitAsync(CancellationToken aborted, bool needsBans = true)

@@ -66,7 +66,7 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner, TimePro
         return true;
     }
 
-    /// <summary>Queues a notice that topic messages were lost (an entry without a payload), unless the source has one waiting.</summary>
+    /// <summary>Queues a notice that topic messages may be lost (an entry with no payload), unless the source has one waiting.</summary>
     public void ReportGap(OutboxSource source)
     {
         lock (_gate)

@@ -109,7 +109,7 @@ internal sealed class ConnectionKeys(ClientSession session, IFeedClient client)
 
     private sealed record Parts(ImmutableList<string> Keys, int Total);
 
-    /// <summary>Sends the client the rejected keys, then the presences of the allowed keys and their changes.</summary>
+    /// <summary>Sends the client the rejected keys, then which of the allowed keys are online, and each change.</summary>
     /// <param name="rejected">Null to send no report of rejected keys.</param>
     private sealed class Feed(KeyFeed? keys, PresenceSource source, ImmutableDictionary<string, Refusal>? rejected) : ITopicFollower
     {

@@ -3,7 +3,7 @@ namespace PresenceTracker.SignalR.Sessions;
 /// <summary>Asks the <see cref="AccessPolicy"/> what a client may join, read and publish. A null refusal means yes. Stateless.</summary>
 /// <remarks>
 /// An attempt is one try to change a subscription; its spec describes the wanted presence, list and messages. An attempt without a call is
-/// a recheck of an existing subscription, after a new token, a ban or a reauthorization. A <c>RequestCall</c> is a single read or send that
+/// a recheck of an existing subscription, for example after a new token or a ban. A <c>RequestCall</c> is a single read or send that
 /// brings its own check. A server-tracked presence was added by the application, not by the client. A spec without an owner only reads.
 /// </remarks>
 internal sealed class SessionAuthorizer(ClientSession session)
@@ -80,7 +80,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
         }
     }
 
-    // An allowed join also grants reading. A join refusal with the scope PublishOnly allows the presence, but not reading the topic.
+    // An allowed join satisfies Checks.Read, but not Checks.List. A PublishOnly refusal allows the presence; reading then needs List.
     private async ValueTask<AuthorizerAnswer> CheckRightsAsync(Attempt attempt, CancellationToken token)
     {
         var (spec, checks, answer) = (attempt.Change.Next!, attempt.Change.Checks, attempt.Answer);

@@ -1,12 +1,12 @@
 namespace PresenceTracker.SignalR.Sessions;
 
-/// <summary>Counts a session's calls that are waiting for the authorizer or for a presence limit. Thread-safe.</summary>
+/// <summary>Counts a session's calls and rechecks that are waiting for the authorizer or for a presence limit. Thread-safe.</summary>
 internal sealed class SessionWaits
 {
     private TaskCompletionSource? _began;
     private int _count;
 
-    /// <summary>Completes once any call waits. The only caller, a socket's read loop, then goes on to the client's next frame.</summary>
+    /// <summary>Completes once any of them waits. The only caller, a socket's read loop, then goes on to the client's next frame.</summary>
     public Task WhenAny()
     {
         var began = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -6,7 +6,7 @@ namespace PresenceTracker.SignalR.Socket;
 
 /// <summary>
 /// Encodes and sends Phoenix Channels frames: <c>[joinRef, ref, topic, event, payload]</c> in V2, an object in V1. A push is a prefix per
-/// join plus a suffix that all recipients share. Unlike in Phoenix, a V2 push has the join ref (the client's id for one join). Without it,
+/// join plus a shared suffix. Unlike a Phoenix broadcast, a V2 push has the join ref (the client's id for one join). Without it,
 /// a client that rejoins would apply a late diff of its previous join, and list those users forever. Thread-safe.
 /// </summary>
 internal static class SocketFrames

@@ -8,7 +8,7 @@ using PresenceTracker.SignalR.Hubs.Clients;
 namespace PresenceTracker.SignalR.Hubs.Admission;
 
 /// <summary>
-/// Extends SignalR's handler: <see cref="HubAdmission"/> throttles new connections and closes open ones at shutdown, and
+/// Extends SignalR's handler: <see cref="HubAdmission"/> throttles new connections and registers them for the drain at shutdown, and
 /// <see cref="ClientActivity"/> notes when each last received data. A hub that serves presence may also have to wait for the bans to load.
 /// </summary>
 internal class GatedConnectionHandler<THub>(

@@ -116,7 +116,7 @@ internal static class PresenceMethods
         if (TryParse(json) is not { } query)
             return [];
 
-        // An extended query (search, prefix, group or anchor row) can reach any row, so filters see it as a page at a huge offset.
+        // An extended page query (search, prefix, group or anchor row) can reach any row, so filters see it as a page at a huge offset.
         const int FarOffset = 1_000_000_000;
         if (query.Search is { } search)
             return

@@ -26,7 +26,7 @@ internal sealed class HubConnections(SessionRegistry sessions, TopicFeeds feeds,
         var presences = client.Presences;
         _connections[connection.ConnectionId] = (client, NameIfUnsupported(connection.Protocol));
 
-        // The backplane (messages from other nodes' hubs) finds the connection's send queue here, and writes through it too.
+        // The backplane (hub messages from any node) finds the connection's send queue here, and writes through it too.
         connection.Features.Set(presences.Session.Outbox);
         connection.Features.Set(new ConnectionCalls(client));
 

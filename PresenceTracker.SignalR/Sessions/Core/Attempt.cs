@@ -92,7 +92,7 @@ internal enum PresenceWrite
     LeaveWithGrace,
 }
 
-/// <summary>The result of <see cref="AttemptPhase.Preparing"/>. Only <c>SessionDriver</c>, which does the I/O, uses the handles.</summary>
+/// <summary>The result of <see cref="AttemptPhase.Preparing"/>. The session's state machine never calls these handles.</summary>
 /// <param name="List">The feed of presences, which is open but sends nothing yet; null if none was requested.</param>
 /// <param name="Admission">Reserves the presence's place within the limits until it is tracked.</param>
 /// <param name="Result">The data for a call that reads once, without subscribing.</param>

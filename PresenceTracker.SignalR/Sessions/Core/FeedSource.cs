@@ -18,13 +18,13 @@ internal sealed class FeedSource(Func<Attempt, CancellationToken, Task<ITopicFol
     /// <summary>What the client asked for, if the feed is a view. The limits on a connection's views are checked against it.</summary>
     public ViewQuery? Query { get; init; }
 
-    /// <summary>The topics of a view that covers several. The session enforces bans in each of them.</summary>
+    /// <summary>The topics of a view or event stream that covers several. The session enforces bans in each of them.</summary>
     public IEnumerable<string> Topics { get; init; } = [];
 
     /// <summary>Whether the client needs the right to list even if it may join. Set for Supabase, which reads before it tracks.</summary>
     public bool NeedsListAccess { get; init; }
 
-    /// <summary>The key of a Phoenix channel. If it may be present but not read, the join succeeds and the feed sends nothing.</summary>
+    /// <summary>A socket channel's key. A channel needs a feed, so if the key may only publish, it joins with a silent one.</summary>
     public string? PublishOnlyKey { get; init; }
 
     /// <summary>Whether a ban in one of the <see cref="Topics"/> only removes that topic from the feed, instead of ending it.</summary>

@@ -3,7 +3,7 @@ namespace PresenceTracker.SignalR.Sessions.Core;
 /// <summary>
 /// An operation on one subscription of a client (a <see cref="Slot"/>), which runs its calls in order. A call only plans a change: the next
 /// subscription, the checks to pass, and the presence write. The slot executes the plan, and keeps the result as its <c>Grant</c>. A new
-/// token or a reauthorization raises the session's <c>Epoch</c>, which invalidates earlier checks. A spec with an owner has a presence.
+/// token, ban or reauthorization raises the session's <c>Epoch</c>, which outdates earlier checks. A spec with an owner has a presence.
 /// </summary>
 internal abstract record SessionCall
 {

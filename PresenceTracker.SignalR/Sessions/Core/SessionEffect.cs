@@ -28,7 +28,7 @@ internal abstract record SessionEffect
 
     public sealed record StartFeed(ITopicFollower Feed) : SessionEffect;
 
-    /// <summary>Ends with <see cref="SlotContent.OnCleanedUp"/>. The slot sends the client nothing new until then.</summary>
+    /// <summary>Ends with <see cref="SlotContent.OnCleanedUp"/>. The slot's next feed, reply or notice waits for it.</summary>
     public abstract record Cleanup(Slot Slot) : SessionEffect;
 
     /// <summary>Mutes the feed at once. It is done when no write for the feed is in progress.</summary>

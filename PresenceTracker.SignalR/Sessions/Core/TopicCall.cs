@@ -4,7 +4,7 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>
-/// A call of a hub connection or a Phoenix channel about one topic. A <see cref="Slot"/> holds what the connection has there now
+/// A call of a hub connection or a socket channel about one topic. A <see cref="Slot"/> holds what the connection has there now
 /// (<c>Grant.Spec</c>): its presence, and its feeds (streams of presences or messages to the client). <c>Plan</c> changes nothing. It
 /// returns the next spec (null for none), the <see cref="Checks"/> that must pass first, and the presence write. <c>JoinedWith</c> is null
 /// until a join or a watch. <c>Owner</c> is set if there is a presence, and <c>IsServerTracked</c> if the application added it.

@@ -31,7 +31,7 @@ internal sealed class UserInspector
         return (Limit(key, all.Sum(found => found.Count), connections, rejections), [.. unanswered]);
     }
 
-    // The user's own entries come first, because other clients can join with that key, and must not push them out of the report.
+    // The user's own entries come first, because other clients can ask for that key, and must not push them out of the report.
     private static Findings Limit(string key, int count, IEnumerable<ConnectionRow> connections, IEnumerable<Rejection> rejections) =>
         new(
             count,
