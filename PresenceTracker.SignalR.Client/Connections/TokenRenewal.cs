@@ -44,7 +44,7 @@ internal sealed class TokenRenewal
     private int _generation;
     private bool _isRenewing;
 
-    // Set by RenewNow and TryRecover: send the token even if it has not changed, and reconnect if the connection cannot renew it.
+    // Set by RenewNow and TryRecover(mayReconnect: true): send even an unchanged token, and reconnect if the connection cannot renew it.
     private bool _isRequired;
     private TaskCompletionSource? _renewNowResult;
     private IDisposable? _renewNowDeadline;
@@ -87,7 +87,7 @@ internal sealed class TokenRenewal
 
     public event Action<Exception>? Failed;
 
-    /// <summary>Whether a token was requested or accepted since the last connection attempt. A move to another node then retries.</summary>
+    /// <summary>Whether RenewNow ran or a token was accepted since the last connection attempt. A pending move then retries.</summary>
     public bool IsAttemptOutdated { get; private set; }
 
     /// <summary>Gets a token now, at the application's request.</summary>

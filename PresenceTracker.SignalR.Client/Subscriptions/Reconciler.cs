@@ -5,8 +5,8 @@ using PresenceTracker.SignalR.Client.Connections;
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>
-/// After every change, sends the hub calls (steps) that bring the server closer to the desired state of all subscriptions. Additions go
-/// before removals, but a rejected addition is repeated after them. Used only within the <see cref="ClientLoop"/>.
+/// After every change, sends the hub calls (steps) that bring the server closer to the desired state of all subscriptions. Some removals
+/// wait for additions, and a rejected addition is repeated after removals. Used only within the <see cref="ClientLoop"/>.
 /// </summary>
 internal sealed class Reconciler
 {

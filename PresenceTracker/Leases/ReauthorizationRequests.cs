@@ -16,7 +16,7 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
     private const int UsersPerRetry = 200;
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
-    // A sign-out travels with a kick for older nodes (see Request.To). Newer nodes skip the kick only if both are in the same message.
+    // A sign-out comes with a kick for older nodes. Newer ones skip it only if both are in one message, so a request must never be split.
     private static readonly int UsersPerMessage = new LeaseOptions().MessageBytesMax / (2 * UserConnections.EncodedBytesMax);
 
     // Each entry has one running retry loop, which removes the entry when it ends.

@@ -8,7 +8,7 @@ namespace PresenceTracker.Transport;
 /// Sends messages to the actor of the same name on other nodes. They go directly to its path and have no sender. This needs no actor
 /// selection, so Akka.Remote's untrusted mode can stay on.
 /// </summary>
-/// <param name="ports">Tests a peer's port before the first send, as Akka.Remote logs a warning for each failed connection.</param>
+/// <param name="ports">Tests the port of an unconnected peer first, as Akka.Remote logs a warning for each failed connection.</param>
 /// <param name="trackerProbe">Asks a peer whether it runs a presence tracker before the handshake. Null if all peers do.</param>
 internal sealed class RemotePeers(
     ExtendedActorSystem system,
