@@ -1,11 +1,14 @@
 namespace PresenceTracker.Protocol.LastSeen;
 
 /// <summary>When a key (a user) last went offline. Nodes exchange these values and keep the higher rank. Times are UTC ticks.</summary>
-/// <param name="Rank">
-/// A time at which the key was certainly still listed as online. The user's own node knows the exact time of the removal. Other nodes know
-/// only a lower bound, so a report of the user's node outranks what they inferred from its silence.
-/// </param>
-/// <param name="At">The last sign of life, which readers get. A user who timed out stayed listed after it, so then At &lt; Rank.</param>
+/// <param name="Rank">Decides a merge: the latest time at which the writer is certain that the key was still listed as online.</param>
+/// <param name="At">The user's last sign of life, which readers get.</param>
+/// <remarks>
+/// There are four kinds. The user's own node reports a normal leave (At = Rank) or a timeout (At &lt; Rank: the user stayed listed after
+/// falling silent). Another node writes an estimate (usually At &gt; Rank: it saw the leave at At, but late), which those reports outrank.
+/// A tombstone (At = 0) means that the application erased the time at Rank. A merge takes <see cref="Max"/>. In the two cases that the last
+/// two methods detect, it then keeps the higher rank, but takes At from the loser.
+/// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LastSeenValue(long Rank, long At)
 {
@@ -15,7 +18,6 @@ public readonly record struct LastSeenValue(long Rank, long At)
     /// <summary>When the presence was removed, as far as this value shows.</summary>
     internal long LeftAt => Math.Max(Rank, At);
 
-    /// <summary>Whether this is a tombstone: the application erased the time, and the rank says when.</summary>
     internal bool IsErased => At == 0 && Rank > 0;
 
     // A tombstone wins a tie, because nodes before release 0.5 combine its rank with the erased time and send that back.
@@ -25,17 +27,13 @@ public readonly record struct LastSeenValue(long Rank, long At)
     /// <summary>Whether this is a tombstone that also covers a user who was still listed, but had already gone silent by then.</summary>
     internal bool ErasesSilenceSince(long aliveAt) => IsErased && aliveAt <= Rank + DisconnectDelay;
 
-    /// <summary>
-    /// Whether this is a tombstone, and the other value a higher-ranked timeout of a user who was already silent at the erasure. The caller
-    /// then raises the tombstone to that rank. A tiny difference in rank does not count, as in <see cref="MasksLaterSignOfLife"/>.
-    /// </summary>
+    /// <summary>Whether this tombstone loses to the timeout of a user who was already silent at the erasure. At must stay 0.</summary>
     internal bool ErasesLaterTimeout(LastSeenValue other) =>
         other.At > 0 && other.At < other.Rank && ErasesSilenceSince(other.At) && other.Rank - Rank > TimeSpan.TicksPerMillisecond;
 
     /// <summary>
-    /// Whether this value outranks an exact report of the user's own node (Rank &gt;= At) that has a later sign of life, as when one device
-    /// times out after another has left normally. The caller then combines this rank with that time. A tiny difference in rank does not
-    /// count, because a node that deliberately overrides a time from a fast clock raises the rank by only a tick.
+    /// Whether this value outranks a report (not an estimate) with a later sign of life, as when one device times out after another has
+    /// left normally. Both methods ignore a lead under 1 ms, which means that the writer knew the other value and overrode it on purpose.
     /// </summary>
     internal bool MasksLaterSignOfLife(LastSeenValue other) =>
         !IsErased && other.At > At && other.Rank >= other.At && Rank - other.Rank > TimeSpan.TicksPerMillisecond;

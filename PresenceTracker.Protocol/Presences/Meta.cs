@@ -50,14 +50,14 @@ public sealed class Meta
     {
         try
         {
-            error = FindTokenError(utf8, out var hasPlainNames);
+            error = FindTokenError(utf8, out var isCommonObject);
             if (error is not null)
             {
                 return null;
             }
 
             var bytes = utf8.ToArray();
-            error = hasPlainNames ? null : FindNameError(bytes);
+            error = isCommonObject ? null : FindNameError(bytes);
             return error is null ? new Meta(bytes) : null;
         }
         catch (JsonException malformed)
@@ -123,10 +123,11 @@ public sealed class Meta
             ? malformed.Message
             : $"at byte {malformed.BytePositionInLine} of line {malformed.LineNumber} (zero-based)";
 
-    // Finds errors that the parser accepts, but that would make every later comparison or read of the value throw.
-    private static string? FindTokenError(ReadOnlySpan<byte> utf8, out bool hasPlainNames)
+    // Finds errors that the parser accepts, but that would make every later comparison or read of the value throw. The same pass recognizes
+    // the common case, a small object with distinct and unreserved names, which needs no slower check by FindNameError.
+    private static string? FindTokenError(ReadOnlySpan<byte> utf8, out bool isCommonObject)
     {
-        hasPlainNames = false;
+        isCommonObject = false;
         if (!System.Text.Unicode.Utf8.IsValid(utf8))
         {
             return "not valid UTF-8";
@@ -152,7 +153,7 @@ public sealed class Meta
             }
         }
 
-        hasPlainNames = names.ArePlain;
+        isCommonObject = names.ArePlain;
         return null;
     }
 

@@ -1,29 +1,28 @@
 namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>
-/// The state machine of one subscription of a client: a joined topic, a list, a listener, a view or a friends list. It ensures that the
-/// client only gets what it is allowed now, although the application's authorizer answers late, and access can change at any moment.
+/// The state machine of one subscription of a client. It ensures that the client only gets what it is allowed now, although the
+/// application's authorizer answers late, and access can change at any moment.
 /// </summary>
 /// <remarks>
 /// <para>
-/// A slot runs its calls in order, and does not wait for other slots. Each call is an <see cref="Attempt"/>, which the
-/// <see cref="AttemptRunner"/> takes from the authorizer's check to a new <see cref="Grant"/>. The slot then confirms it: it starts the
-/// feeds, which send presences or messages to the client, and replies. A rejected call changes nothing.
+/// A <see cref="SubscriptionSpec"/> says what the client wants, and a <see cref="Grant"/> what it has. That is up to three things: a feed
+/// of presences (<c>List</c>), a feed of messages (<c>Messages</c>), and its own presence in the topic (if <c>Spec.Owner</c> is set). The
+/// list feed usually covers <c>Spec.Topic</c>. It can instead cover several topics or chosen users, and omits those that are forbidden. A
+/// presence that the application has tracked for the client (<c>IsServerTracked</c>) survives the loss of the right to read.
 /// </para>
 /// <para>
-/// A new token, a ban or a reauthorization raises the session's epoch, which makes all earlier answers outdated. The slot then abandons its
-/// attempt, rechecks its grant, and repeats the call. If the recheck fails, the grant is revoked.
+/// Calls run in order. Most come from the client, but the session queues its own to publish a deferred update, to restore the presence
+/// after a reconnect, and to note that other code has untracked it. For each call the <see cref="AttemptRunner"/> makes an
+/// <see cref="Attempt"/>, whose phases are <c>Queued</c>, <c>Asking</c> (the authorizer), <c>Allowed</c>, <c>Preparing</c> (opens feeds,
+/// and reserves a place within the limits: its admission) and <c>Writing</c> (the presence). The slot then confirms the new grant: it
+/// starts the feeds, and replies. A rejected call changes nothing.
 /// </para>
 /// <para>
-/// A slot does no I/O. It emits each step as a <see cref="SessionEffect"/>, and the result arrives at one of the <c>On</c> methods. The
-/// session calls <see cref="Advance"/> after every input, and never concurrently. Only <see cref="Content"/> changes the grant, and only
-/// the runner begins and ends attempts. An attempt goes through the phases <c>Queued</c>, <c>Asking</c> (the authorizer), <c>Allowed</c>,
-/// <c>Preparing</c> (opens feeds, and reserves a place within the limits: its admission) and <c>Writing</c> (the presence).
-/// </para>
-/// <para>
-/// A grant can have feeds (<c>List</c>, <c>Messages</c>) and a presence, which lists the client in the topic. It has one if
-/// <c>Spec.Owner</c>, the connection's id in the tracker, is set. A presence that the application has tracked for the client
-/// (<c>IsServerTracked</c>) does not depend on the client's right to read, so losing that right ends only the feeds.
+/// Two kinds of attempt have no call. A <em>recheck</em> follows a new token, a ban or a reauthorization, each of which raises the
+/// session's epoch and so outdates all answers. If it fails, the grant is revoked. A <em>continuation</em> asks about more of the chosen
+/// users, if there were too many to check at once. A slot does no I/O: it emits each step as a <see cref="SessionEffect"/>, and the result
+/// arrives at an <c>On</c> method. The session calls <see cref="Advance"/> after every input, and never concurrently.
 /// </para>
 /// </remarks>
 internal sealed class Slot(SlotId id, SessionCore core)
@@ -125,7 +124,8 @@ internal sealed class Slot(SlotId id, SessionCore core)
         TryEnforceBans();
     }
 
-    /// <param name="includesServerTracking">If false, a presence that the application tracks only loses its feeds.</param>
+    /// <summary>Revokes the subscription if the grant matches, or the grant that is being written.</summary>
+    /// <param name="includesServerTracking">If false, a server-tracked presence that is already granted only loses its feeds.</param>
     public void RevokeIf(Func<SubscriptionSpec, bool> matches, Refusal reason, bool includesServerTracking = false)
     {
         if ((Grant is not null && matches(Grant.Spec)) || (IsWriting && matches(Attempt!.Change.Next!)))
@@ -217,7 +217,7 @@ internal sealed class Slot(SlotId id, SessionCore core)
                 // The timer retries a deferred update, and a caller can retry its call.
                 break;
             default:
-                // A recheck or other work of the session has failed, and nothing would retry it. The grant may be wrong now, so it ends.
+                // A recheck, a continuation or a call of the session has failed, and nothing would retry it. So the grant ends.
                 Revoke(Refusal.IsTemporary(error) ? reason with { Code = PresenceErrorCode.Unavailable } : reason);
                 break;
         }
@@ -276,7 +276,6 @@ internal sealed class Slot(SlotId id, SessionCore core)
         return true;
     }
 
-    /// <summary>Continues the check of a long list of keys, which the rate limit has interrupted.</summary>
     private bool TryBeginContinuation()
     {
         if (!Timer.TryTakeContinuation())
@@ -308,6 +307,7 @@ internal sealed class Slot(SlotId id, SessionCore core)
         if ((wholeBan ?? topicBan) is not { } reason)
             return false;
 
+        // A ban in one of several topics implies a list feed.
         if (wholeBan is null && spec.List!.CanOmitTopics)
         {
             // The recheck opens the feed again, without the topic.
