@@ -9,7 +9,8 @@ namespace PresenceTracker.Protocol.Gossip;
 /// <remarks>
 /// Not thread-safe: one actor owns it. A replica is the data that one shard of one node writes. Only the cluster membership adds and
 /// removes peers and replicas. A message from or about an unknown node changes nothing. A round periodically sends peers the root, one hash
-/// of all contexts. If it differs, the two nodes compare hashes of buckets, then the contexts in them, and pull what they lack.
+/// of all contexts. If it differs, the two nodes compare hashes of buckets, then the contexts in them, and pull what they lack. Before the
+/// presences of a node that was down are shown again, a context request asks it how far it has written, so that none are outdated.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class GossipCore
@@ -21,7 +22,7 @@ public sealed class GossipCore
     private readonly DigestRounds _rounds;
     private readonly DigestExchange _digests;
     private readonly ReplicationLag _lag;
-    private readonly ContextRequests _requests; // Asks a node that was down for its current context. Such messages have a Subject.
+    private readonly ContextRequests _requests;
     private readonly PauseRecovery _pause = new(GossipOptions.StalledPeerInterval);
 
     /// <exception cref="ArgumentOutOfRangeException">An option is out of its range.</exception>
@@ -98,9 +99,7 @@ public sealed class GossipCore
         _sync.Evaluate(step);
     }
 
-    /// <summary>
-    /// Returns how well this node and each peer keep up with each other, in address order. Costs O(peers + lagging replicas).
-    /// </summary>
+    /// <summary>Returns how well this node and each peer keep up with each other, in address order. O(peers + lagging replicas).</summary>
     public IReadOnlyList<PeerProgress> Progress(MonotonicTime now)
     {
         var lags = _lag.ByNode(now);
@@ -249,6 +248,8 @@ public sealed class GossipCore
         if (message.Subject?.Shard >= _state.Options.ShardCount)
             return GossipViolation.MalformedDigest;
 
+        // A Subject marks a context request. Without buckets, it is a request to pass on to the subject's node, or the answer passed back.
+        // With buckets, it asks this node, which ignores it just after a process pause, while its presences are outdated. The peer retries.
         if (message is { Subject: { } subject, Buckets.IsEmpty: true })
         {
             _requests.OnRelayMessage(peer, subject, message, step);
@@ -306,8 +307,7 @@ public sealed class GossipCore
 
         if (lacksEarlier)
         {
-            // An earlier push was lost. The shard of this push sees the gap only if the lost push was for the same shard, so compare
-            // digests.
+            // An earlier push was lost. This push's shard notices that only if the lost one was for it too, so compare digests.
             _rounds.SendRoot(peer, step);
         }
 
@@ -321,7 +321,6 @@ public sealed class GossipCore
         return _state.Owns(push.Changes.Replica) ? GossipViolation.OwnReplica : null;
     }
 
-    /// <summary>Drops the changes if their replica is not known yet. The digests repair that later.</summary>
     private void OnBroadcast(NodeId via, ReplicaChanges changes, GossipStep step)
     {
         if (_state.Owns(changes.Replica))

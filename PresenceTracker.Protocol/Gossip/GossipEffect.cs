@@ -29,9 +29,7 @@ public abstract record GossipEffect
     /// </param>
     public sealed record DeliverChanges(ReplicaChanges Changes, NodeId From, ulong PushNumber, bool IsBroadcast = false) : GossipEffect;
 
-    /// <summary>
-    /// Broadcasts this local change over the overlay, the neighbor links of a large cluster. Occurs only while the overlay has neighbors.
-    /// </summary>
+    /// <summary>Broadcasts a local change instead of pushing it, while this node has overlay neighbors (in a large cluster).</summary>
     public sealed record Publish(ReplicaChanges Changes) : GossipEffect;
 
     /// <summary>
@@ -41,7 +39,8 @@ public abstract record GossipEffect
     public sealed record ServePull(NodeId To, ulong Token, ReplicaId Replica, PullPosition Position) : GossipEffect;
 
     /// <summary>
-    /// The answer to <see cref="GossipInput.ContextRequested"/>. The shard shows the node's presences once it has reached this context.
+    /// A node that was down is back, and has answered a <see cref="GossipInput.ContextRequested"/> with how far it has written. The shard
+    /// keeps that node's presences hidden until it has caught up that far, so that it shows no outdated ones.
     /// </summary>
     /// <param name="Contexts">The context of the node's current replica of the shard. Empty if that replica has written nothing.</param>
     public sealed record ShowWhenCaughtUp(NodeId Node, ImmutableArray<ReplicaContext> Contexts) : GossipEffect
@@ -53,15 +52,13 @@ public abstract record GossipEffect
     }
 
     /// <summary>
-    /// This process was paused, and was marked down. A connection that is found lost before <paramref name="Until"/> broke during the
-    /// pause, so a leave grace of up to <paramref name="Duration"/> is over.
+    /// This process was frozen for <paramref name="Duration"/>, and peers marked it down. A presence outlives its connection by a leave
+    /// grace. Shards end the graces no longer than the freeze, also of connections found lost before <paramref name="Until"/>.
     /// </summary>
     internal sealed record EndLeaveGraces(TimeSpan Duration, MonotonicTime Until) : GossipEffect;
 
     /// <summary>This node has caught up with the cluster that it joined. It stays synced from now on.</summary>
-    /// <param name="Alone">
-    /// True if there are seeds and none has answered. If a peer appears later, the effect is repeated with false.
-    /// </param>
+    /// <param name="Alone">True if there are seeds and none has answered. The effect is repeated with false if a peer appears.</param>
     public sealed record BecameSynced(bool Alone) : GossipEffect;
 
     /// <summary>
@@ -70,9 +67,7 @@ public abstract record GossipEffect
     /// </summary>
     public sealed record IdleStateHashChanged(ulong? Root) : GossipEffect;
 
-    /// <summary>
-    /// A digest named an unknown replica of a known peer. A shard of that peer may have restarted without this node learning of it.
-    /// </summary>
+    /// <summary>A digest named an unknown replica of a known peer, so this node may have missed a restart of that peer's shard.</summary>
     public sealed record UnknownReplicaSeen(ReplicaId Replica) : GossipEffect;
 
     /// <summary>This process did not run for about this long. The caller logs it.</summary>
@@ -121,9 +116,7 @@ public enum GossipViolation
     /// <summary>An acknowledgement of a push that was never sent.</summary>
     AckOfUnsentPush = 2,
 
-    /// <summary>
-    /// The bucket count of a digest is not a power of two or is too large, or its buckets are out of range or not ascending.
-    /// </summary>
+    /// <summary>A digest's bucket count is too large or not a power of two, or its buckets are out of range or not ascending.</summary>
     MalformedDigest = 3,
 
     /// <summary>The peer sent changes of this node's own replica, or a context higher than this node has written.</summary>

@@ -8,10 +8,15 @@ namespace PresenceTracker.Protocol.Logins;
 public readonly record struct LoginClaim(ClientAttempt Attempt, long Stamp = 0);
 
 /// <summary>
-/// Gives each login (connection of a user) on this node a stamp, which orders the user's logins for the session limit. A client with an ID
-/// keeps its stamp when it reconnects, and its later connection (attempt) supersedes the earlier one. A login is listed while it has a
-/// presence on any node. See "Client IDs" in docs/internals/protocol.md. Not thread-safe.
+/// Creates this node's logins. A login is one connection of a user (key), and is listed while it has a presence on any node. Two rules end
+/// logins: above the user's session limit, those with the lowest stamps are <em>replaced</em>, and a connection is <em>superseded</em> by a
+/// later one of the same client to the same hub. This class only issues the stamps and detects superseded logins. Not thread-safe.
 /// </summary>
+/// <remarks>
+/// An <c>Attempt</c> identifies a connection. <c>Client</c> is a hash of its client ID, or 0 if it has none. <c>Number</c> (0 if the client
+/// does not count its attempts) and then <c>Arrival</c> (in seconds) order the connections of one client. A client with an ID keeps its
+/// stamp when it reconnects, so that it does not become the user's newest session. See "Client IDs" in docs/internals/protocol.md.
+/// </remarks>
 /// <param name="onSuperseded">Called once for each superseded login. Send <see cref="LoginInput.Superseded"/>.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LoginIssuer(ulong processId, Action<Login> onSuperseded)
@@ -27,7 +32,7 @@ public sealed class LoginIssuer(ulong processId, Action<Login> onSuperseded)
     public static bool IsRelevant(PresenceEvent change) =>
         LoginsPart.AffectsLogins(change) || change.Presence.Attempt != (change.Previous?.Attempt ?? default);
 
-    /// <param name="sessionsMax">How many sessions the user may have at once; 0 for no limit. Such a login gets no stamp.</param>
+    /// <param name="sessionsMax">How many sessions the user may have at once. With 0, there is no limit, and the stamp is 0.</param>
     /// <param name="listed">The key's presences. Only a login with a limit needs them.</param>
     public Login Begin(string key, int sessionsMax, LoginClaim claim, IReadOnlyList<Presence> listed, long utcTicks, MonotonicTime now)
     {
@@ -42,7 +47,7 @@ public sealed class LoginIssuer(ulong processId, Action<Login> onSuperseded)
         foreach (var other in local.Where(other => !other.IsReplaced))
             claim = Continue(claim, other.Id);
 
-        // A claimed stamp can only lower ours. Every node's clock follows the stamps that it sees, so a future one would affect others.
+        // Keep the client's earlier stamp, but never exceed the fresh one: every node's clock would jump to a stamp from the future.
         if (EarlierStampOf(claim, listed) is { } earlier)
             stamp = Math.Min(stamp, earlier);
 

@@ -10,6 +10,9 @@ namespace PresenceTracker.Protocol.Messages;
 /// list of the groups that they have subscribers of, so that only those nodes get the message. Besides a send, four numbered requests wait
 /// for peers, with a timeout: a join until they know of this node's new group, a search until they have reported their groups, a barrier
 /// until the messages in transit have been delivered, and a drain (at shutdown) until they have acknowledged all messages.
+/// <para>A peer is <em>gone</em> while it is down, and its link is <em>broken</em> if it stays silent without being suspected. Messages for
+/// it are then dropped. Otherwise it is <em>reachable</em>, and also <em>responsive</em> (worth waiting for) unless it is suspected or has
+/// been silent for a while. It has <em>ended</em> once it is stopping and has nothing more to deliver, so losing it loses nothing.</para>
 /// </remarks>
 /// <param name="lastStream">Streams are numbered from here. A stream is the frames to one peer until this node gives up on them.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -176,7 +179,6 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
         }
     }
 
-    /// <summary>Returns the version of this node's groups that every responsive peer has acknowledged.</summary>
     private ulong AcknowledgedGroupsVersion() =>
         _peers.Where(peer => peer.Queue.IsResponsive).Select(peer => peer.GroupsVersion).DefaultIfEmpty(ulong.MaxValue).Min();
 
@@ -184,7 +186,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
 
     private bool NeedsTick(Peer peer) => peer.Queue.HasFramesInFlight || peer.Inbox.OwesAck || (!peer.Queue.IsGone && !KnowsGroups(peer));
 
-    // If a join did not wait for this peer, the peer has withheld that group's messages until now.
+    // A join that did not wait for this peer may have missed its messages to the group. An ended peer counts as knowing all versions.
     private void OnGroupsKnown(Peer peer, ulong version, List<DeliveryEffect> effects)
     {
         if (_groups.CompletedBetween(peer.GroupsVersion, version) is { IsEmpty: false } late)
@@ -246,8 +248,8 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
             Forget(former);
         }
 
-        // A process can return from a long partition, also with a higher incarnation. It may then route by an old list of groups, whereas
-        // a new one sends everything until it has the list.
+        // A new process sends this node everything until it has our groups, so it counts as knowing them. One that returns from a long
+        // partition, perhaps with a higher incarnation, may still filter by an old list, so it counts as knowing none.
         var earlier = _formerInboxes.LastOrDefault(inbox => inbox.Peer.IsSameProcess(node));
         var inbox = _formerInboxes.FirstOrDefault(inbox => inbox.Peer == node)
             ?? new Inbox(node, options) { StreamCount = earlier?.StreamCount ?? 0 };
@@ -342,8 +344,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
         switch (message)
         {
             case DeliveryMessage.Frame when peer.Queue.IsLinkBroken:
-                // Ignore the frame, which may have waited in a TCP buffer for minutes. If it is still wanted, the peer resends it once the
-                // link works.
+                // The frame may have waited in a TCP buffer for minutes. If it is still wanted, the peer resends it once the link works.
                 break;
             case DeliveryMessage.Frame frame:
                 if (HasRoom)

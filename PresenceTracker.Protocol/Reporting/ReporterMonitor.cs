@@ -11,11 +11,14 @@ namespace PresenceTracker.Protocol.Reporting;
 /// <para>A reporter is <c>Listed</c> while this node sees its registration. When that disappears, this node resends the events that the
 /// reporter may not have delivered. After a graceful stop, the reporter is then forgotten. Otherwise it is <c>Missing</c>, and becomes
 /// <c>Ended</c> if its process has exited, <c>WrittenOff</c> if it stays away too long, or <c>Listed</c> again if it returns.</para>
+/// <para>Each topic is assigned to one reporter, its owner. The others keep copies of its events, to resend them. A reporter that falls
+/// behind <em>coalesces</em>: it sends only net changes. While reporters come and go, their <em>views</em> (the reporters and members that
+/// they know) differ, so a key (user) may be reported by none, or by two (it is <em>disputed</em>), and the receiver may have it wrong.
+/// This node therefore <em>follows</em> the keys that it has reported: it keeps them in <c>keys</c> and reports their changes in any
+/// topic, until all reporters have seen them (they are <em>stable</em>). <c>recovery</c> times the periods of extra caution.</para>
 /// <para>There are two repairs. A <em>correction</em> resends the current state of one key. If the affected keys are unknown, a
-/// <em>reset</em> makes the receiver discard its state, and a join for every presence follows.</para>
-/// <para>Each topic is assigned to one reporter, its owner. This node also <em>follows</em> the keys that it has recently reported: it
-/// reports their changes in any topic until all reporters have seen them. A key is <em>disputed</em> if another may have reported it too.
-/// A reporter's <em>view</em> is the set of reporters and members that it knows. <c>recovery</c> times the periods of extra caution.</para>
+/// <em>reset</em> makes the receiver discard its state, and a join for every presence follows. The receiver orders all of these by their
+/// timestamps, so <c>clock</c> keeps pace with the fastest clock among the reporters.</para>
 /// </remarks>
 internal sealed class ReporterMonitor(
     ReportingOptions options,
@@ -41,7 +44,7 @@ internal sealed class ReporterMonitor(
 
     private MonotonicTime Now => clock.Now;
 
-    /// <summary>Adds the reporters that started before this node.</summary>
+    /// <summary>Adds the reporters that started before this node. These "older" reporters get no <c>JoinedAt</c>.</summary>
     public void Start(TopicView registry)
     {
         AddFailedMembers();
@@ -112,14 +115,13 @@ internal sealed class ReporterMonitor(
     /// <summary>Looks for failed reporters, and forgets the reported keys whose changes all reporters have seen.</summary>
     public void Tick(List<ReportingEffect> effects)
     {
-        // The event clock runs ahead of this machine's to match the fastest reporter. Shrink that lead only while statuses are exchanged,
-        // because they restore it if the other clock is still ahead.
+        // Shrink the lead over this machine's clock only while statuses are exchanged: they restore it if another clock is still ahead.
         if (!stability.IsIdle)
             clock.Decay();
         CheckMembership(probes: effects);
         ReadStatuses();
 
-        // A reporter with a full backlog sends only net changes, so it may omit the one that reverses a report of this node.
+        // A coalescing reporter may omit the change that reverses a report of this node.
         if (recovery.FollowsAllKeys && reporters.IsAnyCoalescing)
             recovery.KeepFollowingAllKeys(options.StabilityWait);
         if (!recovery.MayViewsDiffer)
@@ -201,7 +203,7 @@ internal sealed class ReporterMonitor(
             keys.PlanCorrectionOfForgotten(reporter.StartedAt);
         var partitionedSince = reporter.SuspectedSince + -options.SettleTime;
 
-        // The start time of a new reporter with a slow clock looks older than it is.
+        // One that started long ago may have reported behind a partition. But a slow clock also makes a start look old, hence isNew.
         var isNew =
             reporter.Status is { Clock: not null, BehindSeconds: null }
             && members.HasConnectedSince(reporter.Node, Now + -options.ReplicationLagMax);
@@ -232,14 +234,14 @@ internal sealed class ReporterMonitor(
         if (!isGraceful)
             return;
 
-        // Reporters that started before this node (no JoinedAt) may have known a failed node that this one has never met, and whose users
-        // no node has reported as gone. A reset is also needed if this node lacks copies of undelivered events, or a repair was unfinished.
+        // Copies cannot replace what only that reporter knew, so a reset must. The last older reporter may have known a failed node that
+        // this one never met, and whose users no node has reported as gone. Or copies are missing, or its repair or reset was unfinished.
         var isLastOlder = reporter.JoinedAt is null && !reporters.Listed.Any(other => other.JoinedAt is null);
         var hasUncopiedEvents = (isLastOlder && !_views.HasAgreedWithOlder) || !hasAllCopies || reporter.BacklogSince < reporters.StartedAt;
         if (hasUncopiedEvents || reporter.Status.IsRepairing || reporter.Status.ResetBefore is not null)
             reset.Plan(ResetCause.BacklogLost);
 
-        // Since release 0.4.0 (which added Clock), a reporter waits for IsStopping to arrive. If that was lost, so were its last changes.
+        // Since 0.4.0 (which added Clock), a reporter waits until peers have its IsStopping. If that was lost, so were its last changes.
         if (reporter.Status is { Clock: not null, IsStopping: false })
             reset.Plan(ResetCause.ReporterLost);
         reporters.Remove(reporter);
