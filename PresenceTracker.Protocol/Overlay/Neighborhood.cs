@@ -1,13 +1,14 @@
 namespace PresenceTracker.Protocol.Overlay;
 
 /// <summary>
-/// Decides which nodes are neighbors: the active view of HyParView. Deviation from the paper, where a node simply adds the node that it
-/// asked: here the other node must grant the request first. So links are symmetric, unless a message that opens or closes one is in
-/// flight or was lost. After a loss, <see cref="OverlayMessage.KeepLink"/> closes the one-sided link.
+/// Chooses the few nodes with which this node exchanges broadcasts (HyParView). The active view holds these neighbors, and the passive view
+/// holds possible replacements. A node joins through a contact (any other member), which passes its id along random walks; the node at the
+/// end of each walk asks it for a link. <c>KeepLink</c> tests a link: a receiver that does not have it answers <c>Disconnect</c>.
 /// </summary>
 /// <remarks>
-/// The passive view holds the known nodes that can replace a neighbor. Messages between two nodes stay in order, so a node's latest message
-/// wins. Only the requester needs to tell its requests apart.
+/// Deviation from the paper, where a node simply adds the node that it asked: here the other node must grant the request first. So a link
+/// is one-sided only while a message is in flight, or from a lost message until the next <c>KeepLink</c>. Messages between two nodes stay
+/// in order, so a node's latest message wins, and only the requester needs to tell its requests apart.
 /// </remarks>
 internal sealed class Neighborhood(OverlayOptions options, PartialView active, PassiveView passive, TokenSource tokens)
 {
@@ -33,9 +34,7 @@ internal sealed class Neighborhood(OverlayOptions options, PartialView active, P
         SendRequest(contact, new PendingRequest(token, IsUrgent: true, MakesRoom: true), new OverlayMessage.Join(token), step);
     }
 
-    /// <summary>
-    /// Asks the newcomer whose walk ends here for a link. If too many requests are outstanding, only adds it to the passive view.
-    /// </summary>
+    /// <summary>Asks the newcomer whose walk ends here for a link. With too many open requests, only adds it to the passive view.</summary>
     public void OnWalkEnded(NodeId newcomer, OverlayStep step)
     {
         if (_requests.Count >= options.RequestsMax)
@@ -44,10 +43,7 @@ internal sealed class Neighborhood(OverlayOptions options, PartialView active, P
             Request(newcomer, makesRoom: true, step);
     }
 
-    /// <summary>
-    /// HyParView, active view management: a node always grants a high-priority request, even if it must drop a random neighbor. It grants
-    /// a low-priority request only if it has a free slot.
-    /// </summary>
+    /// <summary>Grants a high-priority request even if a random neighbor must be dropped, and another only if a slot is free.</summary>
     public void OnRequest(NodeId peer, ulong token, NeighborPriority priority, OverlayStep step)
     {
         var isGranted = Active.Contains(peer) || priority == NeighborPriority.High || !Active.IsFull;
@@ -64,10 +60,7 @@ internal sealed class Neighborhood(OverlayOptions options, PartialView active, P
         }
     }
 
-    /// <summary>
-    /// HyParView, join mechanism: the contact accepts the newcomer, even if it must drop a random neighbor. It then starts a random walk
-    /// for the newcomer at each other neighbor.
-    /// </summary>
+    /// <summary>As the contact, accepts the newcomer even if it must drop a neighbor, and starts a walk at each other neighbor.</summary>
     public void OnJoin(NodeId newcomer, ulong token, OverlayStep step)
     {
         step.Send(newcomer, new OverlayMessage.NeighborReply(token, IsGranted: true));
@@ -188,7 +181,7 @@ internal sealed class Neighborhood(OverlayOptions options, PartialView active, P
         }
     }
 
-    /// <summary>Starts a new shuffle period: confirms the links, and allows new requests to nodes that had no room before.</summary>
+    /// <summary>Called periodically. Tests the links, and allows new requests for a contact and to nodes that had no room before.</summary>
     public void BeginPeriod(OverlayStep step)
     {
         Passive.ClearRejections();

@@ -1,10 +1,11 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Hides a replica (the presences that one shard of one node has written) when its node is lost, and shows it when the node is back. The
-/// listing is what readers see. A hidden presence stays in it for its leave grace, if it has one. Entries are visited in slices, by dot
-/// (the sequence number of the write), so that a large replica does not block the shard. <c>ShownThrough</c> marks the progress. Each slice
-/// changes the list, the counts and the diff together, so applying the diffs always yields the list.
+/// Hides a replica (the stored presences, or entries, that one shard of one node wrote) when its node is lost, and shows it when the node
+/// is back. Readers see only the listing. An entry is shown (listed), hidden but still listed for its leave grace (<c>LeaveOrHold</c>), or
+/// hidden and unlisted. So that a large replica does not block the shard, the work is done in slices, by dot (the sequence number of the
+/// write). Shown are the dots up to <c>ShownThrough</c>, and single dots above it that an update gave to a shown entry (<c>KeepShown</c>;
+/// <c>Forget</c> drops that mark). Each slice changes list, counts and diff together, so they always agree.
 /// </summary>
 internal static class VisibilityChanges
 {
@@ -24,7 +25,10 @@ internal static class VisibilityChanges
         }
     }
 
-    /// <summary>Once the whole replica is shown, unlists the presences in their leave grace that left while their node was away.</summary>
+    /// <summary>
+    /// Once the whole replica is shown, completes the leaves that <see cref="Leave"/> has delayed. Showing an entry ends its leave grace,
+    /// so after a full catch-up, a presence that is still in the grace it had at its node's return has left meanwhile, and is unlisted too.
+    /// </summary>
     public static void EndObsoleteLeaveGraces(ReplicaState replica, Listing listing)
     {
         if (!replica.Visibility.IsAllShown)
@@ -42,7 +46,7 @@ internal static class VisibilityChanges
         replica.InLeaveGraceAtReturn = [];
     }
 
-    /// <summary>For a replica that is being hidden, hides the presences that readers see although their entries were removed.</summary>
+    /// <summary>Also hides the departures: removed entries that stay listed until known to be an update or a leave.</summary>
     public static void HideDepartures(ReplicaState replica, Listing listing, MonotonicTime now)
     {
         EndLeaving(replica, listing);
@@ -53,13 +57,10 @@ internal static class VisibilityChanges
     }
 
     /// <summary>
-    /// Replaces the older replica of a shard with the complete new replica, in one diff. A presence that looks the same in both causes no
-    /// event, so readers do not notice that a shard crashed and came back.
+    /// A shard starts a new replica after a crash, or when its node takes a new id. This swaps the complete new replica for the old one in
+    /// one diff, and a presence that looks the same in both causes no event. It is not sliced, because a half-finished swap could not be
+    /// undone if the node failed.
     /// </summary>
-    /// <remarks>
-    /// Unlike showing and hiding, this runs in one batch, because a half-finished replacement could not be undone if the node failed. It
-    /// runs only after a shard has crashed, or its node has taken a new id (incarnation).
-    /// </remarks>
     public static void Replace(ReplicaState old, ReplicaState replica, Listing listing)
     {
         var oldShown = old.Entries.Between(0, ulong.MaxValue).Where(presence => old.Visibility.IsShown(presence.Dot)).ToList();

@@ -1,16 +1,16 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// Checks that this node has seen the last joins and leaves that a stopped node (the reporter) sent to a webhook or event handler (the
-/// receiver). One that was never replicated would stay in the receiver's records forever. <see cref="Begin"/> lists them,
-/// <see cref="Observe"/> removes those that arrive, and <see cref="TryCorrect"/> handles the rest after the <see cref="Deadline"/>.
+/// A node that sends joins and leaves to a webhook or event handler (the receiver) is a reporter. It can stop after sending a change that
+/// never reached the other nodes, which would leave the receiver wrong forever. So it publishes hashes of its last reports, one per key
+/// (user), and <see cref="Begin"/> and <see cref="Observe"/> match them with this node's events. After the <see cref="Deadline"/>, the
+/// current state of each unmatched key is resent. That needs the names behind the hashes, which only another event of the key supplies.
 /// </summary>
 /// <param name="keys">The keys that this node has recently reported.</param>
 /// <param name="standby">This node's copies of the events that other nodes send.</param>
 internal sealed class HandoverCheck(FollowedKeys keys, StandbyLog standby, IReadOnlyDictionary<string, TopicView> topics)
 {
-    // The reports that have not arrived, by the hash of topic and key. A report has only hashes, so a correction needs an OtherEvent of
-    // that key for the names. If there is none, MustBeKnown makes the check fail, because the receiver may have the key online.
+    // Unmatched reports, by hash of topic and key. MustBeKnown: the receiver may list the key, so TryCorrect fails without an OtherEvent.
     private readonly SortedDictionary<ulong, (ReportFingerprint Report, bool MustBeKnown, KeyEvent? OtherEvent)> _unseen = [];
 
     public MonotonicTime Deadline { get; private set; }
@@ -19,7 +19,7 @@ internal sealed class HandoverCheck(FollowedKeys keys, StandbyLog standby, IRead
     /// Starts looking for the last joins and leaves that the stopped node listed in its status. Call this before its events are resent,
     /// because resending removes the copies that the check reads.
     /// </summary>
-    /// <param name="hasOlderReporter">Whether an older node runs this check too, and so covers the events from before this one.</param>
+    /// <param name="hasOlderReporter">Whether an older node runs this check too, and covers reports from before this node joined.</param>
     public void Begin(Reporter reporter, MonotonicTime deadline, bool hasOlderReporter)
     {
         Deadline = deadline;

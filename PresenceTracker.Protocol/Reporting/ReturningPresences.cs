@@ -1,8 +1,10 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// Recognizes a presence that returns: it is listed again after it had ended. Events normally have a "shared" id, which all nodes derive
-/// from the change so that a webhook or handler can skip duplicates. It would also skip the second join and leave, so those need other ids.
+/// Decides whether an event needs a unique id. Normally all nodes derive the same (shared) id from the presence's ref (version id), and a
+/// webhook or handler skips an id that it has seen. But a ref can end and be listed again, and that second join must not be skipped. So
+/// ended refs are remembered, each with a flag: whether a leave may have used the shared id, so that its next leave needs a unique one. An
+/// inferred leave (one that the owner did not announce) always gets a unique id, which saves the shared id for the real leave.
 /// </summary>
 internal sealed class ReturningPresences
 {
@@ -12,10 +14,10 @@ internal sealed class ReturningPresences
     // Up to twice as many refs are remembered, at about 100 bytes each.
     private const int GenerationSize = 10_000;
 
-    // The refs (version ids) of returned presences that have already left once under the shared id. Their next leave is a repeat.
+    // The refs that are listed again and had the flag set. The value is always true.
     private readonly LookupTable<string, bool> _returned = new();
 
-    // Refs that may return because they were replaced, moved or only presumed gone. True if their leave may have used its shared id.
+    // Ended refs with their flag, if they were replaced (the replacement may end first), moved to another node, or only inferred gone.
     private readonly RecentTable<string, bool> _ended = new(GenerationSize);
 
     // The same for ordinary updates and leaves, which a restarted shard may undo. Kept apart, or their number would displace those above.
@@ -25,8 +27,7 @@ internal sealed class ReturningPresences
     public static bool IsLateJoin(KeyEvent seen) =>
         seen.Change.Kind == PresenceEventKind.Joined && (seen.At / 1000) - seen.Presence.SinceUnixSeconds >= LateJoinSeconds;
 
-    /// <summary>Call this for every event. A presence returns if its replacement ends first, or its node was not really gone.</summary>
-    /// <returns>Whether the same event may have happened before, so that it must not use its shared id.</returns>
+    /// <summary>Records the event, and returns whether it may be a repeat, and so needs a unique id. Call this for every event.</summary>
     public bool MayRepeat(KeyEvent seen)
     {
         var (change, presence) = (seen.Change, seen.Presence);

@@ -5,10 +5,12 @@ using PresenceTracker.SignalR.Client.Connections;
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>
-/// Merges the requests of all rooms (the application's handles) for one topic, because a connection has one subscription and one presence
-/// per topic. The reconciler sends the hub call that <see cref="Plan"/> returns, one at a time, and <see cref="Publish"/> shows the outcome
-/// to the rooms. A rejected call is blocked until its <c>Retry</c> is due. A UI component's request has no caller to fail, so it is retried
-/// instead of ended or rolled back. A gap means that a room may have missed messages, which it is told once they arrive again.
+/// Merges the requests of all rooms (the application's handles) for one topic. Per topic, a connection has three things on the server: its
+/// own presence (a key and a meta, its JSON data), a feed (the member list, only the count, or neither), and a message listener. The
+/// requests say which are desired; <c>_presence</c>, <c>_feed</c> and <c>_isListening</c> say which the server has confirmed. The
+/// reconciler sends the hub call that <see cref="Plan"/> returns, one at a time, and <see cref="Publish"/> shows the outcome to the rooms.
+/// A rejected call is blocked until its <c>Retry</c> is due. A UI component's request has no caller to fail, so it is retried instead of
+/// ended or rolled back. A gap means that a room may have missed messages, which it is told once they arrive again.
 /// </summary>
 internal sealed class TopicSubscription(Reconciler reconciler, string topic) : Subscription
 {
@@ -115,7 +117,7 @@ internal sealed class TopicSubscription(Reconciler reconciler, string topic) : S
         return result.Task;
     }
 
-    // Returns the next call that brings the confirmed state (the presence, and the feed: list, count or neither) closer to the desired one:
+    // Returns the next call that brings the confirmed state closer to the desired one. The hub methods have these effects:
     //   Watch          selects the list, and removes the presence.
     //   WatchCount     selects the count, and keeps the presence.
     //   Join           adds the presence, and selects the list unless the count is selected. It cannot change the key.

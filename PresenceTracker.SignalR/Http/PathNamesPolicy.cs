@@ -5,8 +5,9 @@ using Microsoft.AspNetCore.Routing.Patterns;
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>
-/// Makes the route values <c>topic</c> and <c>key</c> of the API's endpoints exact and percent-encoded, using the <see cref="RawPath"/>. It
-/// aligns the route with the end of the path, so a path base or a route group makes no difference.
+/// Routing loses information: it cannot tell <c>%2F</c> from <c>%252F</c> in a topic or key. So this replaces the API's route values with
+/// the segments that the client sent (<see cref="RawPath"/>), still percent-encoded. The segment <c>-</c> stands for the query parameter of
+/// the same name (<c>NameOf</c>). Segments are counted from the end, so a path base or a route group makes no difference.
 /// </summary>
 internal sealed class PathNamesPolicy : MatcherPolicy, IEndpointSelectorPolicy
 {

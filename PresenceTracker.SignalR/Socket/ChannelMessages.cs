@@ -5,7 +5,7 @@ using PresenceTracker.SignalR.Phoenix;
 
 namespace PresenceTracker.SignalR.Socket;
 
-/// <summary>Sends the messages of a channel's topic as Phoenix pushes or Supabase broadcasts.</summary>
+/// <summary>Sends a topic's messages to one channel (a client's join on a socket), as Phoenix pushes or Supabase broadcasts.</summary>
 internal sealed class ChannelMessages(SocketConnection connection, SocketChannel channel) : IMessageSink
 {
     // With these names a client could close the channels of others, forge their presences, or answer their pushes.
@@ -66,7 +66,7 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
         await connection.SendAsync(push, channel.PushPrefix).ConfigureAwait(false);
     }
 
-    // The protocol cannot report a gap, so the channel fails and the client rejoins. Its presence stays, and others see no leave.
+    // The protocol cannot report lost messages, so the channel fails and the client rejoins. Its presence stays, so others see no leave.
     public async ValueTask ReportGapAsync(string topic)
     {
         await _replied.Task.ConfigureAwait(false);

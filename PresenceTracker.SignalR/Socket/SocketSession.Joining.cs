@@ -3,9 +3,11 @@ using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Socket;
 
-// How a client joins a Phoenix channel (a topic on this socket). A repeated join replaces the previous channel. JoinCoreAsync asks the
-// session, which authorizes the join, opens a ChannelFeed through SourceOf, and starts it. That subscribes to the topic's messages and sets
-// PendingReply, which runs ReplyToJoinAsync once: when the subscription is in effect, or when the channel's next frame needs it.
+// How a client joins a Phoenix channel: a topic on this socket, whose name in the tracker is its Room. A rejoin replaces the old channel.
+// 1. _presences.JoinAsync authorizes the join, opens a ChannelFeed with the function from SourceOf, and calls its Start.
+// 2. Start subscribes to the topic's messages, and sets PendingReply to a lazy call of ReplyToJoinAsync.
+// 3. ConfirmJoinAsync runs that call, once: when the subscription is in effect, or earlier if the channel's next frame needs it.
+// 4. ReplyToJoinAsync sends the reply. Only then does the client receive the topic's presences and messages.
 internal sealed partial class SocketSession
 {
     private async Task JoinAsync(SocketFrame frame, SocketChannel? previousChannel, Task signIn)
