@@ -2,8 +2,13 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Gossip;
 
-/// <summary>A pull (a request for missing changes) that was sent and whose response is not fully applied yet.</summary>
-/// <remarks>A context is the sequence number up to which a node has applied all of a replica's operations.</remarks>
+/// <summary>A request to a peer for a replica's missing changes (a pull), from when it is sent until its response is applied.</summary>
+/// <remarks>
+/// A replica is the data that one shard of one node writes, as numbered operations. The response comes in parts of two kinds, each reaching
+/// to number <c>To</c> and showing the replica at number <c>AsOf</c>. A delta has operations, and advances this node's <c>Context</c>: the
+/// number up to which all are applied. A chunk is a piece of a snapshot, and advances <c>SnapshotReceivedTo</c>, except that the last chunk
+/// resets that and advances the context. These two values are this node's position, which was <c>from</c> when it asked.
+/// </remarks>
 internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition from, TimeSpan timeout, MonotonicTime now)
 {
     private ReplicaChanges? _lastPart;
@@ -16,7 +21,6 @@ internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition fro
     /// <summary>How long the response may take to begin.</summary>
     public TimeSpan Timeout { get; } = timeout;
 
-    /// <summary>Whether any part of the response has arrived.</summary>
     public bool HasBegun { get; private set; }
 
     public MonotonicTime LastProgress { get; private set; } = now;
@@ -33,9 +37,7 @@ internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition fro
         _lastPart = part ?? _lastPart;
     }
 
-    /// <summary>
-    /// Whether the response is complete and the shard has applied all of it. Pulling again before that would fetch the same changes twice.
-    /// </summary>
+    /// <summary>Whether the response is complete and applied. Pulling again before that would fetch the same changes twice.</summary>
     public bool IsAppliedAt(PullPosition position)
     {
         if (!_isAnswered || _lastPart is not { } part)
@@ -43,8 +45,6 @@ internal sealed class OutstandingPull(ulong token, NodeId peer, PullPosition fro
             return _isAnswered;
         }
 
-        // A delta (a range of operations) advances the context. A chunk (a part of a snapshot) advances SnapshotReceivedTo, except for the
-        // last chunk, which resets that value and advances the context.
         return part.IsDelta
             ? position.Context >= part.AsOf
             : position.SnapshotReceivedTo >= part.To || position.Context >= Math.Max(part.To, from.Context + 1);

@@ -3,18 +3,18 @@ using PresenceTracker.Protocol.Tables;
 namespace PresenceTracker.Protocol.LastSeen;
 
 /// <summary>
-/// Queues the last-seen rows that a node must write to its store (a database), at most one per key (user). An offline key's row has its
-/// departure: when it was last seen. An online key's row has a mark instead: it names this node, so the node's heartbeat in the store
-/// gives the time without further writes. An entry goes from pending to taken (being written), and then to marked or is forgotten.
+/// Queues the last-seen rows that a node must write to its store (a database), at most one per key (user). A row has a time, <c>At</c>, and
+/// a <c>Rank</c>. The store keeps the row with the higher rank. An offline key's row is a <em>departure</em>: when it was last seen, or
+/// that this was erased. An online key's row is a <em>mark</em>: it names this node, whose heartbeat in the store then gives the time. A
+/// key's entry waits in <c>_pending</c>, and is in <c>_taken</c> while it is written. It is then forgotten if the key is offline, and
+/// otherwise rests in <c>_marked</c> until the key changes or the mark is renewed. Once taken, its mark may be in the store
+/// (<c>MayBeStored</c>), so the entry is never dropped: its departure must remove that mark.
 /// </summary>
-/// <param name="keysMax">
-/// The most pending rows of offline keys. A row that removes a mark is never dropped, so online keys can add to this number.
-/// </param>
+/// <param name="keysMax">Above this many pending rows, new rows are dropped, unless they are marks or may have to remove one.</param>
 /// <param name="isShared">Whether all nodes use one store. Each then writes only its own users.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LastSeenBacklog(int keysMax, bool isShared)
 {
-    // The keys that are online on this node, pending, or being written.
     private readonly LookupTable<string, Entry> _entries = new();
     private readonly LinkedList<Entry> _pending = new();
 
@@ -23,9 +23,7 @@ public sealed class LastSeenBacklog(int keysMax, bool isShared)
     private readonly List<Entry> _taken = [];
     private bool _writesAllKeys = true;
 
-    /// <summary>
-    /// How often a mark is written again. Another node may have replaced it with a leave, and crashed before it reported that leave.
-    /// </summary>
+    /// <summary>How often a mark is rewritten. Another node may have replaced it with a leave, and crashed before reporting that.</summary>
     public TimeSpan RenewalInterval { get; init; } = TimeSpan.FromHours(1);
 
     /// <summary>The number of rows that wait for <see cref="Take"/>.</summary>
@@ -71,7 +69,6 @@ public sealed class LastSeenBacklog(int keysMax, bool isShared)
         _taken.Clear();
     }
 
-    /// <returns>The default value if the key is unknown.</returns>
     internal LastSeenValue DepartureOf(string key) => _entries.TryGet(key, out var entry) ? entry.Departure : default;
 
     internal void AddPresence(string key, LastSeenValue known)
@@ -160,7 +157,7 @@ public sealed class LastSeenBacklog(int keysMax, bool isShared)
         /// <summary>Its place among the pending or the marked entries; null while it is being written.</summary>
         public LinkedListNode<Entry>? Place { get; set; }
 
-        /// <summary>The store keeps the row with the higher rank, a time. A mark must beat the departure despite clock skew.</summary>
+        /// <summary>The time of the mark, raised if necessary so that it outranks the departure despite clock skew.</summary>
         public long MarkRank => Math.Clamp(Departure.Rank + 1, ListedAt, UtcTicks.Max);
 
         public bool CanBeDropped => Presences == 0 && !MayBeStored;

@@ -3,7 +3,11 @@ using PresenceTracker.Protocol.Tables;
 namespace PresenceTracker.Protocol.LastSeen;
 
 /// <summary>When each key (user) last left, merged among all nodes. Above twice <c>keysMin</c> keys, it forgets the older half.</summary>
-/// <remarks>In a departure, <c>At</c> is the user's last sign of life, and <c>Rank</c> is a time that decides merges: later wins.</remarks>
+/// <remarks>
+/// A departure has two times: <c>At</c>, the user's last sign of life, and <c>Rank</c>, when the key was certainly still listed as online.
+/// <c>LeftAt</c> is the later one. They are equal for a normal leave. <c>At</c> is earlier for a timeout, and 0 if the application erased
+/// the time. The higher rank wins a merge, but in two cases <see cref="Merge"/> then takes <c>At</c> from the loser.
+/// </remarks>
 /// <param name="backlog">Queues changed rows for the persistent store; null if there is none.</param>
 internal sealed class LastSeenTable(int keysMin, LastSeenBacklog? backlog = null)
 {
@@ -26,11 +30,10 @@ internal sealed class LastSeenTable(int keysMin, LastSeenBacklog? backlog = null
         var known = this[key];
         Rows.Merge(key, departure, source);
 
-        // The higher rank may come with the earlier sign of life, if one device timed out after another had left normally on a different
-        // node. Keep the higher rank and the later sign of life.
+        // One device timed out after another had left normally. The timeout has the higher rank, but the leave has the later sign of life.
         if (departure.MasksLaterSignOfLife(known) || known.MasksLaterSignOfLife(departure))
             Rows.Merge(key, new LastSeenValue(Math.Max(known.Rank, departure.Rank), Math.Max(known.At, departure.At)), 0);
-        // An erased key has a tombstone (At = 0). It also beats the later timeout of a client that was already gone at the erasure.
+        // An erased time stays erased if the higher rank is only the timeout of a client that was already silent at the erasure.
         if (departure.ErasesLaterTimeout(known) || known.ErasesLaterTimeout(departure))
             Rows.Merge(key, new LastSeenValue(Math.Max(known.Rank, departure.Rank), At: 0), 0);
         if (backlog is not null && this[key] is var merged && merged != known)

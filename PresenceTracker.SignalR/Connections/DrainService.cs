@@ -8,7 +8,11 @@ using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Connections;
 
-/// <summary>Moves clients to other nodes (a <see cref="Drain"/>) before the application stops, and then closes the rest.</summary>
+/// <summary>
+/// Moves clients to other nodes (a <see cref="Drain"/>) before the application stops, and then closes the remaining connections through
+/// <c>gate</c>. The first of three calls starts the only drain, and the others wait for it: <c>StopApplication</c> (through
+/// <see cref="DrainingLifetime"/>), the host's <c>StopAsync</c>, and <c>Tracker.DrainAsync</c>. Any caller's token ends it early.
+/// </summary>
 internal sealed class DrainService(
     ConnectionGate gate,
     IServiceProvider services,
@@ -64,7 +68,7 @@ internal sealed class DrainService(
         return Task.CompletedTask;
     }
 
-    /// <summary>Drains if the program has called the host's <c>StopAsync</c> directly. Its shutdown timeout is then running.</summary>
+    /// <summary>The host's shutdown timeout may be running by now, so this shortens the drain to leave time for the node to stop.</summary>
     public Task StoppingAsync(CancellationToken cancellationToken)
     {
         var (wanted, shutdown) = (DrainTimeout, host.Value.ShutdownTimeout);

@@ -4,9 +4,10 @@ using PresenceTracker.Protocol.Logins;
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>
-/// Tracks a session's presences under logins. A login records when the client began to use a key, so that all nodes agree on the oldest.
-/// Closes the session when a later connection (attempt) with the same client ID takes over (superseded), or when newer logins of its key
-/// exceed the limit of the policy CloseOldest (replaced). Thread-safe.
+/// Tracks the presences of one connection (session), each under a login: this connection's use of one key (user). A login can lose to
+/// another on any node in two ways, and both close the connection. It is <em>superseded</em> when the same client has reconnected, which
+/// shows in the client ID and the attempt (the number of the connection) that the client sends. It is <em>replaced</em> when the key has
+/// <c>sessionsMax</c> newer logins of other clients. Only a login with such a limit records when it began. Thread-safe.
 /// </summary>
 internal sealed class SessionLogins(ClientSession session) : IDisposable
 {
@@ -22,7 +23,7 @@ internal sealed class SessionLogins(ClientSession session) : IDisposable
     // One entry for each track call in progress. Its login is in use although it may have no presence yet.
     private readonly List<Login> _tracking = [];
 
-    // The logins that began before the client sent its ID. The next track call of the key begins them again.
+    // The logins from before the client sent its ID. The next track call of such a key swaps its login for one that has the ID.
     private PresenceLogin[] _unidentified = [];
 
     public ClientIdentity? Identity { get; private set; }

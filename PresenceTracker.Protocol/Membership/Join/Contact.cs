@@ -1,11 +1,12 @@
 namespace PresenceTracker.Protocol.Membership.Join;
 
 /// <summary>
-/// An entry of the <see cref="AddressBook"/>: the address of a seed or of a current or former member, and the state of its handshake.
+/// An address that this node may dial for a handshake, such as that of a seed (a node to contact at startup) or of a cluster member. It
+/// becomes <em>pending</em> when a handshake is requested or it has no live member, and stays so until it answers. Meanwhile
+/// <see cref="AddressBook"/> repeats the handshake: rarely if it has been pending for long, or its node left gracefully (<c>HasLeft</c>).
 /// </summary>
 internal sealed class Contact(string address)
 {
-    /// <summary>The address as this node dials it.</summary>
     public string Address { get; } = address;
 
     /// <summary>The address that the node there advertises. It may be another spelling of the dialed address.</summary>
@@ -16,19 +17,15 @@ internal sealed class Contact(string address)
     /// <summary>Whether the address is another spelling of this node's own. If so, this node never contacts it again.</summary>
     public bool IsSelf { get; private set; }
 
-    /// <summary>Whether the address had a member that was up or suspect at the last check.</summary>
+    /// <summary>Whether a live member was here at the last check. The address book compares it to notice the loss of that member.</summary>
     public bool IsMember { get; set; }
 
-    /// <summary>Whether a node at the address has ever answered.</summary>
     public bool HasAnswered { get; private set; }
 
-    /// <summary>Whether this node keeps contacting the address until it answers.</summary>
     public bool IsPending { get; private set; }
 
-    /// <summary>Whether the node has left gracefully. If so, the address gets only the slow contact attempts.</summary>
     public bool HasLeft { get; private set; }
 
-    /// <summary>When the address was lost, or when this node began to wait for its response.</summary>
     public MonotonicTime PendingSince { get; private set; }
 
     public MonotonicTime? ContactedAt { get; set; }
