@@ -11,8 +11,11 @@ using PresenceTracker.SignalR.Sessions.Core;
 namespace PresenceTracker.Blazor;
 
 /// <summary>
-/// Keeps a Blazor Server page listed in one topic under one key, and retries failed joins. Call <c>AddHolder</c> to record the wanted meta,
-/// and then <c>TrackIfPendingAsync</c> to send it. Use it only from the topic's queue in <c>CircuitPresence.Queues</c>.
+/// Keeps a Blazor Server page listed in one topic under one key. Its <em>holders</em> (components, or the page itself for application code)
+/// share that presence, which ends with the last of them. <c>AddHolder</c> records the wanted meta, which is <em>pending</em> until
+/// <c>TrackIfPendingAsync</c> has had it accepted. A temporary failure is retried after a second. After a leave, a kick or a rejection, the
+/// page is <em>removed</em>: nothing is sent until application code joins again, or <c>ShouldRetry</c> allows a retry with backoff. Use it
+/// only from the topic's queue in <c>CircuitPresence.Queues</c>.
 /// </summary>
 internal sealed class CircuitTopic(CircuitPresence page, string topic, string key)
 {
@@ -21,7 +24,7 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
 
     private string? _userIdAtJoin = page.Client.Caller.UserId;
 
-    // The page's login. If closed, it stays until an explicit rejoin: an update must not log in again and displace the user's newer one.
+    // A new session counts as a new login, and can displace the user's newer one. So a closed one stays until an explicit rejoin.
     private ClientSession? _session;
 
     // Identifies the presence. Each topic has its own, so that a kick, or a leave with a grace period, affects only that topic.
@@ -31,7 +34,6 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
     // The holder that set the meta; null if none has.
     private object? _metaSetBy;
 
-    // Pending: the session has yet to accept the current meta. Removed: the page left, or was kicked or rejected, so nothing is sent.
     private bool _isPending = true;
     private bool _isRemoved;
     private bool _isRetryScheduled;
@@ -39,7 +41,6 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
 
     public string Key => key;
 
-    /// <summary>The components and application code that have joined the topic. The presence ends when the last of them leaves.</summary>
     public HashSet<object> Holders { get; } = new(ReferenceEqualityComparer.Instance);
 
     /// <summary>The removal that was last reported to the page; null once the page is listed again.</summary>
@@ -58,7 +59,6 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
         || (meta is null ? _metaSetBy == holder : !meta.StructurallyEquals(_meta))
         || (holder == page && !IsListed);
 
-    /// <param name="holder">The component that keeps the page in the topic, or the page itself for a call from application code.</param>
     /// <param name="requestedMeta">Null keeps the meta that another holder has set, or uses an empty meta if there is none.</param>
     public void AddHolder(object holder, Meta? requestedMeta)
     {
@@ -148,7 +148,7 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
     {
         await LeaveAsync(withGrace: false).ConfigureAwait(false);
 
-        // While the authorizer fails, the page stays unlisted, because the user may have become invisible or lost access.
+        // Unavailable, as when the authorizer fails, is retried. Stay unlisted meanwhile: the user may now be invisible or lack access.
         (_isRemoved, _isPending) = (reason.Code != PresenceErrorCode.Unavailable, true);
         if (_isRemoved)
             SetRemoval(reason);

@@ -3,9 +3,10 @@ using PresenceTracker.Protocol.Membership;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Decides how long this node keeps listing the users of a departed node (the hold): while they are still reconnecting to other nodes. An
-/// arrival is a new presence with the topic and key of one of that node's. Arrivals are counted per second, and the hold ends after a long
-/// pause in them, or a minute. Thread-safe: all shards share it, because a small shard sees too few to tell a pause from the end.
+/// Decides how long a departed node's users stay listed here (the hold), so that they do not appear offline while they reconnect elsewhere.
+/// Each presence that stays listed is <em>missing</em> until an <em>arrival</em>: a new one with the same topic and key. Arrivals are
+/// counted per second, from <c>Lookback</c> before the departure to a minute after it. The hold ends after a long pause in them, or with
+/// that minute. Thread-safe: all shards share it, because a small shard sees too few to tell a pause from the end.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DepartureHold
@@ -33,7 +34,7 @@ public sealed class DepartureHold
     private readonly MonotonicTime _origin;
     private int _missing;
 
-    /// <param name="began">When the node was first suspected, or left.</param>
+    /// <param name="began">When the departed node, whose process id is <c>process</c>, was first suspected, or left.</param>
     internal DepartureHold(ulong process, MonotonicTime began) => (Process, _origin) = (process, began + -Lookback);
 
     internal ulong Process { get; }
@@ -61,7 +62,6 @@ public sealed class DepartureHold
             _ => null,
         };
 
-    /// <summary>Counts a presence that a shard keeps listed although its node is gone, and whose user has yet to arrive.</summary>
     internal void AddMissing()
     {
         lock (_lock)

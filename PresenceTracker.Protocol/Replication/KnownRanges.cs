@@ -1,13 +1,12 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// What a receiver knows of one replica: disjoint ranges of dots (operation numbers) in dot order, each with the version as of which it is
-/// known. In the steady state there is one range, (0, context] as of context. There are more only during a catch-up.
+/// Records how current this node's copy of a replica is. A replica is the presences that one shard of one node writes. It numbers its
+/// operations: its <em>version</em> is the latest number, and a presence's <em>dot</em> is the number of the operation that wrote it. A
+/// later operation can remove that presence, so a dot is only known <em>as of</em> a version: whether its presence existed then. Normally
+/// there is one range of dots, (0, Context] as of Context. During a catch-up there are several, disjoint and in dot order, because each
+/// delta (a run of operations) or chunk (a piece of a snapshot) describes only some dots, as of its own version.
 /// </summary>
-/// <remarks>
-/// A replica is the data that one shard of one node writes. Its version is the number of its latest operation. A node catches up from
-/// deltas (runs of operations) or from chunks (parts of a snapshot).
-/// </remarks>
 internal sealed class KnownRanges
 {
     /// <summary>
@@ -19,12 +18,12 @@ internal sealed class KnownRanges
     private List<KnownRange> _ranges = [];
 
     /// <summary>
-    /// The causal context: the largest W such that every dot in (0, W] is known as of at least W. It is computed from the ranges, because
-    /// the end of a chunk may lie after a gap.
+    /// The version up to which every operation has been applied: the largest W such that every dot in (0, W] is known as of at least W. It
+    /// is computed from the ranges, because the end of a chunk may lie after a gap.
     /// </summary>
     public ulong Context { get; private set; }
 
-    /// <summary>The context, and how far the chunks of a running catch-up reach without a gap.</summary>
+    /// <summary>Where a peer should continue: the context, and how far the chunks of a running catch-up reach without a gap.</summary>
     public PullPosition Position { get; private set; }
 
     /// <summary>Every dot up to here is known, as of any version.</summary>
@@ -71,8 +70,7 @@ internal sealed class KnownRanges
     {
         if (isDelta && from == Context && asOf == to && _ranges is [{ From: 0 } only] && only.To == from && only.AsOf == from)
         {
-            // The common case: the replica is fully known and the delta has its next operations. Everything is then known as of the delta's
-            // end.
+            // The common case: the delta directly follows a fully known replica, so everything is now known as of the delta's end.
             _ranges[0] = new KnownRange(0, to, to);
             (Context, ContiguousTo, Position) = (to, to, new PullPosition(to, 0, 0));
             return;
@@ -82,7 +80,7 @@ internal sealed class KnownRanges
         var position = from;
         foreach (var range in _ranges)
         {
-            // A delta carries every removal of (from, V]. So a range that was known as of `from` or later is now known as of V.
+            // A delta has every removal in versions (from, asOf], so a range known as of `from` or later is now known as of `asOf`.
             var advanced = isDelta && range.AsOf >= from ? range with { AsOf = Math.Max(range.AsOf, asOf) } : range;
 
             // In dot order: its part before the message, the unknown dots before it, its overlap, and its part after the message. Append

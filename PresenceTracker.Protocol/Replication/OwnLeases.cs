@@ -3,8 +3,10 @@ using PresenceTracker.Protocol.Leases;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Applies a shard's writes to leases: presences that expire unless they are renewed. The node that wrote a lease is its holder. A lease
-/// can be ended through any node, and an unreachable holder misses that. So this class remembers the ends, and resends them to the holder.
+/// Applies a shard's writes to leases: presences that expire unless they are renewed. The node that wrote a lease is its <em>holder</em>. A
+/// new holder gives the lease a higher <em>term</em> (a counter), and if several nodes hold it, the highest term wins. <c>_renewedAt</c>
+/// covers the leases held here. <c>_ended</c> covers those that were ended through this node, whichever node holds them: an unreachable
+/// holder misses the end, so it is resent when that holder or its lease reappears.
 /// </summary>
 internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
 {
@@ -17,7 +19,6 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
 
     public void Forget(PresenceId id) => _renewedAt.Remove(id);
 
-    /// <summary>Tracks or renews a lease. If several nodes hold it, the highest term wins. A renewal keeps its term.</summary>
     public TrackResult Track(WriteOperation.Track track, MonotonicTime now)
     {
         _renewedAt[track.Id] = now;
@@ -61,7 +62,7 @@ internal sealed class OwnLeases(PresenceSet set, ReplicationOptions options)
         return set.Untrack(end.Id, end.Text is null ? RemovalCause.Untracked : RemovalCause.Removed, end.Text);
     }
 
-    /// <summary>Forgets the end of a lease that some node holds again. If two nodes hold it, the term decides.</summary>
+    /// <summary>Stops resending an end, because the lease has been tracked or renewed since.</summary>
     public void ForgetEnd(LeaseEnd end) => _ended.Forget(end);
 
     /// <summary>Applies an end that another node resent. Returns <c>AlreadyTracked</c> instead if the lease was renewed since.</summary>

@@ -3,13 +3,14 @@ using static PresenceTracker.Protocol.Reporting.ReporterTable;
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// Checks whether all reporters (the nodes that send events to one webhook or handler) know the same reporters and cluster members. Each
-/// publishes a checksum of both sets, its <em>view</em>. While the views agree, <see cref="Stability"/> advances the <em>stable time</em>,
-/// up to which every reporter has seen every change.
+/// Checks whether the reporters (the nodes that send events to one webhook or handler) see the same cluster. Each publishes its
+/// <em>view</em>: a checksum of the reporters and cluster members that it knows. While the views agree, <see cref="Stability"/> advances
+/// the <em>stable time</em>: every reporter has received all that any had received by then. An <em>older</em> reporter started before this
+/// node, and has no <c>JoinedAt</c>. Until one has had our view, they may know of a failed node that this node has never met.
 /// </summary>
 internal sealed class ViewComparison(ReportingClock clock, MemberHistory members, Stability stability, ReporterTable reporters)
 {
-    /// <summary>Whether a reporter that started before this node (it has no <c>JoinedAt</c>) has ever had the same view.</summary>
+    /// <summary>If this is still false when the last older reporter stops gracefully, the webhook or handler is sent a reset.</summary>
     public bool HasAgreedWithOlder { get; private set; }
 
     /// <summary>Compares our view with those of the listed (running) reporters. Call <see cref="MemberHistory.Update"/> first.</summary>
@@ -25,14 +26,14 @@ internal sealed class ViewComparison(ReportingClock clock, MemberHistory members
             members.Registered(reporter.Node, reporter.Status, clock.Now);
             HasAgreedWithOlder |= reporter.JoinedAt is null && HasOurView(reporter.Status, listed);
 
-            // A new reporter skips the changes that it received before it started, so it cannot be relied on to send those. This node
-            // has them all (is caught up) once the stable time reaches the moment when it began to assign events to that reporter.
+            // A new reporter skips the changes that it received before it started, so it cannot be relied on to send those. This node has
+            // them all (CaughtUpSince) once the stable time reaches the moment when it began to assign it events (ActiveSince).
             if (reporter.ActiveSince <= stability.Time)
                 reporter.CaughtUpSince ??= clock.Now;
         }
     }
 
-    // A checksum is the XOR of process ids. The table and the member history omit this node, but the other reporters count it.
+    // XORs the process ids of each set. Both omit this node; pass false to get the view of a reporter that has not noticed it yet.
     private ulong ViewOf(List<Reporter> listed, bool selfAsReporter, bool selfAsMember)
     {
         var self = ProcessOf(reporters.Self);
@@ -52,7 +53,7 @@ internal sealed class ViewComparison(ReportingClock clock, MemberHistory members
             || older.View == ViewOf(listed, selfAsReporter: false, selfAsMember: true)
             || older.View == ViewOf(listed, selfAsReporter: false, selfAsMember: false);
 
-        // The receiver orders events by time, so reporters must also agree on the clock. The older one has not adjusted to ours yet.
+        // The webhook or handler orders events by time, so there is no agreement while the older one's clock is still behind ours.
         var isClockBehind = clock.UnixNow - older.Clock > ReportingClock.ToleranceMilliseconds;
         return lacksOnlyThisNode && !isClockBehind;
     }

@@ -23,10 +23,10 @@ internal abstract class Viewer(ViewEngine engine, ViewQuery query, HiddenKeysSou
 
     public HiddenKeys CurrentHiddenKeys => hidden.Current;
 
-    /// <summary>The keys hidden from its rows, such as blocked users; null until it has rows. Only its group uses this.</summary>
+    /// <summary>The hidden keys, such as blocked users, with which the group last computed its rows; null until it first has.</summary>
     public HiddenKeys? AppliedHiddenKeys { get; set; }
 
-    /// <summary>The topic state that its rows reflect, if newer than that of its <see cref="ViewGroup"/>; otherwise null.</summary>
+    /// <summary>Set while a refresh has given it a newer topic state than the group's, so that it skips the changes up to there.</summary>
     public TopicView? StateAhead { get; set; }
 
     protected bool HasUnreadChange => Volatile.Read(ref _firstUnread) is not null;

@@ -4,10 +4,13 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>
-/// A call of a hub connection or a socket channel about one topic. A <see cref="Slot"/> holds what the connection has there now
-/// (<c>Grant.Spec</c>): its presence, and its feeds (streams of presences or messages to the client). <c>Plan</c> changes nothing. It
-/// returns the next spec (null for none), the <see cref="Checks"/> that must pass first, and the presence write. <c>JoinedWith</c> is null
-/// until a join or a watch. <c>Owner</c> is set if there is a presence, and <c>IsServerTracked</c> if the application added it.
+/// A call of a hub connection or a socket channel about one topic. <c>slot.Grant.Spec</c> is what the connection has there now, and has
+/// three parts: its presence (<c>Key</c>, <c>Owner</c>, <c>Meta</c>), a feed of users to the client (<c>List</c>, of the kind
+/// <c>JoinedWith</c>, which is null until a join or a watch), and a feed of <c>Messages</c>. The presence is the client's own, or was added
+/// by the application (<c>IsServerTracked</c>): the client then cannot change it, and needs its own right to read. <c>HasClientJoined</c>
+/// means that the client itself was authorized to join, and <c>IsUntracked</c> that other code has since ended the presence. <c>Plan</c>
+/// changes nothing. It returns the next spec (null for none), the <see cref="Checks"/> that the rate limit and the application's authorizer
+/// must pass first, and the write to the tracker.
 /// </summary>
 internal abstract record TopicCall : SessionCall
 {
@@ -35,10 +38,9 @@ internal abstract record TopicCall : SessionCall
     protected bool IsReadOnly(SubscriptionSpec spec) => spec.IsServerTracked && Origin == CallOrigin.Client;
 }
 
-/// <summary>The party that makes a call for a connection.</summary>
 internal enum CallOrigin
 {
-    /// <summary>The client, through a built-in endpoint. It cannot change a presence that the server has tracked.</summary>
+    /// <summary>The client, through a built-in endpoint.</summary>
     Client,
 
     /// <summary>The application's hub, on behalf of the client.</summary>
@@ -53,13 +55,11 @@ internal enum CallOrigin
 /// <param name="Feed">What the client receives from the topic; null keeps its current feed.</param>
 internal sealed record JoinCall(string Topic, string? Key, Meta Meta, FeedKind? Feed) : TopicCall
 {
-    /// <summary>The feed of presences, of the kind that <c>Feed</c> names.</summary>
     public FeedSource? List { get; init; }
 
     /// <summary>For a socket, the feed of the whole channel.</summary>
     public FeedSource? Channel { get; init; }
 
-    /// <summary>Whether an existing presence stays as it is.</summary>
     public bool KeepsPresence { get; init; }
 
     public override Change Plan(Slot slot)

@@ -12,7 +12,9 @@ const FIRST_DATA_TIMEOUT_MS = 5000;
 /**
  * The subscription to one topic. The server allows one per connection, so this merges the application's requests: to join (`isPresent`, a
  * membership on the server), to watch a feed (the user list or count), and to listen to messages. The reconciler runs `nextStep`, one at a
- * time, until the server's state (`#confirmed`) matches them. Before and after each step, `publish` reports the state to the requests.
+ * time, until the server's state (`#confirmed`) matches them. If the server may have dropped part of it (`isUncertain`), the topic is left
+ * and set up again. Before and after each step, `publish` reports the state to the requests and settles their callers: the application's
+ * pending promises, which are accepted when the hub call succeeds, but normally resolve only when the first list or count has arrived.
  */
 export class Topic implements Subscription {
   readonly data: TopicData = new TopicData(() => this.requests);
