@@ -10,7 +10,8 @@ using PresenceTracker.SignalR.Client.Subscriptions;
 namespace PresenceTracker.Blazor;
 
 /// <summary>Implements <see cref="PresenceView"/> and <see cref="TrackPresence"/> for a Blazor Server circuit.</summary>
-/// <remarks>The first sets <c>View.Render</c> and gets a child <c>PresenceList</c>, which joins. For the second, this joins.</remarks>
+/// <remarks><c>PresenceView</c> shows the topic's users: it sets <c>View.Render</c>, and a child <c>PresenceList</c> joins the topic.
+/// <c>TrackPresence</c> shows no users: <c>View.Render</c> is null, and this component joins through its own <c>Presence</c>.</remarks>
 internal sealed class CircuitViewSource(CircuitPresence circuit, Tracker tracker) : PresenceViewSource, IAsyncDisposable
 {
     // Null until the authentication state is known.

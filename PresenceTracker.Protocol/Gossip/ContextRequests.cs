@@ -1,11 +1,12 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// Asks a node that was down for its current context (the number of its latest operation) in one replica (its data in one shard). This node
-/// shows its presences again once it has caught up to that number. Only an answer is known to be current: other gossip may have waited in a
-/// buffer since before the outage, and a third node may be behind too. The request is the ordinary gossip message that compares a bucket (a
-/// group of contexts), which every release answers. The direct link may stay broken, so a retry also asks other peers to relay the request,
-/// like an indirect probe in SWIM. In this file, <c>owner</c> is the node that was down.
+/// Asks a node that was down (<c>owner</c>) for its context in one shard: the number of its latest write. This node shows its presences
+/// again once it has caught up to that number. Only an answer is known to be current: other gossip may have waited in a buffer since before
+/// the outage, and a third node may be behind too. The direct link may stay broken, so a retry also goes through other peers, as in SWIM.
+/// All messages are <c>DigestContexts</c>, whose <c>AnswerTo</c> repeats the request's <c>Question</c>. The owner gets the ordinary gossip
+/// request to compare the bucket (group of contexts) that has its own, which every release answers. Relay messages name no bucket.
+/// An open request is stored with the owner's <c>Peer</c>, both on the node that needs the answer and on each node that relays it.
 /// </summary>
 internal sealed class ContextRequests(GossipState state, SyncRule sync)
 {
@@ -23,9 +24,7 @@ internal sealed class ContextRequests(GossipState state, SyncRule sync)
             step.Send(relay.Id, RelayMessage(request, []) with { Question = request.Question });
     }
 
-    /// <summary>
-    /// Repeats the open requests at a peer's first state hash. It has just marked this node up, and dropped earlier ones.
-    /// </summary>
+    /// <summary>Call it at the first sign that the peer considers this node up. Until then, it has ignored the requests.</summary>
     public void Resend(Peer peer, GossipStep step)
     {
         foreach (var request in peer.ContextRequests)

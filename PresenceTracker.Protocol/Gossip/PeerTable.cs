@@ -3,7 +3,8 @@ namespace PresenceTracker.Protocol.Gossip;
 /// <summary>The other nodes that are up or suspect, in address order, each with the state of this node's gossip with it.</summary>
 /// <remarks>
 /// A context is the sequence number up to which a node has applied all operations of one shard of one node. Nodes push new changes, compare
-/// digests (hashes of their contexts), and pull the changes that they lack.
+/// digests (one root hash of all contexts, then the parts that differ), and pull what they lack. A starting node also reads its peers'
+/// contexts. Those of peers that are synced (caught up with the cluster) form its target, and it is synced once it has reached that.
 /// </remarks>
 internal sealed class PeerTable(Prng prng)
 {
@@ -35,10 +36,10 @@ internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens)
 
     public bool IsSuspect { get; set; }
 
-    /// <summary>Whether the peer last reported itself as synced (caught up with the cluster). Null before its first digest.</summary>
+    /// <summary>What the peer last reported about itself. Null before its first digest.</summary>
     public bool? IsSynced { get; set; }
 
-    /// <summary>When the peer last sent its root hash, which covers all its contexts; null if it never has.</summary>
+    /// <summary>When the peer last began a comparison; null if never. A routine comparison skips a peer that did so recently.</summary>
     public MonotonicTime? RootReceivedAt { get; set; }
 
     public PushWindow Window { get; } = new(options); // Limits the unacknowledged pushes to the peer.
@@ -54,16 +55,13 @@ internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens)
     /// <summary>The open request for the peer's differing contexts, or null if there is none.</summary>
     public DigestRequest? PendingRequest { get; set; }
 
-    /// <summary>Collects the peer's contexts, to learn how far this node must catch up; null once it no longer needs them.</summary>
+    /// <summary>The peer's contexts read so far for the target; null once a complete reading is in it, or was not needed.</summary>
     public DigestReading? Reading { get; set; } = new();
 
     /// <summary>The unanswered requests for the peer's own contexts: at most one for each shard and requesting address.</summary>
     public List<ContextRequest> ContextRequests { get; } = [];
 
-    /// <summary>
-    /// Whether the peer's contexts are part of the target that this node must reach to be synced. A peer that returns from down is a new
-    /// object, so this node reads it again.
-    /// </summary>
+    /// <summary>Whether the target has this peer's contexts. <c>SyncRule</c> requires that of several peers, since one may lag.</summary>
     public bool IsInTarget { get; set; }
 
     /// <summary>Whether the peer is not suspect and keeps up with its pushes, as far as this node knows.</summary>

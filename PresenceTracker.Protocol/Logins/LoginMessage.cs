@@ -3,8 +3,10 @@ using System.Text.Json.Serialization;
 namespace PresenceTracker.Protocol.Logins;
 
 /// <summary>
-/// Asks a node which of its logins (sessions) of a key (user) have presences and are connected, or answers that query. A login with too
-/// many newer ones is <em>replaced</em> (ended), but only after their nodes have confirmed this way that they are still active.
+/// Asks a node which of its logins (sessions) of a key (user) are active, meaning that they have presences and are connected, or answers
+/// that query. <see cref="LoginsPart"/> takes the inputs below, and ends a login of its own node in one of two ways.
+/// <em>Replaced</em>: the user has too many newer logins, and their nodes have confirmed with this message that they are active.
+/// <em>Superseded</em>: the same client has reconnected. This needs no query, and both connections count as one session.
 /// </summary>
 /// <param name="Number">Matches an answer to its query.</param>
 /// <param name="Active">Null in a query.</param>
@@ -13,6 +15,7 @@ public sealed record LoginMessage(string Key, ulong Number, ImmutableArray<Activ
 
 /// <param name="Stamp">The timestamp that identifies the login and orders it among the key's logins.</param>
 /// <param name="Age">How long the login has been active.</param>
+/// <param name="Attempt">Identifies the client and its connection; default if the client has no ID.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ActiveLogin(
     long Stamp,

@@ -1,10 +1,11 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// While this node catches up with another node's changes, an entry can be removed before it is known whether the presence was updated or
-/// has left. Such a departure is awaited: it stays listed until an entry with the same id (topic, key and owner) and a later dot shows an
-/// update, or until the catch-up ends, which means a leave. A dot is the sequence number of a write. Departures that are not awaited only
-/// keep late messages from restoring older dots. Empty outside a catch-up.
+/// The presences that were removed from this node's copy of another node's data while that copy is catching up; otherwise empty. Writes
+/// can arrive out of order. A dot is the sequence number of a write, and an id is (topic, key, owner). Each id has one of two records.
+/// <em>Awaited</em>: the old version is gone, but its fate is unknown, so readers who saw it still see it. A later version of the id makes
+/// it an update. The record of its final removal, or the end of the catch-up, makes it a leave.
+/// <em>Dead</em> (not awaited): readers no longer see it. The record only keeps a late message from restoring an older version.
 /// </summary>
 internal sealed class Departures
 {
@@ -12,11 +13,9 @@ internal sealed class Departures
     private readonly SortedDictionary<ulong, Departure> _byDot = [];
     private readonly LookupTable<Presence, Departure> _byId = new(PresenceIdentity.Comparer);
 
-    /// <summary>Records a presence that was removed from the entries. Readers keep it for now.</summary>
     /// <param name="dot">The latest known dot of the presence: its own, or the dot of an update whose entry has not arrived.</param>
     public void Await(Presence presence, ulong dot, bool isShown) => Add(new Departure(presence, dot, IsAwaited: true, isShown));
 
-    /// <summary>Remembers that every dot of the presence below <paramref name="dot"/> is dead (updated or removed).</summary>
     public void MarkDead(Presence presence, ulong dot) => Add(new Departure(presence, dot, IsAwaited: false, IsShown: false));
 
     public Presence? GetShown(PresenceId id) => _byId.Find(id) is { IsShown: true } departure ? departure.Presence : null;
@@ -58,8 +57,6 @@ internal sealed class Departures
     }
 }
 
-/// <param name="Presence">A presence of the id.</param>
-/// <param name="Dot">The latest known dot of the id. All dots below it are dead.</param>
-/// <param name="IsAwaited">Whether it is still unknown if the presence was updated or has left.</param>
-/// <param name="IsShown">Whether readers still see the presence.</param>
+/// <param name="Dot">The latest known dot of the presence's id. All versions below it are outdated.</param>
+/// <param name="IsShown">Whether readers still see the presence. Only an awaited one can be shown.</param>
 internal sealed record Departure(Presence Presence, ulong Dot, bool IsAwaited, bool IsShown);

@@ -3,8 +3,9 @@ using PresenceTracker.Protocol.Logins;
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Indexes the presences that readers see (the listed ones) by topic and client, because a key can have too many to scan. A reconnect thus
-/// finds the presence of its previous connection. An attempt is one connection of a client; a client without an ID (0) is not indexed.
+/// Lets a reconnected client find the presence of its previous connection (attempt) without scanning all presences of its key. Of those
+/// that readers see (the listed ones), it holds one for each topic, key, client and endpoint: that of the latest connection. Presences
+/// that match in these four compete, and that of the later connection supersedes the other. A client without an ID (0) is not indexed.
 /// </summary>
 internal sealed class ListedAttempts
 {
@@ -15,12 +16,12 @@ internal sealed class ListedAttempts
         )
     );
 
-    /// <summary>Whether a later attempt of the same client is listed in the presence's topic.</summary>
+    /// <summary>Whether a later connection of the same client is listed in the presence's topic.</summary>
     public bool HasLaterThan(Presence presence) => Find(presence) is { } listed && Supersedes(listed, presence);
 
     public Presence? EarlierThan(Presence presence) => Find(presence) is { } listed && Supersedes(presence, listed) ? listed : null;
 
-    /// <returns>Both presences if the client is now listed twice; the caller unlists the earlier. The index keeps the later.</returns>
+    /// <returns>The pair if one supersedes the other; the caller unlists the earlier. Null if there is no rival, or on a tie.</returns>
     public (Presence Earlier, Presence Later)? Add(Presence presence)
     {
         if (presence.Attempt.Client == 0 || _listed.Add(presence))

@@ -4,13 +4,15 @@ namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
 /// This node's copies (replicas) of the presences that each node writes in one shard. Only membership decisions create, hide, show or
-/// remove a replica. Its entries are shown to readers (<c>listing</c>), or hidden from them, over several batches. The table's size and
-/// cost depend on the live nodes, never on the number of past restarts.
+/// remove a replica. To show it is to add its presences to what readers see (<c>listing</c>). Showing and hiding take several batches.
+/// The table's size and cost depend on the live nodes (those that are up or suspect), never on the number of past restarts.
 /// </summary>
 /// <remarks>
-/// A replica's context is the sequence number up to which all its operations are applied here. The replica of a node that was down is
-/// stale, and is shown again when its context reaches the target <c>ShowAt</c>. A node starts a new replica when its shard restarts (a new
-/// epoch) or it takes a new id (incarnation). The old one is shown in its place until the new one's context reaches <c>CompleteAt</c>.
+/// A replica's context is the sequence number up to which all its operations are applied here. A replica is shown, except in these cases.
+/// Its node is down: it is hidden, but kept in case the node returns. Its node is removed: it is purged, which means hidden, then dropped.
+/// Its node has returned: it is stale, and stays hidden until its context reaches <c>ShowAt</c>, the context that the node then reports.
+/// It is a successor: its node has restarted the shard (a new epoch) or taken a new id (incarnation). Its predecessor is shown in its place
+/// until its context reaches <c>CompleteAt</c>, where the node had written all its presences again. A successor can also be stale.
 /// </remarks>
 internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget budget, PresenceSetOptions options)
 {
@@ -22,7 +24,6 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     // The same replicas, grouped by address. Each list is short and sorted by id.
     private readonly LookupTable<string, List<ReplicaState>> _byAddress = new() { [self.Id.Node.Address] = [self] };
 
-    // The nodes that are up or suspect.
     private readonly SortedSet<NodeId> _liveNodes = [self.Id.Node];
 
     private readonly SortedSet<ReplicaId> _changingVisibility = [];
@@ -78,12 +79,10 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     /// <summary>Stores and shows the replica of a new node. A node that was removed after a failure counts as returned.</summary>
     public void NodeUp(NodeRecord node) => Reactivate(node, wasDown: _purgedProcesses.Contains(node.Node.Incarnation.ProcessId));
 
-    /// <summary>Starts hiding the node's presences. Its replica is kept, in case the node returns.</summary>
     public void NodeDown(NodeId node, MonotonicTime now) => Hide(node, LeaveReason.NodeDown, isPurge: false, now);
 
     public void NodeRemoved(NodeId node, LeaveReason reason, MonotonicTime now) => Hide(node, reason, isPurge: true, now);
 
-    /// <summary>A node that was down stays hidden until <see cref="ShowWhenCaughtUp"/> is called.</summary>
     public void NodeReturned(NodeRecord node) => Reactivate(node, wasDown: true);
 
     /// <summary>The node is no longer suspect. Relists its presences that were hidden because their users joined elsewhere.</summary>
@@ -238,7 +237,6 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
             Hide(replica, reason, isPurge, now);
             if (PredecessorOf(replica) is { } old)
             {
-                // Also purges the older replica that is still shown in place of this one.
                 Hide(old, reason, isPurge: true, now);
             }
         }
@@ -297,7 +295,6 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         TrackVisibilityChange(replica);
     }
 
-    /// <summary>Returns the older replica that is still shown in place of this replica; null if there is none.</summary>
     private ReplicaState? PredecessorOf(ReplicaState replica) => replica.Visibility.Replaces is { } old ? Get(old) : null;
 
     /// <summary>If the node has a newer replica than <paramref name="latest"/>, adds it, hidden until it is complete.</summary>

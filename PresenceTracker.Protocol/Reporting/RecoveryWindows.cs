@@ -1,11 +1,12 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// Tracks three periods in which a reporter (a node that sends presence events to a shared webhook or handler) takes extra care. Normally
-/// each topic has one reporter, and the receiver skips event IDs that it knows. While repairing, this node corrects what it sent when
-/// another reporter was unreachable. While views may differ, it uses unique IDs, so that no event is skipped. While it follows all keys, it
-/// reports first joins and last leaves in every topic. The first and the last period end only at a stable time: one up to which all
-/// reporters have received each other's writes. That is only established on demand, by <c>KeepAdvancing</c>.
+/// A reporter is a node that sends presence events to a shared webhook or handler, which skips event IDs that it knows. Normally each topic
+/// has one reporter. This class times three periods, which can overlap, in which this node cannot rely on that:
+/// <c>IsRepairing</c>: another reporter is or was unreachable, so the events that this node sent may need correcting.
+/// <c>MayViewsDiffer</c>: another may report the same topics but see different presences. Events get unique IDs, so that none is skipped.
+/// <c>FollowsAllKeys</c>: this node reports the first join and last leave of each key (user) in every topic, not only in its own topics.
+/// A time is stable once all reporters have each other's writes up to it. That is only established on request (<c>KeepAdvancing</c>).
 /// </summary>
 internal sealed class RecoveryWindows(ReportingOptions options, ReportingClock clock, Stability stability, FollowedKeys keys)
 {
@@ -15,12 +16,12 @@ internal sealed class RecoveryWindows(ReportingOptions options, ReportingClock c
     /// <summary>The earliest time at which the latest repair can end; null if there has been none.</summary>
     public MonotonicTime? RepairEndsAt { get; private set; }
 
+    /// <summary>The last <c>FollowAllKeys</c> call. <c>ReporterChoice</c> does not rely on leaves that others sent before it.</summary>
     public MonotonicTime ReportedAllKeysAt { get; private set; }
 
-    /// <summary>Whether another reporter may be reporting the same topics while it sees different presences.</summary>
     public bool MayViewsDiffer => clock.Now < _viewsMayDifferUntil;
 
-    /// <summary>Whether this node may have sent events while another reporter was unreachable, and may not have caught up since.</summary>
+    /// <summary>Lasts <c>SettleTime</c> from the last <c>BeginRepair</c>, and until the time of that call is stable (see above).</summary>
     public bool IsRepairing => RepairEndsAt is { } end && (clock.Now < end || !stability.IsStableThrough(end + -options.SettleTime));
 
     public bool FollowsAllKeys => _followsAllKeysUntil is { } until && !stability.IsStableThrough(until);
@@ -41,7 +42,7 @@ internal sealed class RecoveryWindows(ReportingOptions options, ReportingClock c
         stability.KeepAdvancing(clock.Now);
     }
 
-    /// <summary>Begins to follow all keys, for example after this node has sent a join for each, and must also send their leaves.</summary>
+    /// <summary>Call it when the other reporters cannot be relied on, as after this node has resent a join for every key.</summary>
     public void FollowAllKeys(TimeSpan duration)
     {
         KeepFollowingAllKeys(duration);

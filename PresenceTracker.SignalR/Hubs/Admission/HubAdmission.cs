@@ -14,16 +14,17 @@ using PresenceTracker.SignalR.Hubs.Clients;
 namespace PresenceTracker.SignalR.Hubs.Admission;
 
 /// <summary>
-/// Passes the first request of each hub connection through the <see cref="ConnectionGate"/>, after the application's middleware and before
-/// any WebSocket upgrade. It is a routing policy, because applications map their own hubs.
+/// Passes the first request of each hub connection through the <see cref="ConnectionGate"/>, which queues new connections under load and
+/// rejects them while the node shuts down (drains). Applications map their own hubs, so this is a routing policy: it swaps each registered
+/// hub's endpoint for a copy that waits at the gate, after the application's middleware and before any WebSocket upgrade.
 /// </summary>
 /// <remarks>
-/// Under Azure SignalR Service, the application only sees a client's negotiate request, and the SDK replaces that endpoint with one that
-/// keeps the metadata but not the request delegate. This policy then only puts each <see cref="EndpointGuard"/> back in front of it.
+/// An <see cref="EndpointGuard"/> is an access check, stored in both an endpoint's delegate and its metadata. Under Azure SignalR Service,
+/// the application only sees negotiate requests, whose delegate the SDK replaces. The copy then has no gate, and only restores the guards.
 /// </remarks>
 internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider services) : MatcherPolicy, IEndpointSelectorPolicy
 {
-    // For each hub with a gated handler, whether it needs the bans.
+    // The registered hubs, and whether their connections must also wait until the node has loaded the banned users from its store.
     private readonly ConcurrentDictionary<Type, bool> _hubs = new();
     private readonly ConditionalWeakTable<RouteEndpoint, RouteEndpoint> _replacements = [];
     private bool? _usesAzure;
@@ -50,7 +51,7 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
         return this;
     }
 
-    /// <summary>Admits a connection that did not pass this policy, such as one that came through Azure SignalR Service.</summary>
+    /// <summary>True at once if the endpoint is a gated copy (its metadata has this policy). Otherwise waits at the gate now.</summary>
     public async ValueTask<bool> TryAdmitAsync(ConnectionContext connection, Type hub) =>
         connection.GetHttpContext()?.GetEndpoint()?.Metadata.GetMetadata<HubAdmission>() is not null
         || await gate.AdmitAsync(connection.ConnectionClosed, needsBans: _hubs[hub]).ConfigureAwait(false) is null;
