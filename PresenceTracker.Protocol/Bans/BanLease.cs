@@ -9,12 +9,13 @@ using PresenceTracker.Protocol.Tables;
 namespace PresenceTracker.Protocol.Bans;
 
 /// <summary>
-/// Converts between a ban and its lease: an expiring presence in the bans topic, where applications can read the list of bans. The bans
-/// themselves are in a replicated table, except on nodes of release 0.2, which have only these leases. Those nodes write leases without a
-/// stamp, and copy the meta unchanged when they take a lease over. <c>UnstampedUntil</c> is the end of the last such ban that was seen.
+/// Converts between the two forms of a ban. A replicated table has one entry (register) per key and topic, with the latest ban or unban and
+/// a timestamp (stamp) that orders them. A ban in force is also listed as a lease: an expiring presence in the bans topic, which
+/// applications read. Leases replicate separately from the table, so each one that a node sees is merged into its register:
+/// - A stamped lease is a copy of a register's value, and the later stamp wins. Older nodes keep the stamp when they take it over.
+/// - An unstamped lease (stamp 0) is from a node of release 0.2, which has no table. Only its expiry identifies it, so the register keeps
+///   the expiry of the last one in <c>UnstampedUntil</c>. A lease with that expiry is already merged, and any other counts as a new ban.
 /// </summary>
-/// <param name="Value">Its stamp is 0 if the lease has none.</param>
-/// <remarks>A register is the ban table's entry for one key and topic. Its stamp is the timestamp that orders bans and unbans.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BanLease(Presence Presence, BanKey Key, BanValue Value)
 {
@@ -80,12 +81,11 @@ public sealed record BanLease(Presence Presence, BanKey Key, BanValue Value)
         return new WriteOperation.Track(IdOf(key), @ref, Meta.Of(json), LeaveGrace: TimeSpan.Zero, OrUpdate: true, lease, since);
     }
 
-    /// <summary>Whether the lease has the same expiry and reason as this value.</summary>
     internal bool Matches(BanValue value) => Value.Until == value.Until && Value.Reason == value.Reason;
 
     /// <summary>
-    /// Returns the register's value once this lease is known. A new ban without a stamp replaces what this node knows. It is dated by
-    /// its lease and not by its arrival, so that it loses against a later decision that this node has yet to receive.
+    /// Merges this lease into the register's value. A new unstamped ban gets its lease's start as its stamp (or just above the known one),
+    /// not its arrival time, so that it loses against a later ban or unban that this node has yet to receive.
     /// </summary>
     internal BanValue ApplyTo(BanValue known)
     {

@@ -4,9 +4,12 @@ namespace PresenceTracker.Protocol.Leases;
 
 /// <summary>
 /// Sends requests about presences to the node that tracks them (their holder), and serves such requests from other nodes. Most renew or end
-/// a lease, a presence that expires unless it is renewed. The core never retries a caller's request, and completes it once: on the answer,
-/// the loss of the holder, or a timeout. It ignores a later answer. A lease moves only when a node gets no answer and then tracks the lease
-/// itself: see <see cref="PresenceSet.NextTerm"/>. An end that the holder has missed is repeated later: see <c>ResendEnds</c>.
+/// a lease, a presence that expires unless it is renewed. An answer has its request's token, and the time on the holder's clock. There are
+/// two kinds of request:
+/// - A local caller's (<c>_outstanding</c>) is never retried. It completes once: on the answer, the loss of the holder, or a timeout. If a
+///   renewal gets no answer, the caller tracks the lease on this node instead, which moves it here: see <see cref="PresenceSet.NextTerm"/>.
+/// - Repeated ends (<c>_repeated</c>) are for leases that were ended through this node, but that a holder still has, as after a partition.
+///   No caller waits for them. They are retried until the holder answers or goes away, and the shards submit them again when it returns.
 /// </summary>
 /// <param name="firstToken">Must differ between runs of the process, so that an answer to an earlier run matches no new request.</param>
 /// <remarks>Not thread-safe: one actor owns it.</remarks>
@@ -179,9 +182,8 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
     }
 
     /// <summary>
-    /// Resends the ends that a holder has missed, in two requests. The first ends nothing, and its answer carries the holder's clock. The
-    /// second names the leases that the holder still has, with the time of each end on that clock. The holder keeps those that were renewed
-    /// after that time, and their ends are then forgotten. A holder that goes away is notified when it returns.
+    /// Takes two requests. The first ends nothing, and its answer has the holder's clock and the leases that it still has (AlreadyTracked).
+    /// The second gives each end's time on that clock. The holder keeps the leases renewed since, and this node then forgets their ends.
     /// </summary>
     /// <param name="clock">A current or past reading of the holder's clock; null if none is known.</param>
     private void ResendEnds(NodeId at, ImmutableArray<LeaseEnd> ends, MonotonicTime? clock, MonotonicTime now, List<LeaseEffect> effects)
@@ -300,7 +302,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
     }
 }
 
-/// <summary>A request that was sent and not answered yet.</summary>
+/// <summary>A local caller's request that was sent and not answered yet.</summary>
 /// <param name="Number">The caller's number for the request.</param>
 /// <param name="Until">When the caller stops waiting.</param>
 /// <param name="Next">The calls to send once the answer has reported the holder's clock; default if there are none.</param>

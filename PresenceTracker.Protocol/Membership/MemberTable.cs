@@ -9,8 +9,9 @@ namespace PresenceTracker.Protocol.Membership;
 /// effect, and into an update for other nodes.
 /// </summary>
 /// <remarks>
-/// An incarnation is one run of a process at an address, ordered by its start counter. The refutation is a number that a node raises to
-/// show that it is alive; the SWIM paper calls it the incarnation number.
+/// A member goes from up to suspect, down and removed. It returns by raising its refutation (SWIM's incarnation number), unless it has left
+/// or was expelled. Our incarnation is a start counter and a process id, and the highest at an address wins. A restart gives a new one.
+/// A running process is renamed when it raises its counter to exceed that of another process at its address.
 /// </remarks>
 internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates, Prng prng)
 {

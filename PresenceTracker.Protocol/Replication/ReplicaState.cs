@@ -1,9 +1,12 @@
 namespace PresenceTracker.Protocol.Replication;
 
-/// <summary>What a shard stores of one replica: its live presences (entries), the ranges of dots received, and recent operations.</summary>
+/// <summary>This node's copy of a replica: the live presences (entries) that one run of one shard on one node writes.</summary>
 /// <remarks>
-/// A replica is the data that one run of one shard on one node writes. Its operations are numbered: its version is the latest number, a
-/// presence's dot is the number that last wrote it, and the context is the number up to which this node has applied them all.
+/// The writer numbers its operations. A version is the state after one of them, and an entry's dot is the number that last wrote it. A
+/// message describes a range of dots as they were at some version, and <c>Known</c> records those ranges. A copy catches up in two stages:
+/// - Settled: messages have described every dot up to <c>LatestVersion</c>, so every entry that is live at that version is stored. Before
+///   that, an updated presence can be missing: a message showed that its old dot is gone, and the one with its new dot has not arrived.
+/// - Caught up: all operations up to <c>LatestVersion</c> are applied, so no outdated entry remains. <c>Context</c> is how far they are.
 /// </remarks>
 internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
 {
@@ -41,18 +44,13 @@ internal sealed class ReplicaState(ReplicaId id, LogBudget budget, bool isShown)
     /// <summary>The highest version of the replica that any message has named.</summary>
     public ulong LatestVersion { get; set; }
 
-    /// <summary>All entries live at this version are stored. A missing dot up to here was removed, even if an old message has it.</summary>
+    /// <summary>The latest version at which the copy was settled. A missing dot up to here is gone, and no message restores it.</summary>
     public ulong SettledAt { get; set; }
 
     public ulong Context => Known.Context;
 
     public bool IsCaughtUp => Context >= LatestVersion;
 
-    /// <summary>
-    /// Whether every entry that was live at <see cref="LatestVersion"/> is stored. Until then a presence may be missing although the
-    /// context is past the operation that tracked it. That is because a partial transfer (a chunk or a split delta) lacks the entries that
-    /// were updated later, and those updates arrive in another message.
-    /// </summary>
     public bool IsSettled => Known.ContiguousTo >= LatestVersion;
 
     /// <summary>Whether each entry live at that version is stored, or its later update or removal was applied. False for null.</summary>

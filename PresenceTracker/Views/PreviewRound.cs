@@ -15,7 +15,6 @@ internal sealed class PreviewRound(ViewSource source)
     private readonly ConcurrentDictionary<(TopicView Before, TopicView After), VisibleCounter> _counters = [];
     private readonly ConcurrentDictionary<ViewChange, ViewChange> _changes = new(ViewChange.ByContent);
 
-    /// <param name="previous">The viewer's last result for the topic, if any.</param>
     public async Task<PolledTopic> ReadAsync(TopicView state, ViewQuery query, HiddenKeys hidden, PolledTopic? previous)
     {
         var preview = _previews.GetOrAdd((state, query.Index, query.Preview, hidden), _ =>
@@ -27,6 +26,8 @@ internal sealed class PreviewRound(ViewSource source)
     /// <summary>Returns the one instance of all changes with this content, so that they are encoded once.</summary>
     public ViewChange Intern(ViewChange change) => _changes.GetOrAdd(change, change);
 
+    // With the same hidden keys as before, adjusts the viewer's last count by the keys that changed between the two states. Viewers share
+    // the counter that finds those keys.
     private TopicCount Count(TopicView state, HiddenKeys hidden, PolledTopic? previous)
     {
         if (hidden.IsEmpty || previous?.Hidden != hidden)

@@ -4,37 +4,36 @@ using PresenceTracker.SignalR.Feeds;
 namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>
-/// Describes one subscription that a client has or asks for: its own presence in a topic, feeds (streams of presences or messages to the
-/// client), or both. A call replaces it with a changed copy, and <see cref="Rights"/> are checked again whenever access may have changed.
+/// Describes one subscription that a client has or asks for. A call replaces it with a changed copy. It can have a presence (<c>Owner</c>)
+/// and feeds to the client (<c>List</c> of presences, <c>Messages</c>; a different object restarts the feed). There are four kinds:
+/// - No <c>Key</c>: the client only reads, which needs the right to list, unless the feed has its own check.
+/// - <c>Key</c> and <c>Owner</c>: the client has joined, which usually lets it read too. Supabase channels always need the right to list.
+/// - The same with <c>IsServerTracked</c>: server code added the presence. The client cannot change it, and needs its own right to read.
+/// - <c>Key</c> and <c>IsServerTracked</c>, but no <c>Owner</c>: only a feed for a hub's callbacks, authorized like a server join.
 /// </summary>
 /// <param name="Topic">Null if the subscription is not about a single topic.</param>
 internal sealed record SubscriptionSpec(string? Topic)
 {
-    /// <summary>The key under which the client must be allowed to join; null if it only reads.</summary>
     public string? Key { get; init; }
 
-    /// <summary>The connection as the tracker knows it, which owns the presence; null if the subscription has no presence.</summary>
     public Owner.ConnectionOwner? Owner { get; init; }
 
     /// <summary>The client's meta, without the fields that the authorizer adds.</summary>
     public Meta Meta { get; init; } = Meta.Empty;
 
-    /// <summary>The presences that the client receives. A different object restarts the feed.</summary>
     public FeedSource? List { get; init; }
 
-    /// <summary>The messages that the client receives. A different object restarts the feed.</summary>
     public FeedSource? Messages { get; init; }
 
     /// <summary>What the client chose to receive when it joined or watched the topic; null if it has done neither.</summary>
     public FeedKind? JoinedWith { get; init; }
 
-    /// <summary>Whether server code added the presence. The client cannot change it, and needs its own right to read the topic.</summary>
     public bool IsServerTracked { get; init; }
 
-    /// <summary>Whether the client itself was authorized to join. If so, that can let it read beside a server-tracked presence.</summary>
+    /// <summary>Whether the client joined by itself. If the server also tracks it, the client's right to join can let it read.</summary>
     public bool HasClientJoined { get; init; }
 
-    /// <summary>Whether the client has asked for messages since its join. The rate limit counts the first time as part of it.</summary>
+    /// <summary>Whether the client has asked for messages since its join. Only the first time can be exempt from the rate limit.</summary>
     public bool HasListened { get; init; }
 
     /// <summary>Whether other code has untracked the presence. A resumed connection must not restore it.</summary>
@@ -45,7 +44,7 @@ internal sealed record SubscriptionSpec(string? Topic)
 
     public bool Reads => List is not null || Messages is not null;
 
-    /// <summary>Everything that the authorizer must allow for the subscription to continue.</summary>
+    /// <summary>What the authorizer must allow for the subscription to continue. Asked again whenever access may have changed.</summary>
     public Checks Rights =>
         (Owner is null ? Checks.None : Checks.Visibility)
         | this switch
