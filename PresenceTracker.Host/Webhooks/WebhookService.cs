@@ -43,7 +43,7 @@ internal sealed class WebhookService : IHostedLifecycleService, IDisposable
         _sender.Dispose();
     }
 
-    /// <summary>A node that cannot deliver must not keep its share of the topics, so it hands them to the other nodes.</summary>
+    /// <summary>After the receiver answers 410 Gone, this node sends nothing more, so it hands its topics to the other nodes.</summary>
     private async Task StopWhenGoneAsync()
     {
         await _sender.Gone;

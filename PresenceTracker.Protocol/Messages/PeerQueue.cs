@@ -1,8 +1,12 @@
 namespace PresenceTracker.Protocol.Messages;
 
 /// <summary>
-/// Queues the messages for one peer, and sends them in batches (frames), with a limit on unacknowledged bytes (the window). While the queue
-/// is full, senders wait. A silent peer is asked what it has received; after too many unanswered asks, its excess messages are dropped.
+/// Queues the messages for one peer, and sends them in batches (frames), with a limit on unacknowledged bytes (the window). A peer that
+/// acknowledges nothing is periodically asked what it has received. What happens to a message depends on the state of the peer:
+/// <para>Responsive: every message is queued, and its sender waits while the queue is full.</para>
+/// <para>Suspected of failure, or silent for <c>SilentAsksMax</c> asks: no sender waits, and messages that do not fit are dropped.</para>
+/// <para>Gone (down), or link broken (silent for <c>BrokenLinkAsks</c> asks although not suspected): all messages are dropped.</para>
+/// An acknowledgement ends the silence. <see cref="Trust"/> ends being suspected or gone.
 /// </summary>
 /// <param name="streams">
 /// A stream is a numbered sequence of frames; a new one begins when the frames in flight are given up. All queues share this source of
@@ -44,13 +48,11 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
     /// <summary>The number of callers' messages that the peer has not acknowledged.</summary>
     public int Unacknowledged => _queue.Count + CompletedInFlight;
 
-    /// <summary>Whether the peer has stayed silent although it is not suspected. The queue then drops messages for it.</summary>
     public bool IsLinkBroken => _asksWhileTrusted >= options.BrokenLinkAsks;
 
     /// <summary>Whether the peer is worth waiting for: by senders, and by new subscribers until it knows of their group.</summary>
     public bool IsResponsive => !IsGone && !IsLinkBroken && !_isSuspected && _unansweredAsks < options.SilentAsksMax;
 
-    /// <summary>Whether the peer is down. The queue then drops messages for it.</summary>
     public bool IsGone { get; private set; }
 
     /// <summary>Whether the peer needs the full list of groups, because it may have missed earlier updates.</summary>
@@ -194,14 +196,12 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
         effects.Add(new DeliveryEffect.SendMessage(peer, last));
     }
 
-    /// <summary>Stops senders from waiting for the peer. Keeps what fits into the queue, in case the suspicion is wrong.</summary>
     public void Suspect(List<DeliveryEffect> effects)
     {
         _isSuspected = true;
         Trim(effects);
     }
 
-    /// <summary>Drops all messages, and keeps dropping new ones until the peer is trusted again.</summary>
     public void MarkGone(List<DeliveryEffect> effects)
     {
         if (IsGone)
@@ -296,7 +296,7 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
         _currentOffset = 0;
     }
 
-    /// <summary>Drops the messages that do not fit into the queue, now that senders no longer wait.</summary>
+    /// <summary>Drops the messages that do not fit, now that senders no longer wait. Keeps the rest, in case the peer recovers.</summary>
     private void Trim(List<DeliveryEffect> effects)
     {
         var kept = _queue.ToList();

@@ -1,23 +1,24 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// Remembers the keys (users in a topic) that this node has recently reported to the receiver, a webhook or handler, and resends the
-/// current state (a <em>correction</em>) of those that it may have wrong. Each topic is assigned to one reporting node (reporter), but this
-/// node reports the next changes of these keys in any topic, because only it knows what it has sent: it <em>follows</em> them. It forgets a
-/// key once the last change is stable (seen by every reporter). A key is listed while it is present in <c>topics</c>.
+/// Remembers what this node has recently reported to the receiver (a webhook or handler) about each key (a user in a topic), and resends
+/// the state of keys that the receiver may have wrong. A <em>key change</em> is a key's first join or last leave, and a key is listed while
+/// it is in <c>topics</c>. The receiver skips event ids that it knows. A change normally has a shared id, which all reporting nodes
+/// (reporters) derive alike, so that it counts once. An event with a unique id cannot be mistaken for a duplicate.
 /// </summary>
 /// <remarks>
-/// A <em>key change</em> is a key's first join or last leave. The receiver skips known event ids. All nodes derive the same shared id for a
-/// change, whereas a unique id is used only once. A key is <em>disputed</em> once another node may have reported it too. The two may see
-/// its next changes in different orders or at different times, so the receiver could skip a shared id and keep the opposite state. Those
-/// changes therefore get unique ids. The <c>PlanCorrection</c> methods only mark keys; <see cref="Correct"/> queues the events.
+/// <para>A key is <em>followed</em> while it is in <c>_byKey</c>. This node then reports its next changes, even if its topic is assigned to
+/// another reporter, because only this node knows what it has sent. A followed key can have two marks:</para>
+/// <para><em>Disputed</em>: another node may have reported it too. The two may see its next changes in different orders, so the receiver
+/// could skip a shared id and keep the opposite state. Those changes therefore get unique ids.</para>
+/// <para><em>Needs correction</em>: the receiver may be wrong already. <see cref="Correct"/> queues its state with unique ids.</para>
+/// <para>A key is <em>forgotten</em> once its last change is stable (seen by every reporter). Its last report is kept for a minute, because
+/// this node may only then learn of another reporter, and need to correct the key after all.</para>
 /// </remarks>
 internal sealed class FollowedKeys(long bytesMax, ReportingClock clock, EventDispatch dispatch, SortedDictionary<string, TopicView> topics)
 {
     private static readonly TimeSpan ForgottenAreKeptFor = TimeSpan.FromMinutes(1);
 
-    // The last reports of keys that are no longer followed. They may still need a correction, because a change can become stable before
-    // this node learns of another reporter.
     private readonly Queue<(KeyEvent Last, MonotonicTime At)> _forgotten = [];
     private readonly LookupTable<(string Topic, string Key), LinkedListNode<Key>> _byKey = new();
     private readonly LinkedList<Key> _byAge = [];
@@ -70,7 +71,7 @@ internal sealed class FollowedKeys(long bytesMax, ReportingClock clock, EventDis
             PlanCorrection(seen);
     }
 
-    /// <summary>Records that this node resends an event in place of a stopped or failed reporter, which may have sent it already.</summary>
+    /// <summary>Records that this node sends its copy of an event for a stopped or failed reporter, which may have sent it too.</summary>
     /// <param name="isHandedOver">Whether that reporter stopped gracefully with an empty send queue.</param>
     public void Inherit(KeyEvent copy, bool isHandedOver)
     {
@@ -90,7 +91,6 @@ internal sealed class FollowedKeys(long bytesMax, ReportingClock clock, EventDis
             PlanCorrection(copy);
     }
 
-    /// <summary>Plans a correction if the last report of the key contradicts the list.</summary>
     public void PlanCorrectionIfWrong(Presence presence)
     {
         if (Find(presence) is { Last.ChangesKey: true } key && !IsCurrent(key.Last))
@@ -142,7 +142,6 @@ internal sealed class FollowedKeys(long bytesMax, ReportingClock clock, EventDis
             PlanCorrection(join);
     }
 
-    /// <summary>Queues the current state of the keys that the receiver may have wrong.</summary>
     public void Correct()
     {
         // Keys that were evicted or reported again must not pile up while corrections wait. They wait while the send queue (backlog) is

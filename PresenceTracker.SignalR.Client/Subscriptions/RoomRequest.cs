@@ -5,8 +5,11 @@ using PresenceTracker.SignalR.Client.Connections;
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>
-/// What one <see cref="PresenceRoom"/> wants from its topic, from a join or watch until the leave. A <c>TopicSubscription</c> makes the hub
-/// calls on each new connection, sets the flags, reports the outcome (<c>Confirm</c>, <c>Suspend</c>, <c>End</c>) and calls <c>Publish</c>.
+/// What one <see cref="PresenceRoom"/> (the application's handle) wants from its topic, from a join or watch until the leave. It makes no
+/// hub calls: a <c>TopicSubscription</c> does that for all rooms of the topic, sets the flags here, and calls the methods. A request is
+/// <em>confirmed</em> while the current connection has what it wants, and <em>up to date</em> once its list or count has arrived too. A
+/// rejection before the first confirmation ends it, and fails the join or watch call. A later one, or any for a UI component, suspends it.
+/// A <em>gap</em> means that the room may have missed messages. It is reported to the application once delivery has resumed.
 /// </summary>
 internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room, Feed feed, string? key = null, JsonElement? meta = null)
 {
@@ -42,7 +45,6 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room, Feed
 
     public bool OnlyListens => Feed == Feed.None && Meta is null;
 
-    /// <summary>Whether to report missed messages as soon as delivery has resumed.</summary>
     public bool HasMessageGap { get; set; }
 
     /// <summary>Messages can arrive before the request is confirmed. A gap after them must be reported too.</summary>
@@ -50,15 +52,13 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room, Feed
 
     public Retry Retry { get; } = new(reconciler);
 
-    /// <summary>Whether the current connection has what this room wants.</summary>
     public bool IsConfirmed { get; set; }
 
-    /// <summary>Whether the request is confirmed, and any list or count that it wants has arrived.</summary>
     public bool IsUpToDate { get; private set; }
 
     public bool WasEverConfirmed { get; private set; }
 
-    /// <summary>The result of the join or watch call.</summary>
+    /// <summary>The result of the join or watch call. It succeeds once up to date, or at most 5 s after the first confirmation.</summary>
     public Task Entered => _entered.Task;
 
     public void MarkGap() => HasMessageGap |= WasEverConfirmed || HasReceivedMessage;
@@ -93,11 +93,10 @@ internal sealed class RoomRequest(Reconciler reconciler, PresenceRoom room, Feed
             CompleteJoinOrWatch();
     }
 
-    /// <summary>Reports the error, and withdraws the request until its next retry.</summary>
     /// <param name="isRevoked">Whether the server ended the subscription, as opposed to rejecting a call.</param>
     public void Suspend(HubException error, bool isRevoked)
     {
-        // A rejected rejoin suggests that the connection was opened with an expired token. A revocation happens with a valid one.
+        // Reconnecting for a new token can help a rejected rejoin, whose token may have expired. A revocation usually has another cause.
         _wasRevoked |= isRevoked;
         Retry.Fail(error, mayReconnect: WasEverConfirmed && (!_wasRevoked || ErrorPolicy.NeedsToken(error.GetErrorCode())));
         MarkGap();

@@ -1,9 +1,10 @@
 namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>
-/// An operation on one subscription of a client (a <see cref="Slot"/>), which runs its calls in order. A call only plans a change: the next
-/// subscription, the checks to pass, and the presence write. The slot executes the plan, and keeps the result as its <c>Grant</c>. A new
-/// token, ban or reauthorization raises the session's <c>Epoch</c>, which outdates earlier checks. A spec with an owner has a presence.
+/// An operation on one subscription of a client (a <see cref="Slot"/>), which runs its calls in order. A <c>SubscriptionSpec</c> describes
+/// a subscription, which includes a presence if <c>Owner</c> is set. <c>slot.Grant</c> holds the one in effect. A call only plans a
+/// <c>Change</c>: the next spec, what to ask the application's authorizer, and what to write to the tracker. A plan of just the current
+/// spec does nothing. An answer of the authorizer is valid for one <c>Epoch</c>, which a new token, a ban or a reauthorization ends.
 /// </summary>
 internal abstract record SessionCall
 {
@@ -67,7 +68,7 @@ internal sealed record DeferredUpdateCall(object? Origin) : SessionCall
             : new(slot.Grant?.Spec);
 }
 
-/// <summary>Lists the presence again after a stateful reconnect, even if its leave grace has ended.</summary>
+/// <summary>Tracks the presence again, as after SignalR has resumed a lost connection, even if it has timed out meanwhile.</summary>
 internal sealed record ResumeCall : SessionCall
 {
     public override Change Plan(Slot slot) =>

@@ -3,8 +3,12 @@ using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Sessions.Core;
 
-/// <summary>I/O requested by <see cref="SessionCore"/>, a client's state machine. Starts in order, except <see cref="Work"/>.</summary>
-/// <remarks>A slot is one subscription of the client. Its feeds stream presences (<c>List</c>) or messages to the client.</remarks>
+/// <summary>
+/// I/O that <see cref="SessionCore"/>, one client's state machine, asks its caller to do. Effects start in order, except <c>Work</c>.
+/// A slot is one subscription of the client: its own presence in a topic, and feeds that stream presences (<c>List</c>) or messages to it.
+/// An attempt is one try to change a slot. It takes those of these steps that it needs: Authorize (asks the application), LoadHiddenKeys,
+/// Prepare, Write, a Cleanup for each feed or presence that it replaces, StartFeed, and Reply.
+/// </summary>
 internal abstract record SessionEffect
 {
     /// <summary>Runs application code, which can block. It can start late, and always reports one result to the state machine.</summary>
@@ -13,10 +17,9 @@ internal abstract record SessionEffect
 
     public sealed record LoadHiddenKeys(int Epoch, SessionCall? Call) : Work(Call); // The users who must appear offline to the client.
 
-    /// <summary>Checks access for an attempt to change a slot. Prepare, Write, StartFeed and Reply follow as needed.</summary>
     public sealed record Authorize(Attempt Attempt) : Work(Attempt.Call);
 
-    /// <summary>Opens these feeds muted. Reserves the presence's place within the limits (an admission), or runs a one-off read.</summary>
+    /// <summary>Opens feeds, silent until StartFeed. Reserves room for the presence in the limits (an admission), or reads once.</summary>
     public sealed record Prepare(Attempt Attempt, FeedSource? List, FeedSource? Messages) : Work(Attempt.Call);
 
     /// <summary>The results of all earlier <see cref="Work"/> will be discarded.</summary>
@@ -28,7 +31,7 @@ internal abstract record SessionEffect
 
     public sealed record StartFeed(ITopicFollower Feed) : SessionEffect;
 
-    /// <summary>Ends with <see cref="SlotContent.OnCleanedUp"/>. The slot's next feed, reply or notice waits for it.</summary>
+    /// <summary>Ends something, or notifies the client. The slot's next feed, reply or notice waits until it has completed.</summary>
     public abstract record Cleanup(Slot Slot) : SessionEffect;
 
     /// <summary>Mutes the feed at once. It is done when no write for the feed is in progress.</summary>
@@ -44,7 +47,7 @@ internal abstract record SessionEffect
 
     public sealed record SetHiddenKeys(HiddenKeys Keys) : SessionEffect;
 
-    /// <param name="Result">The slot's <see cref="Grant"/>, or the result of a request.</param>
+    /// <param name="Result">The subscription that is now in effect (a <see cref="Grant"/>), or the result of a one-off request.</param>
     public sealed record Reply(object To, object? Result, Exception? Error) : SessionEffect;
 
     public sealed record StartTimer(Slot Slot, TimeSpan Delay) : SessionEffect; // For throttled updates and periodic access checks.

@@ -16,7 +16,7 @@ const REQUEST_PAUSE_MIN_MS = 2000;
 const REQUEST_PAUSE_MAX_MS = 60_000;
 const REQUEST_PAUSE_GROWTH = 8;
 
-/** Whether a renewal that cannot send a new token on the open connection reconnects. Timed renewals use "never". */
+/** Whether a renewal reconnects if the server has accepted no new token on the open connection. Timed renewals use "never". */
 type Reconnect = "never" | "ifTokenChanged" | "always";
 
 export interface RenewalObserver {
@@ -27,8 +27,11 @@ export interface RenewalObserver {
 }
 
 /**
- * Calls the application's token callback, and replaces the token of the session (the open connection) before it expires. If the server or
- * the transport cannot accept the new token, it is kept for the next connection. A shared session also carries the application's own calls.
+ * Calls the application's token callback, and replaces the token of the session (the open connection) before it expires, or on demand.
+ * A token reaches the server in two ways. SignalR fetches one for each connection attempt (`#attempted`), which becomes `#current` when the
+ * session starts. A renewal sends one over the open session. If the server cannot accept it there, it is kept for the next connection
+ * (`#prefetched`), and timed renewals stop. A shared session is a connection that the application has built, and uses for its own calls.
+ * Its HTTP requests carry the token too, so a renewal must also replace SignalR's copy, and always reconnects if it cannot.
  */
 export class TokenRenewal {
   readonly #connection: Connection;
@@ -36,14 +39,10 @@ export class TokenRenewal {
   readonly #passesSignal: boolean;
   #source: TokenSource | undefined;
 
-  // The token that the server has; empty if there is none, and undefined if the application started the connection.
+  // `#current` is the token that the server has; empty if there is none, and undefined if the application started the connection.
   #current: string | undefined;
-
-  // The token of the latest connection attempt.
   #attempted: string | undefined;
   #isOutdated = false;
-
-  // A token for the next connection, because the open one could not accept it.
   #prefetched: string | undefined;
 
   // By performance.now(). Infinity if the token does not expire or the server cannot say; undefined until the server has responded.
@@ -65,7 +64,7 @@ export class TokenRenewal {
     this.#observer = observer;
   }
 
-  /** Whether the token of the latest connection attempt is older than one that was requested or accepted since. */
+  /** Whether a newer token than `#attempted` was requested or accepted. A session that starts with the older one renews it at once. */
   get isAttemptOutdated(): boolean {
     return this.#isOutdated && this.#source !== undefined;
   }
@@ -182,7 +181,7 @@ export class TokenRenewal {
     return this.#queued.done;
   }
 
-  /** Reports a failure of the action, and schedules the next renewal. If the session ends, the next connection gets a new token anyway. */
+  /** Runs the action, reports its outcome and schedules the next renewal. An ended session needs neither: the next one gets a token. */
   async #attempt(session: Session, action: () => Promise<unknown>): Promise<void> {
     clearTimeout(this.#timer);
     const error = await action().then(() => undefined, asError);

@@ -2,7 +2,6 @@ import { RefusedError } from "../common/refused-error.js";
 import type { Session } from "../connections/session.js";
 import type { Feed } from "./topic-request.js";
 
-/** This client's presence in a topic. */
 export interface Membership {
   /** Distinguishes a join from the one before the last leave. */
   generation: number;
@@ -13,7 +12,12 @@ export interface Membership {
 /** What the server sends about a topic's users: their `list`, their `count`, or `none` after a join with `TrackPresence`. */
 export type ServerFeed = Feed | "none";
 
-/** The server's confirmed state of a topic on one connection. Each method calls the SignalR hub, and records the effect on success. */
+/**
+ * What the server has confirmed for one topic on one connection: a feed (undefined until a join or watch), a presence (`membership`) and a
+ * message listener. Each method calls the SignalR hub, and records the effect on success. The hub's methods couple the feed and presence:
+ * `Watch` selects the list and ends the presence. `WatchCount` selects the count and keeps the presence. `Join` adds the presence, and
+ * selects the list unless the count is selected. `TrackPresence` adds or keeps the presence, and selects "none".
+ */
 export class ConfirmedTopic {
   feed: ServerFeed | undefined;
   membership: Membership | undefined;
@@ -39,7 +43,6 @@ export class ConfirmedTopic {
       return this.#track(session, membership, () => this.join(session, membership, this.feed === "count" ? "count" : "list"));
     }
 
-    // A join keeps the feed that the connection has, and otherwise starts the list.
     if (feed !== (this.feed ?? "list")) {
       await this.watch(session, feed);
     }
@@ -49,7 +52,7 @@ export class ConfirmedTopic {
 
   /** Changes what the server sends. A member stays listed, unless it goes from the count to the list on a hub without `TrackPresence`. */
   async setFeed(session: Session, feed: ServerFeed): Promise<void> {
-    // For a member, `Watch` would end the presence and `Join` would keep the count. So first drop the feed with `TrackPresence`.
+    // A member gets from the count to the list only through "none": `TrackPresence` drops the count, and `Join` then selects the list.
     if (this.membership && feed !== "count" && this.feed !== "none") {
       await this.#track(session, this.membership, async () => {});
     }
@@ -61,7 +64,6 @@ export class ConfirmedTopic {
     }
   }
 
-  /** Returns the ref of the presence. */
   async update(session: Session, metaJson: string): Promise<string> {
     // Cleared first, because the next rejection can arrive together with the reply.
     const wasUncertain = this.isMetaUncertain;
@@ -76,7 +78,6 @@ export class ConfirmedTopic {
     }
   }
 
-  /** Watching the list ends the connection's presence. Watching the count keeps it. */
   async watch(session: Session, feed: Feed): Promise<void> {
     await session.invoke(feed === "list" ? "Watch" : "WatchCount", this.#name);
     this.feed = feed;
