@@ -40,7 +40,7 @@ internal sealed class TracksAfterOwnerGone
         var notice = cleanup.Notice;
         if (!_byOwner.TryGet(notice.Owner, out var notices) || notices.Find(known => known.Notice == notice).Ids is not { } laterTracks)
         {
-            // The notice predates a crash of the shard. The restart restored lost connections as already lost, so do not mark them again.
+            // An unknown notice predates a shard crash. The restart has already marked a lost connection's presences as disconnected.
             return notice.IsConnectionLost ? cleanup.Without(_ => true) : cleanup;
         }
 

@@ -2,10 +2,12 @@ using PresenceTracker.Protocol.Gossip;
 
 namespace PresenceTracker.Protocol.Replication;
 
-/// <summary>Tells the gossip core and the readers which replicas a shard stores, and how much of each it has.</summary>
+/// <summary>Reports how much of each replica (what one shard of one node writes in one epoch, or run) this shard has received.</summary>
 /// <remarks>
-/// A replica is the data that one shard of one node writes in one epoch (until the shard restarts). Its context is the sequence number up
-/// to which this node has applied all of its operations.
+/// There are two recipients. Gossip gets the whole position, to compare with other nodes and fetch what is missing. Readers of the shard's
+/// published state get only its context: the sequence number up to which all operations are applied. Only live replicas are reported, and
+/// not those of nodes that are down or removed. While a crashed shard recovers (<c>rebuild</c>), only gossip is notified: readers keep
+/// what the previous epoch published (<c>before</c>) until <see cref="PublishAll"/>.
 /// </remarks>
 internal sealed class ReplicaReports(PresenceSet set, EpochRebuild rebuild, PublishedState before)
 {
@@ -46,10 +48,7 @@ internal sealed class ReplicaReports(PresenceSet set, EpochRebuild rebuild, Publ
         }
     }
 
-    /// <summary>
-    /// Call this after one replica has changed. It skips the replica of a node that is down or removed, because gossip does not compare
-    /// such replicas.
-    /// </summary>
+    /// <summary>Call this after one replica has changed. Does nothing unless <see cref="ReportChanged"/> has reported it as live.</summary>
     public void Report(ReplicaId replica, List<ReplicationEffect> effects)
     {
         if (_reported.TryGetValue(replica, out var reported) && set.PositionOf(replica) is { } position && position != reported)
@@ -71,10 +70,7 @@ internal sealed class ReplicaReports(PresenceSet set, EpochRebuild rebuild, Publ
         effects.AddRange(_reported.Select(entry => new ReplicationEffect.PublishProgress(entry.Key, entry.Value.Context)));
     }
 
-    /// <summary>
-    /// Withdraws all replicas from the gossip when the epoch ends. The published contexts stay, because they show how far the restarted
-    /// shard must catch up.
-    /// </summary>
+    /// <summary>Call this when the epoch ends. The contexts of readers stay, as they show how far the next epoch must catch up.</summary>
     public void Withdraw(List<ReplicationEffect> effects)
     {
         effects.AddRange(_reported.Keys.Select(replica => new ReplicationEffect.TellGossip(new GossipInput.ReplicaRemoved(replica))));

@@ -5,18 +5,18 @@ using System.Text.Json;
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// The status of a reporter: a node that sends events to a shared webhook or handler. It is the meta of the presence with which the
-/// reporter registers, and tells the other reporters what to do if this one ends. Times are Unix milliseconds.
+/// What a reporter (a node that sends presence events to a shared webhook or handler, the receiver) publishes about itself, as the meta of
+/// a presence. Reporters divide the topics among themselves and keep copies of each other's events. When one crashes or stops, the others
+/// read its last status to decide what to resend, or whether a reset is needed: the receiver discards its state, and gets a join for every
+/// presence. Times are Unix milliseconds.
 /// </summary>
-/// <param name="BehindSeconds">An upper bound of the age of its oldest undelivered event; 0 if it keeps up, null while it is new.</param>
-/// <param name="StartedAt">Since when it reports. Null for release 0.2.0.</param>
-/// <param name="ResetBefore">
-/// When it planned a reset, which voids earlier reports and is followed by a join for every presence. Null once those are delivered.
-/// </param>
-/// <param name="IsRepairing">Whether the webhook or handler may need corrections that only this reporter knows.</param>
+/// <param name="BehindSeconds">How far back to resend its events, as they may be undelivered; 0 if it keeps up, null while new.</param>
+/// <param name="StartedAt">When it began to report. Null for release 0.2.0.</param>
+/// <param name="ResetBefore">When it planned a reset. Null if there is none, or the joins that follow it have been delivered.</param>
+/// <param name="IsRepairing">Whether the receiver may need corrections that only this reporter knows, as after a partition.</param>
 internal sealed record ReporterStatus(long? BehindSeconds, long? StartedAt, long? ResetBefore, bool IsRepairing)
 {
-    /// <summary>It raises this counter once all reporters have reached it, which acknowledges their status. Null for 0.2.0.</summary>
+    /// <summary>A counter that reporters raise in lockstep, to learn that the others have received their changes. Null for 0.2.0.</summary>
     public long? Round { get; init; }
 
     /// <summary>A checksum of the reporters and cluster members that it knows. If all are equal, they assign topics alike.</summary>
@@ -25,16 +25,13 @@ internal sealed record ReporterStatus(long? BehindSeconds, long? StartedAt, long
     /// <summary>Whether it is about to stop, so that <see cref="BehindSeconds"/> is precise to a second.</summary>
     public bool IsStopping { get; init; }
 
-    /// <summary>Whether it merges changes into net changes, which omit the keys that came and went in between.</summary>
+    /// <summary>Whether its queue is full, so that it sends only net changes, which omit users who came and went in between.</summary>
     public bool IsCoalescing { get; init; }
 
-    /// <summary>
-    /// While it is stopping, hashes of the reported changes that may not have replicated yet (<see cref="UnstableReports"/>). Null
-    /// otherwise, and before release 0.4.0.
-    /// </summary>
+    /// <summary>Only while stopping, since 0.4.0: hashes of changes that it reported, but that other nodes may not have received.</summary>
     public string? Unstable { get; init; }
 
-    /// <summary>Its <see cref="ReportingClock.UnixNow"/> when it wrote this status; null before release 0.4.0.</summary>
+    /// <summary>Its clock when it wrote this status. Reporters with slower clocks catch up to it. Null before release 0.4.0.</summary>
     public long? Clock { get; init; }
 
     /// <returns>Null for a node of release 0.2.0 that has not started reporting yet.</returns>

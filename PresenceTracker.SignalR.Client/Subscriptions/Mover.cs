@@ -26,7 +26,10 @@ internal enum MoveStage
 
 /// <summary>
 /// Moves the client when its node stops and sends <c>presence_move</c>: opens a second connection, subscribes there, and only then closes
-/// the first, so that no presence or message is lost. Used only within the <see cref="ClientLoop"/>.
+/// the first, so that no presence or message is lost. The <see cref="Connector"/> owns the current connection, and the reconciler makes
+/// the calls that subscribe on it. After <see cref="Switch"/> both connections receive messages (the overlap): the inbox holds back those
+/// of the new one until the old one has delivered its last (the flush). A failure before the switch is retried. After it, the move ends
+/// unflushed, and the inbox reports that messages may be lost (a gap). Used only within the <see cref="ClientLoop"/>.
 /// </summary>
 internal sealed class Mover
 {
@@ -91,7 +94,7 @@ internal sealed class Mover
         Loop.Post(() => { });
     }
 
-    /// <summary>Handles an event of a connection that is not the current one.</summary>
+    /// <summary>Handles an event of the old connection: a message, or a notice that it no longer delivers all those of a topic.</summary>
     public void OnOtherEvent(IHubTransport source, string name, JsonElement[] arguments)
     {
         if (source != _other || name is not ("presence_message" or "presence_missed" or "presence_ended" or "presence_removed"))

@@ -1,8 +1,10 @@
 namespace PresenceTracker.SignalR.Sending;
 
-// What happens when a connection's send queue is full, and how the node takes memory back from it. Each producer (source) has an overflow
-// policy, and each policy a queue (lane). Collapse rejects a presence diff, which its source merges into a later one. ReportGap drops the
-// queued topic messages and notifies the client. Disconnect closes the connection, because SignalR backplane messages must not be skipped.
+// What happens when a connection's send queue is full. Each producer (source) has an overflow policy, and each policy a queue (lane).
+// Collapse rejects a presence diff, which its source merges into a later one. ReportGap drops the queued topic messages and notifies the
+// client. Disconnect closes the connection, because SignalR backplane messages must not be skipped. The owner is the connection's session.
+// All connections also share the node's memory limit (Budget). When topic messages fill it, the budget picks connections by WaitingSince
+// and FirstMessage, and calls TryDropUnwritten or DropBacklog. Only Evict, which disconnects, can free a message that is partly written.
 internal sealed partial class Outbox
 {
     private static readonly Refusal Evicted = new(

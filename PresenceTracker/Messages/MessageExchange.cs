@@ -6,7 +6,11 @@ using PresenceTracker.Protocol.Node;
 namespace PresenceTracker.Messages;
 
 /// <summary>Connects the senders and readers of application messages on this node with the delivery actor. Thread-safe.</summary>
-/// <remarks>That actor runs <see cref="DeliveryCore"/> (the core), which exchanges messages with the other nodes (peers).</remarks>
+/// <remarks>
+/// That actor runs <see cref="DeliveryCore"/> (the core), which exchanges messages with the other nodes (peers). A message can go to
+/// groups: hashes of topics or of a channel's groups. A send usually completes at once. It waits for the actor until the node knows its
+/// peers (has joined), while the queues are full, and while a stopping node sends its last messages (the drain). Once drained, it fails.
+/// </remarks>
 internal sealed class MessageExchange
 {
     // The approximate memory of a message in a mailbox, excluding its content.
@@ -44,7 +48,6 @@ internal sealed class MessageExchange
     /// <summary>The bytes in the delivery actor's mailbox, plus those queued for the slowest peer.</summary>
     public long QueuedBytes => Interlocked.Read(ref _mailboxBytes) + Interlocked.Read(ref _queuedBytes);
 
-    /// <summary>Whether the node knows its peers. Until then, senders wait.</summary>
     public bool HasJoined
     {
         get => Volatile.Read(ref field);
@@ -54,7 +57,7 @@ internal sealed class MessageExchange
     /// <inheritdoc cref="DeliveryCore.BrokenLinks"/>
     public IReadOnlyList<NodeId> BrokenLinks => _brokenLinks;
 
-    /// <summary>Queues a message for other nodes. Completes at once, unless the node is still joining or a queue is full.</summary>
+    /// <summary>Queues a message for other nodes.</summary>
     /// <param name="to">The only node to get it; null for all.</param>
     /// <param name="groups">Only nodes with members of any of these get it; null for all.</param>
     public Task SendAsync(byte[] content, NodeId? to, IReadOnlyList<ulong>? groups, CancellationToken cancellationToken)
@@ -125,7 +128,6 @@ internal sealed class MessageExchange
         _brokenLinks = core.BrokenLinks;
     }
 
-    /// <param name="groups">Null for all groups.</param>
     public void ReportMissed(ImmutableArray<ulong>? groups) => MessagesMissed?.Invoke(groups?.ToHashSet());
 
     /// <summary>Delivers a message to this node's subscribers, and counts the copies dropped because of full queues.</summary>
@@ -148,7 +150,6 @@ internal sealed class MessageExchange
     /// <summary>Creates the exception for a send that comes after the node's last message.</summary>
     public static TrackerStoppedException Stopping() => new("it was asked to");
 
-    /// <summary>Creates the exception for a send that is rejected because too many bytes are already waiting.</summary>
     public static LimitExceededException QueueFull() =>
         new(
             "messages that wait",

@@ -1,7 +1,11 @@
 namespace PresenceTracker.Views;
 
 /// <summary>Finds the users (keys) of one state of a topic by the beginnings of the words in their names. Not thread-safe.</summary>
-/// <remarks>The index has a row for each word of each key, sorted by word. A viewer's hidden keys (blocked users) never match.</remarks>
+/// <remarks>
+/// The index has a row for each word of each key, sorted by word, so each search word selects a range of rows. The shortest range, that of
+/// the rarest word, holds the candidates. A candidate matches if it passes the rest of the filter (the other words, a group, prefixes of
+/// the name) and is not hidden from the viewer, as a blocked user is. To bound the cost, the range is cut off after CandidatesMax rows.
+/// </remarks>
 internal sealed class WordSearcher(WordIndex index, HiddenIndexes<WordIndex> hiddenIndexes)
 {
     public const int MatchesMax = 100;
@@ -38,7 +42,7 @@ internal sealed class WordSearcher(WordIndex index, HiddenIndexes<WordIndex> hid
         if (known.CutOff is not { } before || cutOff is not { } after || !Words.ByContent.Equals(before.Word, after.Word))
             return Find(filter, hidden);
 
-        // Keys that do not match still move the end of the candidates. That matters only if it has passed a match.
+        // No changed key matches, but its rows can shift the cut-off. Search again only if a match lies between the old and the new one.
         var (previousEnd, end) = (index.PositionOf(before.FirstSkipped), candidates.Rows.End);
         var passed = candidates with { Rows = new(Math.Min(previousEnd, end), Math.Max(previousEnd, end)) };
         return Read(index, passed, filter, hidden, keysMax: 1).Length > 0 ? Find(filter, hidden) : known with { CutOff = cutOff };
@@ -67,8 +71,7 @@ internal sealed class WordSearcher(WordIndex index, HiddenIndexes<WordIndex> hid
         return matches;
     }
 
-    // The candidates are the rows of the rarest word. CandidatesMax bounds the cost of testing them against the rest of the filter.
-    // If that word is the whole filter, each is a match, and the first ones are enough.
+    // Hidden rows do not count toward the limit. A filter of just one word needs no limit, because its first visible candidates all match.
     private (WordRange Candidates, CutOff? CutOff) CandidatesOf(PageFilter filter, HiddenKeys hidden)
     {
         var candidates = RarestRange(index, filter);
