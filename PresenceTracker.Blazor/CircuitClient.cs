@@ -8,8 +8,10 @@ using PresenceTracker.SignalR.Sessions.Core;
 namespace PresenceTracker.Blazor;
 
 /// <summary>
-/// Connects a Blazor Server page to a session (the state of its subscriptions), and keeps its user up to date. Closing the session revokes
-/// the subscriptions but leaves the circuit open, so the next subscription starts a new session. Thread-safe.
+/// Connects a Blazor Server page (a circuit) to a session, which holds its subscriptions, and keeps its user up to date. Thread-safe.
+/// Three lifetimes are involved. The page lasts until <see cref="Dispose"/>. Its connection to the browser can drop and return, which the
+/// session survives. The session starts on first use; closing it revokes the subscriptions, and the page's next one starts a new session.
+/// Reading the user is asynchronous, so reads and disconnects are numbered, to detect a read or a reconnect that has been overtaken.
 /// </summary>
 internal sealed class CircuitClient : ISessionClient, IDisposable
 {
@@ -52,7 +54,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
 
     public bool IsDisposed { get; private set; }
 
-    /// <summary>After the page has ended, the session rejects every call.</summary>
+    /// <summary>If the page was disposed, this returns a session that rejects every call.</summary>
     public ClientSession GetOrStartSession()
     {
         lock (_gate)
@@ -68,7 +70,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
         }
     }
 
-    /// <param name="userId">The page's user when the key was chosen. If that id is the key, the call fails after a user change.</param>
+    /// <param name="userId">The user when the key was chosen. If the key is that id, the call fails once the page has another user.</param>
     public SessionCall NewSubscribeCall(SubscriptionSpec spec, string? userId) => new PageCall(spec, this, userId);
 
     public void Revoke(Func<SubscriptionSpec, bool> matches, Refusal reason) =>

@@ -6,7 +6,7 @@ namespace PresenceTracker.Redis;
 
 /// <summary>
 /// One end of a connection between two nodes. Pub/sub drops messages silently, so frames are numbered, and a gap closes the association
-/// like a broken TCP connection. Thread-safe.
+/// like a broken TCP connection. To bound what Redis buffers, a sender may have only a window of unacknowledged bytes. Thread-safe.
 /// </summary>
 internal sealed class Association : AssociationHandle
 {

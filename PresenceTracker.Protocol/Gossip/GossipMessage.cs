@@ -4,8 +4,10 @@ namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>A message between the gossip cores of two nodes. Each subtype is part of the wire format.</summary>
 /// <remarks>
-/// A replica is the data that one run of one shard on one node writes. A context is the sequence number
-/// up to which a node has applied all of a replica's operations.
+/// A replica is the data that one run of one shard on one node writes. A context is the sequence number up to which a node has applied all
+/// of a replica's operations. There are three exchanges. New changes travel in a <c>Push</c>, which can be lost. To find losses, two nodes
+/// compare their contexts in ever more detail: <c>DigestRoot</c>, then <c>DigestBuckets</c>, then <c>DigestContexts</c> in both directions,
+/// unless <c>DigestEqual</c> ends the comparison early. A node that turns out to be behind then fetches the changes with a <c>Pull</c>.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public abstract record GossipMessage
@@ -17,9 +19,7 @@ public abstract record GossipMessage
     /// <param name="Changes">The sender's latest operations.</param>
     public sealed record Push(ulong Number, ReplicaChanges Changes) : GossipMessage;
 
-    /// <summary>
-    /// Every push up to <paramref name="Number"/> was applied or lost. None of them is still queued at the node that acknowledges.
-    /// </summary>
+    /// <summary>Every push up to <paramref name="Number"/> was applied or lost. None is still queued at the acknowledging node.</summary>
     public sealed record PushAck(ulong Number) : GossipMessage;
 
     /// <summary>Starts a comparison of two nodes' state with the root hash: one hash over the contexts of all live replicas.</summary>
@@ -41,9 +41,7 @@ public abstract record GossipMessage
     /// </param>
     public sealed record DigestEqual(bool Synced, bool ToSynced = false, ulong Root = 0) : GossipMessage;
 
-    /// <summary>
-    /// The response to an unequal root hash: a hash per shard and bucket; the bucket of a replica is a stable hash of its address.
-    /// </summary>
+    /// <summary>Answers an unequal root hash with a hash per bucket: a group of one shard's replicas, chosen by address hash.</summary>
     /// <param name="BucketsPerShard">How many buckets each shard has; a power of two.</param>
     /// <param name="Hashes">By shard, then bucket.</param>
     /// <param name="Question">A token that the answering contexts repeat, so that the sender can measure the peer's response time.</param>
@@ -67,16 +65,14 @@ public abstract record GossipMessage
     ) : GossipMessage
     {
         /// <summary>
-        /// The replica of a returned node whose current context is requested or relayed; null in a digest round. Without buckets, the
-        /// message is a request to relay the question, or the relayed answer. Release 0.4 and earlier ignore it, and do not relay.
+        /// Null in a comparison. Set to ask a node that was down for the context of this replica of its own. With no buckets, the message
+        /// asks a third node to relay that question (<c>AnswerTo</c> is 0), or is the relayed answer. Releases up to 0.4 ignore this field.
         /// </summary>
         public ReplicaId? Subject { get; init; }
     }
 
     /// <summary>Requests the changes of one replica that the sender lacks.</summary>
-    /// <param name="Token">
-    /// Each part of the reply repeats it. A reply with a stale token is still applied, because its changes are valid data.
-    /// </param>
+    /// <param name="Token">Each part of the reply repeats it. A reply with a stale token is still valid data, and is applied.</param>
     public sealed record Pull(ulong Token, ReplicaId Replica, PullPosition Position) : GossipMessage;
 
     /// <summary>One part of the response to a <see cref="Pull"/>.</summary>

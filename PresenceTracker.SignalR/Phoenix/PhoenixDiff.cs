@@ -1,8 +1,8 @@
 namespace PresenceTracker.SignalR.Phoenix;
 
 /// <summary>
-/// A diff as Phoenix clients apply it: all joins, then all leaves, with presences identified by ref. A join and a leave of the same ref
-/// cancel out, in either order.
+/// A diff as Phoenix clients apply it: all joins, then all leaves. A ref identifies one version of a presence, so an update becomes a leave
+/// of the old ref and a join of the new one. A join and a leave of the same ref cancel out, in either order, and neither is sent.
 /// </summary>
 internal sealed class PhoenixDiff
 {

@@ -1,9 +1,12 @@
 namespace PresenceTracker.SignalR.Sending;
 
-/// <summary>A payload that many connections can wait for. It counts against a <see cref="BytePool"/> once. Thread-safe.</summary>
+/// <summary>
+/// A payload that can wait in the send queues of many connections. Two limits bound that memory: each connection's queue counts
+/// <see cref="QueuedBytes"/>, and the node's <see cref="BytePool"/> counts <see cref="PooledBytes"/> once for all of them. Thread-safe.
+/// </summary>
 internal abstract class SharedPayload(long bytes)
 {
-    /// <summary>From this size on, a payload is larger than the buffers that every connection has anyway.</summary>
+    /// <summary>A larger payload exceeds the buffers that every connection has anyway, so writing it may need reserved memory.</summary>
     public const int LargeBytes = 64 * 1024;
 
     // The objects around a message's payload, so that a queue of tiny messages is bounded too.
@@ -14,15 +17,13 @@ internal abstract class SharedPayload(long bytes)
     /// <summary>An estimate of the memory that the payload keeps alive.</summary>
     public long Bytes { get; } = bytes;
 
-    /// <summary>The size that counts against the limit of each connection that waits for it.</summary>
     public virtual long QueuedBytes => Bytes;
 
-    /// <summary>Whether it was encoded for one connection only. Set it before the payload is sent.</summary>
+    /// <summary>Set before sending if it was encoded for one connection. The queue then does not exempt it for being shared.</summary>
     public bool IsUnshared { get; set; }
 
     public bool IsLarge => Bytes > LargeBytes;
 
-    /// <summary>The size that counts against the pool.</summary>
     protected virtual long PooledBytes => Bytes;
 
     /// <summary>Adds a reference. The payload counts against the pool from the first reference until the last is released.</summary>

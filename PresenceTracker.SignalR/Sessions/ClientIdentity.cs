@@ -9,11 +9,12 @@ using PresenceTracker.Protocol.Logins;
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>
-/// The <c>ID.ATTEMPT.PLACE</c> that a client sends, so that the server can tell its reconnect from a second device. A limit on the sessions
-/// (logins) of a key (user) closes the oldest, so a reconnect must keep its login's age. The server sends the client that age as the place,
-/// and gets it back on the next connection. See "Client IDs" in docs/reference/hub-protocol.md.
+/// The <c>ID.ATTEMPT.PLACE</c> that a client sends, so that the server can tell its reconnect from a second device. ID is random and lasts
+/// while the client runs, and ATTEMPT rises with each connection attempt. PLACE records when the client logged in as each key (user): a
+/// limit on a key's logins closes the oldest, so a reconnect must keep its login time. The server builds it with <see cref="WithPlaceOf"/>,
+/// the client echoes it on its next connection, and <see cref="ClaimFor"/> reads it. See "Client IDs" in docs/reference/hub-protocol.md.
 /// </summary>
-/// <param name="Attempt">Null if the client does not number its attempts.</param>
+/// <param name="Endpoint">A hash of the hub and its route. A client can have one connection to each.</param>
 /// <param name="Place">Per key, newest first: 8 hex digits of a hash of ID, user and key (tag), and 16 of the login's time (stamp).</param>
 internal sealed record ClientIdentity(string Id, uint Endpoint, int? Attempt, string Place)
 {
@@ -47,7 +48,7 @@ internal sealed record ClientIdentity(string Id, uint Endpoint, int? Attempt, st
             : new(parts[0], unchecked((uint)StableHash.Of(endpoint)), attempt, place);
     }
 
-    /// <summary>The hash is cryptographic, so that a user who learns the ID of another cannot construct one that matches it.</summary>
+    /// <summary>Identifies this connection for one key. SHA-256 keeps a user who learns another's ID from forging the same hash.</summary>
     public LoginClaim ClaimFor(string? userId, string key)
     {
         var hash = SHA256.HashData(Encoding.UTF8.GetBytes($"{Id}.{userId?.Length}.{userId}{key}"));

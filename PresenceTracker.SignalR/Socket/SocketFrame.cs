@@ -5,7 +5,12 @@ using System.Text.Unicode;
 
 namespace PresenceTracker.SignalR.Socket;
 
-/// <summary>A frame from a client. Refs are kept as raw JSON, because some clients send numbers and expect numbers in the reply.</summary>
+/// <summary>
+/// A frame from a Phoenix or Supabase client: a JSON object (version 1), a JSON array (version 2), or binary. Parsing has four outcomes.
+/// A valid frame is handled. One with an <see cref="Error"/> is rejected, but has enough for an error reply. One that is
+/// <see cref="IsUnreadable"/> cannot be answered, and is ignored. For null, which only <see cref="Parse"/> returns, the connection closes.
+/// Refs are ids that the client chooses. They are kept as raw JSON, because some clients send numbers and expect numbers in the reply.
+/// </summary>
 /// <param name="JoinRef">The ref of the join that the frame belongs to; null means the current join.</param>
 /// <param name="Ref">Correlates the reply with this frame; null if the client sent none.</param>
 internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string Topic, string Event, JsonElement Payload)
@@ -34,10 +39,8 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
     private static Refusal InvalidPayload =>
         Refusal.Invalid("The payload has a duplicate JSON property, or a meta nested more than 32 levels deep.");
 
-    /// <summary>Whether the frame could not be parsed. Such a frame is ignored without a reply.</summary>
     public bool IsUnreadable { get; private init; }
 
-    /// <summary>Why the payload was rejected; null if it was parsed.</summary>
     public Refusal? Error { get; private init; }
 
     /// <summary>Whether <see cref="Error"/> names a Supabase feature that this server does not support.</summary>
@@ -63,10 +66,7 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
         }
     }
 
-    /// <summary>
-    /// Rejects a Supabase broadcast in a text frame that has <c>persist</c> beside its payload. That option asks the server to store the
-    /// message, which is not supported.
-    /// </summary>
+    /// <summary>Rejects a Supabase JSON broadcast with <c>persist</c> beside its payload, which asks the server to store it.</summary>
     public SocketFrame WithErrorIfPersistRequested() =>
         Event == "broadcast" && Member(Payload, "payload") is not null && AsksToPersist(Payload) ? AsUnsupported(PersistUnsupported) : this;
 

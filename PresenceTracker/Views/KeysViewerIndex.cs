@@ -4,13 +4,16 @@ namespace PresenceTracker.Views;
 
 /// <summary>
 /// Computes the changes for viewers (subscribers) that watch selected keys of one topic, such as a friends list. They are indexed by key,
-/// so that a change visits only the viewers of that key. A viewer's hidden keys, such as blocked users, must appear offline to it.
+/// so that a change visits only the viewers of that key. A row is one key's presences, and is empty if the key is hidden from the viewer,
+/// like a blocked user. <c>AdvanceAsync</c> moves the viewers together from one topic state to the next. <c>RefreshAsync</c> serves those
+/// that are new or whose hidden keys have changed, possibly from a later state. The caller then sets their <c>StateAhead</c> to it, and
+/// <c>AdvanceAsync</c> skips them. When the others reach that state, the caller refreshes these viewers again and clears it.
 /// </summary>
 internal sealed class KeysViewerIndex : IViewerIndex
 {
     private readonly Dictionary<string, (string Key, HashSet<Viewer> Viewers)> _byKey = [];
 
-    /// <summary>Recomputes all rows of these viewers. One without <c>AppliedHiddenKeys</c> is new: it is added, and gets a reset.</summary>
+    /// <summary>A viewer without <c>AppliedHiddenKeys</c> is new: it is indexed, and gets its whole view (a reset).</summary>
     public ValueTask RefreshAsync(Viewer[] viewers, TopicView before, TopicView after, ViewDeliveries deliveries)
     {
         foreach (var viewer in viewers)
@@ -42,7 +45,6 @@ internal sealed class KeysViewerIndex : IViewerIndex
 
             foreach (var viewer in _byKey[key].Viewers)
             {
-                // A viewer with a StateAhead already shows a newer state than the others, and is updated by RefreshAsync.
                 if (viewer.StateAhead is null && !viewer.AppliedHiddenKeys!.Contains(key))
                     (CollectionsMarshal.GetValueRefOrAddDefault(affected, viewer, out _) ??= new(capacity: 1)).Add(row);
             }
