@@ -1,7 +1,8 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Remembers the last sign of life of lost connections and expired leases until their presences end. It becomes the last-seen time.
+/// A presence's owner (a connection or a lease) is silent once it is lost or has expired. The presence ends later, but the user's last-seen
+/// time should be the owner's last sign of life. This class keeps that time until the presence is tracked again or ends.
 /// </summary>
 internal sealed class SilentOwners
 {
@@ -30,7 +31,7 @@ internal sealed class SilentOwners
             _ended.Add((id, now - aliveAt));
     }
 
-    /// <summary>Returns the batch with <see cref="ChangeBatch.TimedOut"/> set.</summary>
+    /// <summary>Adds the silent presences that ended in this batch of changes, each with how long its owner had been silent.</summary>
     public ChangeBatch Annotate(ChangeBatch batch, MonotonicTime now)
     {
         foreach (var id in batch.EndedAutomatically)

@@ -8,13 +8,14 @@ internal sealed class MetaVersion(JsonElement json)
 {
     public JsonElement Json => json;
 
-    /// <summary>Whether this repeats a value whose update has already completed.</summary>
     public bool IsResent { get; init; }
 }
 
 /// <summary>
 /// The meta that the application wants to publish in a topic, and the tasks of its pending updates. After <see cref="Set"/>, the client
 /// calls <see cref="OnSending"/> as it sends <see cref="Latest"/>, and <see cref="Accept"/> or <see cref="RollBack"/> on the reply.
+/// The server may accept a rapid update unchecked, and reject it later. Unless a newer one waits, <see cref="Resend"/> then repeats the
+/// value as a new version (<c>IsResent</c>) to get a verdict. Its task has already completed, so the room reports a rejection as an event.
 /// </summary>
 internal sealed class DesiredMeta(JsonElement initial)
 {
@@ -29,7 +30,6 @@ internal sealed class DesiredMeta(JsonElement initial)
 
     public void Set(JsonElement meta) => Latest = new MetaVersion(meta);
 
-    /// <summary>The server has rejected an update after replying. Makes the value count as unsent, unless an update is waiting.</summary>
     public void Resend()
     {
         if (_unsent is null)

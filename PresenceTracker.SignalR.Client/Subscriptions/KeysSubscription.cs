@@ -8,8 +8,12 @@ namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>
 /// Keeps the server's list of watched keys (users) equal to the one that the <see cref="FriendsList"/> wants. Any change resends the whole
-/// list: in batches with <c>WatchPresenceKeys</c>, or with the older <c>SubscribeKeys</c>. The server answers with a state (the keys that
-/// are online), then sends diffs. The reconciler asks <see cref="Plan"/> for the next call, and <see cref="Publish"/> to update the status.
+/// list. The server answers with a state (the keys that are online), then sends diffs. The reconciler asks <see cref="Plan"/> for the next
+/// call, and <see cref="Publish"/> to update the status. If single keys or the list as a whole are rejected, the list is due again
+/// (<c>_mustSend</c>), and <c>_retry</c> decides when. It is confirmed once nothing is due and its state has arrived.
+/// <c>WatchPresenceKeys</c> uploads the list in batches, watches the allowed keys, and reports the others to <see cref="OnKeysRejected"/>.
+/// The fallback for hubs before 0.4 and custom hubs, <c>SubscribeKeys</c>, fails as a whole for one rejected key. The client then omits the
+/// key that the error names, resends the rest, and later tries the omitted keys again, one more per retry.
 /// </summary>
 internal sealed class KeysSubscription(Reconciler reconciler) : Subscription
 {
@@ -17,21 +21,18 @@ internal sealed class KeysSubscription(Reconciler reconciler) : Subscription
 
     private readonly Retry _retry = new(reconciler);
 
-    // With SubscribeKeys, the rejected keys that are left out of the list, least recently tried first.
-    private readonly List<string> _omitted = [];
+    private readonly List<string> _omitted = []; // With SubscribeKeys, the keys that are left out, least recently tried first.
     private ImmutableSortedSet<string> _desired = NoKeys;
     private ImmutableSortedSet<string>? _shownAsActive; // The list last shown as Active. It stays so while moving to another node.
     private string[] _sent = [];
     private bool _mustSend;
 
-    // A list that is being sent in several calls, and the index at which the next call continues.
-    private (string[] Keys, int Offset)? _upload;
+    private (string[] Keys, int Offset)? _upload; // A partly uploaded list, and the index of its next batch.
     private bool _awaitsState;
 
     // Whether the server is reporting changes for some list. If it rejects a new list, the previous one stays in effect.
     private bool _isSubscribed;
 
-    // Whether the hub does not support WatchPresenceKeys: it is older than 0.4, or a custom hub.
     private bool _usesSubscribeKeys;
     private bool _hasAccessToAnyKey;
     private bool _hadAccessOnEarlierConnection; // If so, and this one is denied every key, a reconnect with a new token may help.
@@ -42,12 +43,12 @@ internal sealed class KeysSubscription(Reconciler reconciler) : Subscription
 
     public ImmutableSortedSet<string> Rejected { get; private set; } = NoKeys;
 
-    /// <summary>The keys that the server's last state on this connection was about, including rejected ones.</summary>
+    /// <summary>The keys that this connection's last state covered, even if rejected. Only these get a last-seen lookup.</summary>
     public ImmutableSortedSet<string> Reported { get; private set; } = NoKeys;
 
     public long StateCount { get; private set; } // A new state makes the last-seen times that were looked up outdated.
 
-    /// <summary>Set if the server has rejected or ended the list as a whole since its last state.</summary>
+    /// <summary>Set if the list as a whole was rejected or ended since its last state. Last-seen views then show this error.</summary>
     public Retry? ListFailure { get; private set; }
 
     public void Change(Func<ImmutableSortedSet<string>, ImmutableSortedSet<string>> change)
@@ -142,7 +143,6 @@ internal sealed class KeysSubscription(Reconciler reconciler) : Subscription
 
     private static IEnumerable<string> KeysIn(JsonElement array) => array.EnumerateArray().Select(key => key.GetString()!);
 
-    /// <summary>SubscribeKeys rejects the whole list, and only the authorizer's message can tell which key it objects to.</summary>
     private static string? FindKeyNamedIn(HubException error, string[] keys) =>
         ErrorPolicy.RecoveryFrom(error) == Recovery.NewCredentials || error.GetErrorCode() == PresenceErrorCodes.ReservedName
             ? keys.Where(key => error.Message.Contains(key, StringComparison.Ordinal))
@@ -181,7 +181,7 @@ internal sealed class KeysSubscription(Reconciler reconciler) : Subscription
             if (_mustSend || Rejected.IsEmpty)
                 return;
 
-            // Each retry includes one more key, because every rejection costs a call and calls are rate-limited.
+            // The rest is accepted, so schedule a retry. It adds only one key, because each rejection costs a rate-limited call.
             _mustSend = true;
             if (_omitted.Count > 0)
                 _omitted.RemoveAt(0);

@@ -2,9 +2,11 @@ namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>Asks the <see cref="AccessPolicy"/> what a client may join, read and publish. A null refusal means yes. Stateless.</summary>
 /// <remarks>
-/// An attempt is one try to change a subscription; its spec describes the wanted presence, list and messages. An attempt without a call is
-/// a recheck of an existing subscription, for example after a new token or a ban. A <c>RequestCall</c> is a single read or send that
-/// brings its own check. A server-tracked presence was added by the application, not by the client. A spec without an owner only reads.
+/// An attempt is one try to change a subscription. Its spec describes the wanted presence (none without an <c>Owner</c>) and the feeds to
+/// read. An attempt without a call rechecks an existing subscription, as after a new token. A <c>RequestCall</c> is a single read or send.
+/// There are two rights: to join and to list (read). <c>Checks.Join</c> asks for the client's own join, and <c>ServerJoin</c> for a
+/// presence that the application adds (server-tracked). A join is allowed in full, refused, or "refused" as <c>PublishOnly</c>, which still
+/// allows the presence. <c>Checks.List</c> always asks for the right to list; <c>Read</c> does so unless the join was allowed in full.
 /// </remarks>
 internal sealed class SessionAuthorizer(ClientSession session)
 {
@@ -65,7 +67,6 @@ internal sealed class SessionAuthorizer(ClientSession session)
     public ValueTask<HiddenKeys> GetHiddenKeysAsync(CancellationToken token) =>
         FailClosedAsync(end => session.Policy.GetHiddenKeysAsync(session.Client.Caller, end), session.Registry.LogHiddenKeysFailed, token);
 
-    /// <summary>Runs a check of many topics or keys, with one timeout for all of them.</summary>
     public async Task<T> SearchAsync<T>(Func<CancellationToken, Task<T>> check, CancellationToken token)
     {
         using var timeout = new CancellationTokenSource(SearchTimeout, session.Registry.Time);
@@ -80,7 +81,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
         }
     }
 
-    // An allowed join satisfies Checks.Read, but not Checks.List. A PublishOnly refusal allows the presence; reading then needs List.
+    // With both kinds of join, ServerJoin decides on the presence, and Join only on whether reading needs the right to list.
     private async ValueTask<AuthorizerAnswer> CheckRightsAsync(Attempt attempt, CancellationToken token)
     {
         var (spec, checks, answer) = (attempt.Change.Next!, attempt.Change.Checks, attempt.Answer);
@@ -93,7 +94,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
             ? await policy.CheckJoinAsync(requester.ForServerTracking(), topic, spec.Key!, token).ConfigureAwait(false)
             : null;
         join?.ThrowUnless(GrantScope.PublishOnly);
-        // This spec feeds a hub's OnUserOnline and similar callbacks. If the key may only publish, they need the right to list.
+        // This spec has no presence: it only reads, for a hub's callbacks such as OnUserOnline. So PublishOnly is not enough for it.
         if (spec is { IsServerTracked: true, Owner: null } && join is not null)
             checks |= Checks.List;
         if (checks.HasFlag(Checks.Join))
@@ -113,13 +114,14 @@ internal sealed class SessionAuthorizer(ClientSession session)
         if (read is not null && !await MayStayWithoutReadingAsync(attempt, join, token).ConfigureAwait(false))
             (join ?? read).Throw();
 
-        // A recheck found that a publish-only WebSocket channel may now read. It can only begin to receive by joining again.
+        // A recheck found that a publish-only socket channel may now read. It joined with a silent feed, so it has to join again.
         if (attempt.Call is null && read is null && answer.ReadRefusal is not null && spec.Messages?.PublishOnlyKey is not null)
             throw new PresenceRefusedException("You may now read this topic. Join it again.", PresenceErrorCode.Unavailable);
         return answer with { ReadRefusal = read };
     }
 
-    /// <summary>Whether reading is optional: in the recheck of a server-tracked presence, or for a publish-only socket channel.</summary>
+    // Reading was refused. A recheck keeps a server-tracked presence anyway, and fails for any other subscription that could read so far.
+    // Otherwise only a Phoenix or Supabase socket channel can go on without reading, and only if its key is granted PublishOnly.
     private async ValueTask<bool> MayStayWithoutReadingAsync(Attempt attempt, Refusal? join, CancellationToken token)
     {
         var spec = attempt.Change.Next!;

@@ -7,6 +7,8 @@ namespace PresenceTracker.SignalR.Sessions.Core;
 /// ends when a new token, a ban or a reauthorization outdates the authorizer's answers. A step with nothing to do is skipped. The others
 /// are emitted as a <see cref="SessionEffect"/>; the slot receives the result, and then calls <see cref="TryContinue"/>. A method that
 /// returns a Boolean returns false if the slot has to wait for another input.
+/// A client's meta update that comes too soon is deferred: its call succeeds at once, and a timer later runs the steps for the latest meta,
+/// as a <c>DeferredUpdateCall</c>. It is deferred before step 1 if the authorizer was asked too often, and otherwise in place of step 3.
 /// </summary>
 /// <param name="calls">The slot's calls. The first one is removed when it takes effect or fails.</param>
 internal sealed class AttemptRunner(Slot slot, SessionCore core, Queue<SessionCall> calls)
@@ -14,7 +16,7 @@ internal sealed class AttemptRunner(Slot slot, SessionCore core, Queue<SessionCa
     /// <summary>The change in progress, if there is one.</summary>
     public Attempt? Attempt { get; private set; }
 
-    /// <summary>Defers rapid meta updates, of which a timer publishes the last. Null until the current presence is first updated.</summary>
+    /// <summary>Decides which updates are deferred, and holds them. Null until the current presence is first updated.</summary>
     public UpdateThrottle? Updates { get; set; }
 
     public bool IsWriting => Attempt?.Phase == AttemptPhase.Writing;
@@ -37,7 +39,7 @@ internal sealed class AttemptRunner(Slot slot, SessionCore core, Queue<SessionCa
             return true;
         }
 
-        // The authorizer sees only the last of many rapid updates. After a rejection it sees each, within the connection's rate limit.
+        // After a rejected meta, the next one is checked at once instead of deferred, and counts against the connection's rate limit.
         if (IsClientUpdate(call, change) && !(Updates ??= new(core.Rules.Options.UpdateInterval)).TryTakeCheck(core.Now))
         {
             if (!Updates.WasRejected)
@@ -70,9 +72,7 @@ internal sealed class AttemptRunner(Slot slot, SessionCore core, Queue<SessionCa
             _ => false,
         };
 
-    /// <summary>
-    /// Step 2: loads which users to hide from the client, opens new feeds, and waits for room within the presence limits.
-    /// </summary>
+    /// <summary>Step 2: loads which users to hide from the client, opens new feeds, and reserves room within the presence limits.</summary>
     private bool TryPrepare(Attempt attempt)
     {
         var next = attempt.Change.Next;
@@ -100,7 +100,7 @@ internal sealed class AttemptRunner(Slot slot, SessionCore core, Queue<SessionCa
                 return Defer(new(change.Next!.Meta, attempt.Answer, attempt.Epoch));
         }
 
-        // The node knows of a ban shortly before it notifies the session.
+        // Look for a ban once more: the node knows of one shortly before it notifies the session, which ends the epoch.
         var ban = attempt switch
         {
             { Call: RequestCall { Topic: var topic } } => core.BanOf(topic, key: null),
@@ -146,7 +146,7 @@ internal sealed class AttemptRunner(Slot slot, SessionCore core, Queue<SessionCa
         if (attempt.Kind != AttemptKind.Call && attempt.Epoch == core.Epoch)
             slot.OnRechecked();
 
-        // A join or a leave supersedes a deferred update.
+        // A leave or a join drops a deferred update. A Track without checks, as when a lost connection resumes, keeps it.
         if (write == PresenceWrite.Update)
             Updates?.OnPublished(core.Now);
         else if (spec?.Owner is null || (write == PresenceWrite.Track && checks != Checks.None))
@@ -156,7 +156,6 @@ internal sealed class AttemptRunner(Slot slot, SessionCore core, Queue<SessionCa
     private static bool IsClientUpdate(SessionCall? call, Change change) =>
         change.Write == PresenceWrite.Update && call?.ReplyTo is not null;
 
-    /// <summary>Replies to the current update call now, and leaves its meta for the timer to publish.</summary>
     private bool Defer(DeferredUpdate update)
     {
         Attempt = null;
