@@ -1,9 +1,10 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Records one shard's <em>arrivals</em>: joins of a key that another node already lists in the topic. If that node has departed (is
-/// suspect, down or gone), its user has reconnected. The node's <see cref="DepartureHold"/> counts these arrivals, and keeps the node's
-/// remaining users listed while more arrive, so that they do not appear offline.
+/// Counts, for one shard, the users of a departed (suspect, down or gone) node who reconnect elsewhere. An <em>arrival</em> is a join of a
+/// key that another node already lists in the topic. Each departed node has a <see cref="DepartureHold"/> (hold), from <see cref="Begin"/>
+/// to <see cref="End"/>, which keeps its remaining users listed while arrivals continue. An arrival from a node without a hold may be just
+/// a second tab. But clients notice a failure before the cluster does, so it is kept briefly, and counted if a hold then begins.
 /// </summary>
 internal sealed class Arrivals
 {
@@ -11,7 +12,6 @@ internal sealed class Arrivals
 
     private readonly SortedDictionary<ulong, DepartureHold> _byProcess = [];
 
-    // Presences of nodes that are up, whose key has joined on another node. That is a second tab, unless their node turns out to be gone.
     private readonly Queue<(Presence Earlier, MonotonicTime At)> _recent = [];
     private MonotonicTime _now;
 
@@ -25,7 +25,7 @@ internal sealed class Arrivals
     }
 
     /// <summary>Records that the key of <paramref name="earlier"/>, a listed presence, has joined on another node.</summary>
-    /// <param name="isHeld">Whether it is in its leave grace, so that the hold has counted its user as missing.</param>
+    /// <param name="isHeld">Whether it is in its leave grace, and so among the presences that the hold still expects to arrive.</param>
     /// <returns>Whether the presence's node has departed.</returns>
     public bool Add(Presence earlier, bool isHeld)
     {

@@ -1,8 +1,10 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Presences whose leave is delayed ("held") because their connection broke, their node is gone, or the presence that replaces them has not
-/// arrived yet. They stay listed until a deadline, or until another presence takes their place.
+/// The presences whose leave is delayed ("held"): they stay listed until a deadline, unless the caller removes them earlier. A presence is
+/// held because its connection broke, because its replacement has not arrived yet, or because its node is gone. Only the last kind has
+/// <c>Hidden</c>, the state of that node's presences, and it differs in two ways. Its deadline can be extended while the node's users
+/// reconnect. And it leaves with <c>Hidden.Reason</c>, which can change during the hold: a node declared down may still announce a leave.
 /// </summary>
 internal sealed class Holds
 {
@@ -14,15 +16,12 @@ internal sealed class Holds
 
     public MonotonicTime? NextDeadline => _byDeadline.Count == 0 ? null : _byDeadline.Keys.First().Deadline;
 
-    /// <param name="reason">Why the presence leaves at the deadline.</param>
-    /// <param name="hidden">Set if the presence's node is gone. Its <c>Reason</c> can still change, and overrides the one above.</param>
     public void Add(Presence presence, MonotonicTime deadline, LeaveReason reason, Visibility? hidden = null)
     {
         Remove(presence);
         Add(presence, new Hold((deadline, ++_order), reason, hidden));
     }
 
-    /// <summary>Moves the hold to the updated presence and keeps its deadline.</summary>
     public void Move(Presence previous, Presence presence)
     {
         if (_byPresence.TryGet(previous, out var hold))

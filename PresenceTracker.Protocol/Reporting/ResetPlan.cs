@@ -1,11 +1,11 @@
 namespace PresenceTracker.Protocol.Reporting;
 
-/// <summary>Tracks a reset that this node must send, from planning it until the joins that follow it are delivered.</summary>
-/// <remarks>
-/// A reset tells the webhook or handler to discard earlier reports, and a join for every current presence follows it. It is planned, then
-/// in flight (<see cref="TakeDue"/>), then complete, and is pending throughout, until <see cref="ClearIfDelivered"/>. Each reporter (a node
-/// that sends to that webhook or handler) announces <see cref="PendingSince"/> to the others as <c>ResetBefore</c>.
-/// </remarks>
+/// <summary>
+/// Tracks this node's reset: an order to a webhook or handler to discard earlier events, followed by a join for every current presence.
+/// A reset is planned (waits for a delay), then in flight (<see cref="TakeDue"/>), then complete, while its joins are delivered. It is
+/// pending in all three stages, and the next one can be planned during the last two. Each reporter (a node that sends to the same receiver)
+/// announces <see cref="PendingSince"/> as <c>ResetBefore</c>. One reset serves all reporters, so a later plan cancels an earlier one.
+/// </summary>
 internal sealed class ResetPlan(ReportingClock clock)
 {
     private (MonotonicTime Due, ResetCause Cause, bool IsRetry)? _planned;
@@ -18,7 +18,7 @@ internal sealed class ResetPlan(ReportingClock clock)
 
     public bool WasEverPlanned { get; private set; }
 
-    /// <summary>The time of the latest reset that this node has sent or seen announced, in Unix milliseconds.</summary>
+    /// <summary>The latest reset sent or seen announced, in Unix milliseconds. Callers use it to find joins that it discarded.</summary>
     public long? Latest { get; private set; }
 
     public void Plan(ResetCause cause) => Plan(cause, ReportingOptions.ResetDelay, clock.UnixNow, isRetry: false);
@@ -63,7 +63,7 @@ internal sealed class ResetPlan(ReportingClock clock)
         return reset;
     }
 
-    /// <param name="oldestUndelivered">When the oldest undelivered event happened. If null or after the joins, they are delivered.</param>
+    /// <summary>Ends the pending state once no reset is planned or in flight, and all events up to its joins are delivered.</summary>
     public void ClearIfDelivered(MonotonicTime? oldestUndelivered)
     {
         if (_planned is null && InFlight is null && !(oldestUndelivered <= _joinsQueuedAt))

@@ -5,8 +5,10 @@ using PresenceTracker.SignalR.Client.Connections;
 namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>
-/// After every change, sends the hub calls (steps) that bring the server closer to the desired state of all subscriptions. Some removals
-/// wait for additions, and a rejected addition is repeated after removals. Used only within the <see cref="ClientLoop"/>.
+/// After every change, asks each subscription for its next hub call (step) toward the state that the application wants, and sends it. Each
+/// has at most one step in flight. A step is an addition (such as a join), an update or a removal. Some removals wait for additions, so
+/// that a switch of rooms or views leaves no gap. If a required addition is rejected while a removal is outstanding, the order reverses:
+/// the addition <c>WaitsForRemovals</c>, and is then sent again. Used only within the <see cref="ClientLoop"/>.
 /// </summary>
 internal sealed class Reconciler
 {
@@ -56,7 +58,7 @@ internal sealed class Reconciler
 
     public IReadOnlyDictionary<string, TopicSubscription> Topics => _topics;
 
-    /// <summary>Whether an unconfirmed subscription may show as active: only during a move to another node, which then waits.</summary>
+    /// <summary>Whether a subscription that awaits its data may show as active: only in a move to another node, which waits.</summary>
     public bool KeepActive() => _isAnyKeptActive = Mover.Stage == MoveStage.Restoring;
 
     public void LogRejection(string method, string subject, HubException error)
@@ -114,8 +116,8 @@ internal sealed class Reconciler
         Mover.Advance(isRestored: !isAdding && !_isAnyKeptActive);
     }
 
-    // Whether a removal waits for the additions. A view stays until its replacement is open. A presence stays unless another topic keeps
-    // listing its key, because friends would see a user go offline who is in no room while switching rooms.
+    // Removing a view waits for its replacement. A removal in a topic waits only if its presence is to end (not IsKept) and no other topic
+    // keeps that key listed, because friends would otherwise see the user go offline during the switch.
     private bool MustOutlastAdditions(Subscription subscription) =>
         subscription is not TopicSubscription topic
         || (topic.Listing is (var key, IsKept: false) && !_topics.Values.Any(other => other.Listing == (key, true)));

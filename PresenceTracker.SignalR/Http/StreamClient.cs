@@ -1,6 +1,7 @@
 namespace PresenceTracker.SignalR.Http;
 
-/// <summary>The session for an HTTP request's access checks. An event stream cannot drop one topic, so a revocation closes it.</summary>
+/// <summary>Adapts an HTTP request to a <see cref="ClientSession"/>, which checks access and rechecks it after changes.</summary>
+/// <remarks>The endpoint writes the server-sent events itself. Losing access cancels <see cref="Closed"/>, which ends the stream.</remarks>
 internal sealed class StreamClient(ApiRequest request, PresenceCaller caller, Credentials credentials) : ISessionClient
 {
     // Not disposed: it has no timer, and the session may be closed after the request has ended.
@@ -19,10 +20,9 @@ internal sealed class StreamClient(ApiRequest request, PresenceCaller caller, Cr
 
     public CancellationToken Aborted { get; } = request.Aborted;
 
-    /// <summary>Canceled when the session is closed.</summary>
     public CancellationToken Closed => _closed.Token;
 
-    /// <summary>Authorizes the stream, and opens it if there is room. Nothing is checked for a backend, or hidden from it.</summary>
+    /// <summary>Authorizes the stream, and opens it if there is room. A caller with the API key (backend) may see everything.</summary>
     /// <param name="topic">Null for a stream of many topics.</param>
     /// <returns>The stream that <paramref name="begin"/> creates, or a response that makes the client retry.</returns>
     /// <exception cref="PresenceRefusedException">The failure is not temporary.</exception>

@@ -3,9 +3,11 @@ using PresenceTracker.SignalR.Feeds;
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>
-/// Runs <see cref="SessionCore"/>, the state machine of one client: applies inputs one at a time under a lock, executes the I/O that it
-/// requests (effects) in order outside the lock, and feeds the results back as inputs. A slot is one subscription, and an attempt is one
-/// try to change it. Its feeds stream diffs and messages to the client without passing through this class. Thread-safe.
+/// Runs <see cref="SessionCore"/>, the state machine of one client. Any thread can apply an input, under a lock. One thread at a time then
+/// starts the requested I/O (effects), in order and outside the lock, and the results return as inputs. <c>Work</c> effects are different:
+/// they run application code, which can block, so they go to the thread pool. Only the work for the client call that the current thread
+/// serves (<c>ownCall</c>) runs inline. A slot is one subscription, and an attempt is one try to change it: authorize, prepare, and write
+/// the presence. A slot's feeds stream diffs and messages to the client without passing through this class. Thread-safe.
 /// </summary>
 internal sealed class SessionDriver(ClientSession session, TimeProvider time)
 {
@@ -39,7 +41,6 @@ internal sealed class SessionDriver(ClientSession session, TimeProvider time)
             ThreadPool.UnsafeQueueUserWorkItem(static driver => driver.ExecuteAll(ownCall: null), this, preferLocal: false);
     }
 
-    /// <param name="ownCall">The client call that this thread serves. Its application code may run inline; any other is queued.</param>
     public void Apply(Action<SessionCore> input, Slot? slot = null, SessionCall? ownCall = null)
     {
         if (Handle(input, slot))
@@ -70,7 +71,7 @@ internal sealed class SessionDriver(ClientSession session, TimeProvider time)
 
     private void ExecuteAll(SessionCall? ownCall)
     {
-        // Work runs application code. That of ownCall runs last, so that an authorizer that blocks this thread delays no revocation.
+        // The inline work runs after all other effects, so that an authorizer that blocks this thread cannot delay a revocation of access.
         (SessionEffect.Work Work, CancellationToken Token)? own = null;
         while (NextEffect() is { } effect)
         {

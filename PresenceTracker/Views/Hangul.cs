@@ -13,7 +13,7 @@ internal static class Hangul
     private const char FirstVowel = '\u1161';
     private const char FirstFinal = '\u11A8';
 
-    // In the order of Unicode, as the keys that type them.
+    // The letters of each position in a syllable, in Unicode order, spelled as the keys that type them. Some need two keystrokes.
     private const string Initials = "ㄱㄲㄴㄷㄸㄹㅁㅂㅃㅅㅆㅇㅈㅉㅊㅋㅌㅍㅎ";
     private static readonly string[] Vowels = "ㅏ ㅐ ㅑ ㅒ ㅓ ㅔ ㅕ ㅖ ㅗ ㅗㅏ ㅗㅐ ㅗㅣ ㅛ ㅜ ㅜㅓ ㅜㅔ ㅜㅣ ㅠ ㅡ ㅡㅣ ㅣ".Split(' ');
     private static readonly string[] Finals =
@@ -24,7 +24,7 @@ internal static class Hangul
         .Concat(Finals.Select((keys, index) => KeyValuePair.Create((char)(FirstFinal + index), Decompose(keys))))
         .ToFrozenDictionary();
 
-    /// <summary>Replaces syllables and standalone letters with conjoining jamo, which sort in the same order.</summary>
+    /// <summary>Replaces syllables and standalone letters with Unicode's conjoining jamo (from U+1100), which sort the same way.</summary>
     public static string Decompose(string text)
     {
         if (!text.AsSpan().ContainsAnyInRange('ㄱ', '힣'))
