@@ -5,9 +5,10 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
-/// Splits a caller's request into local and remote steps, because a presence may have been tracked on another node, called its holder.
-/// Any node can renew, update or end a lease (a presence that expires unless renewed). Other remote presences need <c>CallHolders</c>.
-/// The code that runs the steps must execute each step and set its results before it takes the next one.
+/// Splits a caller's request into steps, because only the node that tracks a presence (its holder) can change it. Each method is an
+/// iterator that does no I/O: the code that runs it must execute each yielded step and set its results before it takes the next one.
+/// <c>Write</c> acts for a presence's owner. It reaches other nodes only for leases (presences that expire unless renewed), which any node
+/// can renew, update or end. <c>CallHolders</c> acts on any presence, as a kick does. "Listed" means that this node has a copy of it.
 /// </summary>
 /// <param name="getByKey">Given a topic and a key, returns the visible and invisible presences that this node lists now.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -17,11 +18,11 @@ public sealed class WriteSteps(NodeDirectory directory, Func<string, string, IEn
 
     private readonly string _self = directory.Self.Address;
 
-    /// <summary>Renews, updates and ends leases on the nodes that hold them. Executes all other operations on this node.</summary>
+    /// <summary>Yields up to three steps: renewals at other holders, all else locally, then ends and updates at other holders.</summary>
     /// <param name="results">Receives the results in the order of the operations.</param>
     public IEnumerable<WriteStep> Write(IReadOnlyList<WriteOperation> operations, TrackResult?[] results)
     {
-        // If the holder does not answer or no longer has the lease, this node takes the lease over.
+        // If the holder does not answer or no longer has the lease, the result stays null, so the local step takes the lease over.
         if (WriteStep.AtHolders.Of(RenewalsOf(operations)) is { } renewals)
         {
             // Look this up now, because a silent holder may be down, and its presences unlisted, when the wait ends.
@@ -44,8 +45,7 @@ public sealed class WriteSteps(NodeDirectory directory, Func<string, string, IEn
                 results[remaining[i]] = local.Results[i];
         }
 
-        // This must follow the local step, which records the ended leases. Holders that are listed now are notified here. The shard
-        // notifies any holder that appears later.
+        // This reaches only the holders that are listed now. It follows the local step, which records each end for any that appear later.
         if (WriteStep.AtHolders.Of(RemoteEndsAndUpdatesOf(operations, results)) is { } remote)
         {
             yield return remote;
@@ -56,7 +56,7 @@ public sealed class WriteSteps(NodeDirectory directory, Func<string, string, IEn
 
     /// <summary>Asks the holders of the presences, including this node, to remove or refresh them, regardless of their owner.</summary>
     /// <param name="presences">The presences as readers of this node see them.</param>
-    /// <param name="holderCall">The action, with empty ids. It gets them from the step's lease calls, which only carry the ids.</param>
+    /// <param name="holderCall">The action, without ids. The step's <c>LeaseCall.End</c> calls only carry those, and never run.</param>
     /// <param name="results">Receives the results in the order of the presences; null where the holder has not answered.</param>
     public IEnumerable<WriteStep> CallHolders(HolderCall holderCall, IReadOnlyList<Presence> presences, TrackResult?[] results)
     {
@@ -69,8 +69,8 @@ public sealed class WriteSteps(NodeDirectory directory, Func<string, string, IEn
         if (holderCall.Action == HolderAction.Refresh)
             yield break;
 
-        // A holder that runs the previous release understands only lease requests, so end the unanswered leases that way. This node's
-        // shards remember these ends, and send them to a disconnected holder when it returns.
+        // First fallback: end the unanswered leases with plain lease requests, which a holder of an older release understands. This node
+        // also remembers such an end, and sends it to a disconnected holder when it returns.
         var ends = presences.Select(presence => WriteOperation.EndOf(presence.Id)).ToList();
         var unanswered = Enumerable
             .Range(0, ends.Count)
@@ -82,8 +82,8 @@ public sealed class WriteSteps(NodeDirectory directory, Func<string, string, IEn
         for (var i = 0; i < ended.Length; i++)
             results[unanswered[i]] = ended[i] is { Status: TrackStatus.Untracked } ? ended[i] : null;
 
-        // A departed node cannot end its presences, and every live node keeps listing those with a leave grace (time for the user to
-        // reconnect). So ask all live nodes to remove their copies. This node's response decides the result.
+        // Second fallback: a departed node cannot end its presences, and all nodes keep listing those with a leave grace (time for the user
+        // to reconnect). So ask all live nodes to remove their copies. That counts as ended if this node answers and the holder is gone.
         var held = Enumerable.Range(0, ends.Count).Where(i => results[i] is null && presences[i].LeaveGrace > TimeSpan.Zero).ToList();
         var live = directory.LiveNodeEffects.Select(up => up.Node.Node).Prepend(directory.Self);
         var calls =
@@ -161,9 +161,7 @@ public sealed class WriteSteps(NodeDirectory directory, Func<string, string, IEn
 
     private IEnumerable<Presence> Listed(PresenceId id) => getByKey(id.Topic, id.Key).Where(presence => presence.IsOwnedBy(id.Owner));
 
-    /// <summary>
-    /// Merges the response of one more holder. If any holder has acted, its result counts, unless another holder has not answered.
-    /// </summary>
+    /// <summary>Merges one more holder's response. A missing answer wins over any result, which wins over <c>NotTracked</c>.</summary>
     private static TrackResult Combine(TrackResult result, TrackResult? answer) =>
         answer switch
         {

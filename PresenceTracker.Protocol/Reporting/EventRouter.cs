@@ -1,15 +1,16 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// Every node sees each change of a topic, but only one should report it to the receiver (a webhook or handler). Reporting nodes are ranked
-/// per topic by a hash, and the first, the topic's <em>owner</em>, normally reports. This class puts an event into the backlog (send queue)
-/// if this node must report it, and otherwise keeps a copy in the standby log, in case the responsible node fails.
+/// Every reporting node (reporter) sees each change of a topic, but only one should send it to the receiver, a webhook or handler. A hash
+/// ranks the reporters per topic, and the first, its <c>owner</c>, normally sends. This class puts an event into the backlog (send queue)
+/// if this node must send it, and otherwise keeps a copy in the standby log, in case the sender fails. A null reporter is this node.
 /// </summary>
 /// <remarks>
-/// The receiver skips ids that it knows. An event normally has a <em>shared</em> id that all nodes derive, so that it is applied once. If
-/// an earlier event may have used that id, it gets a <em>unique</em> id. <c>ChangesKey</c> marks a key's first join or last leave. A node
-/// that reports one <em>follows</em> the key: it reports the next ones too, even for another owner, until all reporters have seen the last.
-/// A key is <em>disputed</em> if another node may have reported it too. A <em>correction</em> resends a key's current state.
+/// <para>Ids: the receiver skips an id that it knows. All nodes derive the same id for an event, so it counts once even if two send it. If
+/// that id may be used up, so that the receiver would skip a real change, the event gets a <em>unique</em> id instead.</para>
+/// <para>Keys (users): <c>ChangesKey</c> marks a key's first join or last leave, which nodes can disagree on. <c>keys.Report</c> records
+/// that this node sends one. It then <em>follows</em> the key: it sends the next ones too, whoever owns the topic, until the last is
+/// <em>stable</em> (seen by all reporters). If the receiver may have a key wrong, a <em>correction</em> resends its current state.</para>
 /// </remarks>
 internal sealed class EventRouter(
     ReportingOptions options,
@@ -83,7 +84,7 @@ internal sealed class EventRouter(
                 continue;
             }
 
-            // Peers are told how far this node is behind. Copies that were probably delivered already must not increase that figure.
+            // This node publishes the age of its backlog. Copies that were probably delivered already must not make that look older.
             var since = seenAt < undeliveredSince ? undeliveredSince : seenAt;
             if (!isBackdated)
                 dispatch.Backdate(since);
@@ -92,11 +93,10 @@ internal sealed class EventRouter(
         }
 
         copies.ForEach(copy => keys.PlanCorrectionIfWrong(copy.Event.Presence));
-        // Copies that were discarded for lack of memory do not matter if they are so old that the reporter must have delivered them.
         return discardedUpTo is not { } discarded
             || (
-                discarded < undeliveredSince
-                && !(discarded + options.ReplicationLagMax >= reporter.Stopping?.Since)
+                discarded < undeliveredSince // Even the newest dropped copy predates what the reporter may not have delivered,
+                && !(discarded + options.ReplicationLagMax >= reporter.Stopping?.Since) // and its stop, if it announced one.
                 && (isHandedOver || stability.IsStableThrough(discarded))
             );
     }
@@ -105,18 +105,19 @@ internal sealed class EventRouter(
     /// <returns>The event with its id if this node reports it; null otherwise.</returns>
     private KeyEvent? Assign(KeyEvent seen, TopicView before, Reporter? owner)
     {
-        var followsAll = recovery.FollowsAllKeys;
+        var followsAll = recovery.FollowsAllKeys; // For a while, when the other reporters cannot be relied on.
         var isFollowed = seen.ChangesKey && (followsAll || keys.Contains(seen.Presence));
         var usesUniqueId =
-            _returning.MayRepeat(seen)
-            || recovery.MayViewsDiffer
+            _returning.MayRepeat(seen) // The same presence may have been reported before.
+            || recovery.MayViewsDiffer // Another reporter may send the same topics but see different presences, as in a partition.
             || MayHaveBeenReset(seen)
-            || members.IsAtUnannouncedStop(seen)
-            || (isFollowed && (followsAll || keys.IsDisputed(seen.Presence)));
+            || members.IsAtUnannouncedStop(seen) // A reporter that has stopped may have used this id for a leave that was not the last.
+            || (isFollowed && (followsAll || keys.IsDisputed(seen.Presence))); // Another node may have reported the key too.
         var report = usesUniqueId ? dispatch.WithUniqueId(seen) : seen;
         if (!seen.ChangesKey && seen.MayChangeKey)
             RecordPossibleKeyChange(seen, before, owner);
 
+        // The first match sends it: a successor if this node is stopping, this node if it follows the key, or else normally the owner.
         if ((choice.SuccessorFor(seen) ?? (isFollowed ? null : choice.ReporterOf(seen, owner, clock.Now))) is { } other)
         {
             standby.Add(other, report, clock.Now, clock.Now);
@@ -153,7 +154,7 @@ internal sealed class EventRouter(
         && seen.Presence.Node != reporters.Self
         && seen.Presence.SinceUnixSeconds * 1000 < reset.Latest;
 
-    /// <summary>Prepares a standby copy for sending. It keeps its id if the vanished reporter may have sent it already.</summary>
+    /// <summary>Prepares a standby copy for sending. It keeps its id if the stopped or failed reporter may have sent it.</summary>
     private KeyEvent Inherit(KeyEvent copy, Reporter reporter, bool isHandedOver)
     {
         if (!reporter.MayHaveSeen(copy))

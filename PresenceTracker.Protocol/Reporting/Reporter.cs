@@ -1,9 +1,10 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// What this node knows about another reporter: a node that sends events to the same receiver (a webhook or event handler). Each topic's
-/// events are assigned to one reporter. <see cref="ReporterChoice"/> uses these times to decide whether this one is sure to see an event,
-/// and <see cref="ReporterMonitor"/>, which sets <see cref="State"/>, to decide what to resend when it disappears.
+/// What this node knows about another reporter: a node that sends events to the same webhook or handler. Each event is assigned to one.
+/// A new reporter skips the changes that it received before it started, so <see cref="ReporterChoice"/> relies on it only from
+/// <c>ActiveSince</c> or <c>CaughtUpSince</c>. When it disappears, this node resends its copies of that reporter's events, and
+/// <c>BacklogSince</c>, <c>Stopping</c> and <c>SuspectedSince</c> show which may be undelivered (see <see cref="ReporterMonitor"/>).
 /// </summary>
 internal sealed class Reporter(NodeId node, long startedAt, ReporterStatus status)
 {
@@ -25,7 +26,7 @@ internal sealed class Reporter(NodeId node, long startedAt, ReporterStatus statu
     /// <summary>Since when this node assigns events to it; null if it does not.</summary>
     public MonotonicTime? ActiveSince { get; set; }
 
-    /// <summary>Since when this node has all changes that the reporter got before it started, and so skips; null until then.</summary>
+    /// <summary>Since when this node has received every change that the reporter skipped at its start; null until then.</summary>
     public MonotonicTime? CaughtUpSince { get; set; }
 
     /// <summary>The earliest time from which it may have undelivered events; null if it keeps up.</summary>
@@ -43,6 +44,7 @@ internal sealed class Reporter(NodeId node, long startedAt, ReporterStatus statu
     /// <summary>Whether its port is closed or it is no longer a member.</summary>
     public bool HasExited { get; set; }
 
+    /// <summary>Takes a status. <c>BehindSeconds</c> bounds the age of its oldest undelivered event; only a fall shows progress.</summary>
     public void Update(Presence registration, ReporterStatus next, MonotonicTime activeSince, MonotonicTime now, MonotonicTime? stableTime)
     {
         if (next.BehindSeconds is not { } behind || behind <= 0)

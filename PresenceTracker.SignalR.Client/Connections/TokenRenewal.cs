@@ -3,11 +3,15 @@ using Microsoft.AspNetCore.SignalR;
 
 namespace PresenceTracker.SignalR.Client.Connections;
 
-/// <summary>
-/// Supplies the token for each connection attempt, and renews the token on the open connection before it expires. The server
-/// reports the remaining lifetime, so the client neither parses tokens nor relies on its wall clock. Used only within the
-/// <see cref="ClientLoop"/>.
-/// </summary>
+/// <summary>Supplies the token for each connection attempt, and renews it. Used only within the <see cref="ClientLoop"/>.</summary>
+/// <remarks>
+/// <para>A renewal fetches a token from the application's callback, and sends it on the open connection. The server replies with the
+/// remaining lifetime, which schedules the next renewal without a wall clock. Sending null only asks for that lifetime.</para>
+/// <para>A <em>routine</em> renewal sends only a changed token, and never reconnects: at worst, the server closes the connection when the
+/// token expires. A <em>required</em> one (<c>_isRequired</c>) sends even an unchanged token, and reconnects if there is none or the
+/// connection cannot renew. <see cref="RenewNow"/> requires one, and <see cref="TryRecover"/> may. A new attempt also satisfies it.</para>
+/// <para>In a <em>move</em> off a stopping node, an attempt runs on a second transport while the current connection is still open.</para>
+/// </remarks>
 internal sealed class TokenRenewal
 {
     private const string Method = "RenewPresenceToken";
@@ -18,8 +22,7 @@ internal sealed class TokenRenewal
     // Enough for the token provider and for one connection attempt.
     private static readonly TimeSpan ReconnectWaitMax = TimeSpan.FromSeconds(30);
 
-    // Timers cannot wait longer than 49 days.
-    private static readonly TimeSpan LifetimeMax = TimeSpan.FromDays(30);
+    private static readonly TimeSpan LifetimeMax = TimeSpan.FromDays(30); // Timers cannot wait longer than 49 days.
 
     // The pauses between the token requests that rejected calls cause. A new token may not help, and may cost a reconnect.
     private static readonly TimeSpan[] RecoveryPauses = [TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(16), TimeSpan.FromMinutes(1)];
@@ -29,8 +32,7 @@ internal sealed class TokenRenewal
     private readonly TokenSource? _source;
     private string? _currentToken;
 
-    // The token of the latest connection attempt.
-    private string? _attempted;
+    private string? _attempted; // The token of the latest connection attempt.
     private int _attempts; // Since the last successful one.
 
     // A new token that could not be used on the open connection. It saves the next connection attempt a call of the callback.
@@ -40,11 +42,9 @@ internal sealed class TokenRenewal
     private IDisposable? _timer;
     private int _failures;
 
-    // Incremented to discard the results of the renewal in progress.
-    private int _generation;
+    private int _generation; // Incremented to discard the results of the renewal in progress.
     private bool _isRenewing;
 
-    // Set by RenewNow and TryRecover(mayReconnect: true): send even an unchanged token, and reconnect if the connection cannot renew it.
     private bool _isRequired;
     private TaskCompletionSource? _renewNowResult;
     private IDisposable? _renewNowDeadline;
@@ -87,7 +87,7 @@ internal sealed class TokenRenewal
 
     public event Action<Exception>? Failed;
 
-    /// <summary>Whether RenewNow ran or a token was accepted since the last connection attempt. A pending move then retries.</summary>
+    /// <summary>Whether RenewNow ran or a token was accepted after the last attempt asked for its token. A move then retries.</summary>
     public bool IsAttemptOutdated { get; private set; }
 
     /// <summary>Gets a token now, at the application's request.</summary>
@@ -192,7 +192,6 @@ internal sealed class TokenRenewal
             Send(token: null);
     }
 
-    /// <param name="token">Null to request only the remaining lifetime.</param>
     private void Send(string? token) =>
         _connector.Session!.Invoke(
             Method,
@@ -227,7 +226,7 @@ internal sealed class TokenRenewal
                 ReconnectIfRequired();
                 break;
             case Recovery.NewCredentials when token is not null && _expiresAt is null:
-                // Retry only if the connection expires. The callback may return something that is never accepted here, such as an API key.
+                // The callback may return something that is never accepted, such as an API key. So retry only if there is a lifetime.
                 Report(error);
                 _isRequired = false;
                 Send(token: null);
@@ -238,8 +237,6 @@ internal sealed class TokenRenewal
         }
     }
 
-    // For a connection that cannot renew its token. A routine renewal instead waits until the server closes the connection at the token's
-    // expiry.
     private void ReconnectIfRequired()
     {
         if (_isRequired)
@@ -255,7 +252,7 @@ internal sealed class TokenRenewal
 
     private void Report(Exception error)
     {
-        // After a reconnect, the connection already has the new token.
+        // If no renewal is required any more, a waiting RenewNow has its token from a new connection, and must not fail.
         if (_isRequired)
             Complete(error);
         Failed?.Invoke(error);

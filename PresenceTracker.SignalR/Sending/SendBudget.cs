@@ -12,7 +12,6 @@ internal sealed class SendBudget : IDisposable
     private readonly Lock _freeMemoryLock = new();
     private readonly Func<IEnumerable<Outbox>> _outboxes;
 
-    /// <param name="outboxes">Lists the outboxes of all sessions.</param>
     public SendBudget(int bytesMax, Func<IEnumerable<Outbox>> outboxes, TimeProvider time)
     {
         _outboxes = outboxes;
@@ -58,8 +57,9 @@ internal sealed class SendBudget : IDisposable
 
     public void Dispose() => Stalls.Dispose();
 
-    // Dropping backlogs spares the next message of a client that reads, but those alone can fill the pool. This keeps them, shortest wait
-    // first, up to 3/4 of the pool (1/2 for stalled clients). Of the rest, it frees the large ones and those of stalled clients.
+    // An outbox's first message is the one being written, or next. DropBacklog spares a reading client with little queued behind that, but
+    // first messages alone can fill the pool. So keep them, shortest wait first, up to 3/4 of the pool (1/2 for stalled clients), counting
+    // one that clients share once. Beyond that, a client loses its messages if it is stalled or its first message is large.
     private void FreeOldestWrites(List<Outbox> waiting)
     {
         HashSet<SharedPayload> kept = [];

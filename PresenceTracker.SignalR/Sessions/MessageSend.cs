@@ -3,8 +3,11 @@ using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Sessions;
 
-/// <summary>Authorizes and publishes one message of a client. Its sender is the key (user) of the client's presence in the topic.</summary>
-/// <param name="fallbackKey">The sender if the client has no presence in the topic, provided that it may join as that key.</param>
+/// <summary>
+/// Authorizes and publishes one message of a client. The message names as its sender a key (user) under which the client may join the
+/// topic. The candidates are the key of the client's presence there (or else <paramref name="fallbackKey"/>), and then its user ID. If
+/// there is neither a presence nor a fallback key, or no candidate is allowed, the message has no sender.
+/// </summary>
 /// <param name="except">The sender's own listener, if it does not want the message back.</param>
 internal sealed class MessageSend(
     ClientSession session,
@@ -17,7 +20,7 @@ internal sealed class MessageSend(
 {
     private AccessPolicy Policy => session.Policy.ForMessages;
 
-    // CallAsync starts publishing in call order. It returns the task unawaited, so that backpressure does not block the next call.
+    // The session runs AuthorizeAsync, starts PublishAsync in call order, and returns its task unawaited, so as not to block the next call.
     public async Task RunAsync()
     {
         // Counted before authorization, so that rejected messages count too.
@@ -34,8 +37,8 @@ internal sealed class MessageSend(
     /// <returns>The message; null if it is withheld because its sender is invisible (appears offline).</returns>
     private async Task<object?> AuthorizeAsync(Grant? grant, CancellationToken token)
     {
-        // Use the key of the client's presence, even if its newer connection has taken that over. If the server chose the key, or joins
-        // skip the authorizer (the two policies differ), first check that the client could join with it.
+        // A presence counts even if the client's newer connection has taken it over. Its key needs no new check if the client's own join
+        // passed this same policy. The policies differ where the application chooses the topics, so that only messages ask the authorizer.
         var presence =
             grant is not null && (session.Registry.IsListed(grant.Spec) || session.Logins.IsTakenOver(grant.Spec)) ? grant : null;
         var key =
@@ -54,7 +57,6 @@ internal sealed class MessageSend(
         return isInvisible ? null : new TopicMessage(topic, name, json, key);
     }
 
-    /// <returns>The preferred key or else the user ID, if the client may join under it; null to send without a sender.</returns>
     private async ValueTask<string?> FindKeyAsync(string? preferred, CancellationToken token)
     {
         foreach (var key in preferred is null ? [] : new[] { preferred, session.Client.Caller.UserId ?? preferred }.Distinct())
