@@ -7,14 +7,18 @@ using PresenceTracker.Protocol.Tables;
 namespace PresenceTracker.Protocol.LastSeen;
 
 /// <summary>
-/// Keeps when each key (user) was last seen, in a table that all nodes replicate. A node <em>reports</em> a leave of its own presences by
-/// writing it to the table. It also writes the leaves of a node that is gone or runs release 0.2. It may see any other leave late, so it
-/// keeps that time in <c>_unreported</c>, and writes it only if no report arrives. A starting node waits for its neighbors' tables (the
-/// <em>transfer</em>). A stopping node reports its remaining presences and waits until its neighbors have them (the <em>handover</em>).
+/// The state machine (part) that keeps when each key (user) was last seen, in a table that all nodes replicate. The node that had a
+/// presence knows the time best, and <em>reports</em> the leave by writing it to the table. Other nodes see the leave late, so they keep
+/// their time in <c>_unreported</c>, and write it as an estimate only if no report arrives within one or two <c>ReportTimeout</c>s, or
+/// none can (that node is gone or runs release 0.2). A starting node waits for its neighbors' tables (the <em>transfer</em>). A stopping
+/// node reports its remaining presences and waits until its neighbors have them (the <em>handover</em>).
 /// </summary>
 /// <remarks>
-/// Not thread-safe. Shards call <see cref="Record"/> and readers call <see cref="Find"/>, so callers need a lock. A row (a departure) has
-/// <c>At</c>, the last sign of life, and <c>Rank</c>, a time at which the key was certainly still listed. The higher rank wins a merge.
+/// <para>A row (a departure) has two times. <c>At</c> is the last sign of life, which readers get; 0 if it was erased. <c>Rank</c> is when
+/// the writer is certain that the key was still listed as online. The higher rank wins a merge, so an estimate takes a low rank if a
+/// report may still arrive. <c>LeftAt</c> is the later of the two.</para>
+/// <para>Not thread-safe: shards and readers call it directly, under a lock. Such a call cannot start a timer, so the methods that add rows
+/// return true if the caller must send <see cref="LeavesRecorded"/> to <see cref="Receive"/>, which then schedules replication.</para>
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class LastSeenPart
@@ -77,7 +81,6 @@ public sealed class LastSeenPart
     public bool IsErased(string key) => DepartureOf(key).IsErased;
 
     /// <summary>Replaces the key's time with a tombstone, which outranks every earlier departure.</summary>
-    /// <returns>Whether the caller must send the part <see cref="LeavesRecorded"/>.</returns>
     public bool Erase(string key)
     {
         var now = _utcNow();
@@ -86,7 +89,6 @@ public sealed class LastSeenPart
     }
 
     /// <summary>Merges a row of the store.</summary>
-    /// <returns>Whether the caller must send the part <see cref="LeavesRecorded"/>.</returns>
     public bool Load(string key, LastSeenValue departure)
     {
         _table.Merge(key, departure, LastSeenTable.StoreSource, _utcNow());
@@ -116,9 +118,8 @@ public sealed class LastSeenPart
         bool IsOwn(Presence? presence) => presence?.Node.Incarnation.ProcessId == _process;
     }
 
-    /// <summary>Records the leaves that a shard is about to publish.</summary>
+    /// <summary>Records the leaves that a shard is about to publish. With none, it only asks for replication to be scheduled.</summary>
     /// <param name="timedOut">The local presences that timed out, each with the time since its owner's last sign of life.</param>
-    /// <returns>Whether the caller must send the part <see cref="LeavesRecorded"/>.</returns>
     public bool Record(IEnumerable<PresenceEvent> leaves, ImmutableArray<(PresenceId Id, TimeSpan Silence)> timedOut)
     {
         var now = _utcNow();
@@ -141,8 +142,8 @@ public sealed class LastSeenPart
             }
             else if (_pauses.StartOfRecent(now, within: presence.LeaveGrace.Ticks + _options.SilenceMax.Ticks) is { } pausedAt)
             {
-                // This node knows only that the key was listed before the pause. Of two values, the higher rank wins, so choose a rank
-                // below anything that other nodes saw since then.
+                // This process was just paused, so it knows only that the key was listed before the pause. Choose a rank below anything
+                // that other nodes saw since then.
                 var rank = Math.Max(since, pausedAt - presence.LeaveGrace.Ticks - _options.SilenceMax.Ticks);
                 _table.Merge(key, new LastSeenValue(rank, At: Math.Max(since, pausedAt)), source: 0, now);
             }
@@ -162,7 +163,6 @@ public sealed class LastSeenPart
     }
 
     /// <summary>Adds a time from a node of release 0.2, which knows it only to the second. Any other time takes precedence.</summary>
-    /// <returns>Whether the caller must send the part <see cref="LeavesRecorded"/>.</returns>
     public bool Import(string key, long at)
     {
         if (_table[key] == default)

@@ -1,10 +1,12 @@
 namespace PresenceTracker.Protocol.Logins;
 
 /// <summary>
-/// A session of a key (user) on this node, with the state that limits the key's sessions across the cluster. Its presences carry its id, so
-/// every node sees (lists) it. <c>LoginsPart</c> opens a <see cref="Conflict"/> when too many newer logins are listed, asks their nodes
-/// whether they are still connected, and if so sets <see cref="IsReplaced"/>, removes the presences and notifies their owner.
+/// One connection of a key (user) to this node. Its presences carry its id, so every node sees (lists) it. Two rules can end it early.
+/// It is <em>replaced</em> if the user has too many newer sessions: <c>LoginsPart</c> opens a <see cref="Conflict"/>, asks their nodes
+/// whether they are still connected, and if so removes this login's presences and notifies their owner (the connection).
+/// It is <em>superseded</em> if the same client has reconnected: both count as one session, and this connection is closed.
 /// </summary>
+/// <remarks><see cref="IsReplaced"/> and <see cref="IsSuperseded"/> never revert to false, and any thread can read them.</remarks>
 /// <param name="sessionsMax">The login ends when the key has this many newer ones. 0 for no limit.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class Login(string key, LoginId id, int sessionsMax)
@@ -15,14 +17,12 @@ public sealed class Login(string key, LoginId id, int sessionsMax)
 
     public int SessionsMax { get; } = sessionsMax;
 
-    /// <summary>Whether newer logins have replaced this one, which is final. Any thread can read it.</summary>
     public bool IsReplaced
     {
         get => Volatile.Read(ref field);
         internal set => Volatile.Write(ref field, value);
     }
 
-    /// <summary>Whether this node has seen a later connection of the same client, which is final. Any thread can read it.</summary>
     public bool IsSuperseded
     {
         get => Volatile.Read(ref field);
@@ -47,7 +47,9 @@ public sealed class Login(string key, LoginId id, int sessionsMax)
     public override string ToString() => $"{Key} {Id}";
 }
 
-/// <summary>Orders all logins by their timestamp (<c>Stamp</c>), then by client, then by the process id of their node.</summary>
+/// <summary>Identifies a login. <c>Position</c> orders a user's logins for the session limit, <c>AttemptOrder</c> one client's.</summary>
+/// <param name="Stamp">When the session began; a client with an ID keeps it when it reconnects. 0 without a session limit.</param>
+/// <param name="Attempt">The client (0 if it has no ID), and which of its connections this is: by number, then by arrival time.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct LoginId(long Stamp, ulong ProcessId, ClientAttempt Attempt = default)
 {

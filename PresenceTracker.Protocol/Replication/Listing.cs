@@ -1,20 +1,23 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Decides which of a shard's presences readers see. A <em>held</em> presence stays listed after its connection or node is lost: for its
-/// leave grace, and while that node's users are still reconnecting elsewhere (<see cref="DepartureHold"/>). Such a reconnect is an
-/// <em>arrival</em>: the key joins on another node. A <em>suppressed</em> presence is live, but hidden because its user has a newer one.
-/// A lease (a presence with a <c>Term</c> above 0) can be on several nodes. Each ends its own presence once it lists a newer one.
-/// A client that has an ID numbers its connections (<em>attempts</em>), and each topic lists only the latest.
+/// Decides which of a shard's presences readers see (are <em>listed</em>), so that a user who reconnects appears neither offline nor twice.
+/// A presence is listed while it is live, with two exceptions. A <em>held</em> one stays listed until a deadline: after losing its
+/// connection or node, for its leave grace; or, already ended by its node, briefly until its successor arrives. A <em>suppressed</em> one
+/// is live but unlisted, because its user has reconnected. It is listed again if its node recovers or fails to end it.
+/// A new presence displaces an older one of the same topic and key (user) by three rules:
+/// - Attempts: a client that has an ID numbers its connections, and only the latest is listed.
+/// - Arrivals: a join replaces the key's held presences, and those on a suspect or departed node. While that node's users keep arriving
+///   elsewhere, its <see cref="DepartureHold"/> extends the leave grace of the rest.
+/// - Leases (<c>Term</c> above 0): a program can renew one through any node. Each node ends its own copy once it lists a newer one.
 /// </summary>
 /// <param name="self">Identifies the presences that this run of the local shard writes.</param>
 /// <param name="version">The initial version of the topic views.</param>
 /// <param name="untrackOwn">Untracks a local presence that ends without a caller's request, so that the peers learn of the end.</param>
 internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, RemovalCause> untrackOwn)
 {
-    // A presence waits for its successor (the presence that replaces it) for its leave grace, within these bounds. We estimate that the
-    // minimum covers a busy node, and the maximum a lost push. A longer wait would list users who have left, because the successor may have
-    // ended unseen.
+    // The wait for a successor is the leave grace, within these bounds. We estimate that the minimum covers a busy node, and the maximum a
+    // lost push. A longer wait would list users who have left, because the successor may have ended unseen.
     private static readonly TimeSpan SuccessorWaitMin = TimeSpan.FromMilliseconds(250);
     private static readonly TimeSpan SuccessorWaitMax = TimeSpan.FromSeconds(2);
 
@@ -26,8 +29,8 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     private readonly ListedAttempts _attempts = new();
     private readonly SuppressedPresences _suppressed = new();
 
-    // Other nodes' presences that a moderator has removed, or of leases for which a newer holder is or was listed too. Their own node ends
-    // them. If that node is gone, they leave without a hold.
+    // Listed presences that their own (remote) node is about to end: a moderator has removed them, or their lease has a newer copy. If that
+    // node is gone, they leave without a hold. Unrelated to RemovalCause.Superseded, which means that a later attempt exists.
     private readonly LookupSet<Presence> _superseded = new(ReferenceEqualityComparer.Instance);
 
     public ulong Version => _readable.Version;
@@ -212,10 +215,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     /// <summary>Holds a presence whose connection broke, for its leave grace.</summary>
     public void Hold(Presence presence, MonotonicTime now) => _holds.Add(presence, now + presence.LeaveGrace, LeaveReason.ConnectionLost);
 
-    /// <summary>
-    /// Whether the presence is held for its leave grace. A presence that waits for its successor does not count, because its own node sends
-    /// nothing more about it.
-    /// </summary>
+    /// <summary>Whether the presence is held for its leave grace, rather than already ended and waiting for its successor.</summary>
     public bool IsInLeaveGrace(Presence presence) => _holds.ReasonOf(presence) is not (null or LeaveReason.Replaced);
 
     /// <summary>Returns the held presences of a process, whatever its incarnation counter.</summary>
@@ -336,9 +336,8 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     }
 
     /// <summary>
-    /// Runs after <paramref name="presence"/> is listed. Ends the local presence of its lease if a newer one exists, and marks other
-    /// nodes' older presences as superseded. An older presence in its leave grace leaves immediately, because its holder is gone and
-    /// cannot end it.
+    /// Runs after <paramref name="presence"/> is listed, and handles the older copies of its lease. A local one is untracked. A remote one
+    /// is left to its node to end, unless it is held: that node will not end it, so it leaves immediately.
     /// </summary>
     /// <remarks>If the newest presence is invisible, the reason is not <see cref="LeaveReason.Replaced"/>, which would reveal it.</remarks>
     private void ResolveLeaseConflict(Presence presence)

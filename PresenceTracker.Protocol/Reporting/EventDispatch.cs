@@ -1,10 +1,11 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// Queues this node's events (reports) for a webhook or event handler (the receiver), and sends one batch per shard at a time. A batch that
-/// fails is dropped, and only its keys are remembered. A retry then sends the current state of those keys instead of the old events.
+/// Queues this node's events (reports) for a webhook or event handler (the receiver). Each shard has a lane, which sends one batch at a
+/// time: a due retry, or else the next events of its queue (backlog). A batch that fails is dropped, and only its keys (users) are kept.
+/// A retry sends the current state of those keys instead of the old events. Each failure halves the next retry, to isolate a bad key.
 /// </summary>
-/// <param name="unstable">Records the reported changes that may not have been replicated to the other reporting nodes yet.</param>
+/// <param name="unstable">Remembers the latest events. A stopping node publishes them, so that other nodes find what they missed.</param>
 internal sealed class EventDispatch(ReportingOptions options, ulong process, UnstableReports unstable)
 {
     private readonly Lane[] _lanes = [.. Enumerable.Range(0, options.ShardCount).Select(_ => new Lane(new EventBacklog(unstable)))];
@@ -34,7 +35,7 @@ internal sealed class EventDispatch(ReportingOptions options, ulong process, Uns
 
     public EventBacklog BacklogOf(string topic) => _lanes[StableHash.ShardOf(topic, _lanes.Length)].Backlog;
 
-    /// <summary>Gives the event an id that no node has used, so that the receiver does not skip it as a duplicate.</summary>
+    /// <summary>Extends the default id, which all nodes derive alike, so that the receiver cannot skip the event as a duplicate.</summary>
     public KeyEvent WithUniqueId(KeyEvent report) =>
         report with
         {
@@ -42,11 +43,11 @@ internal sealed class EventDispatch(ReportingOptions options, ulong process, Uns
             HasUniqueId = true,
         };
 
-    /// <summary>Makes all undelivered events count as waiting since this time or longer, before older events are appended.</summary>
+    /// <summary>Call it before appending older events taken over from another node, so that <c>OldestSince</c> covers them.</summary>
     public void Backdate(MonotonicTime since) => Array.ForEach(_lanes, lane => lane.Backlog.Backdate(since));
 
     /// <summary>Sends the next batch of each idle shard.</summary>
-    /// <param name="stateOf">Returns the events that state the current presences of the key; null if those are unknown.</param>
+    /// <param name="stateOf">Builds the retry for a dropped event: its key's current presences, as events. Null suspends retries.</param>
     public void Send(MonotonicTime now, Func<KeyEvent, IEnumerable<KeyEvent>>? stateOf, List<ReportingEffect> effects)
     {
         for (var shard = 0; shard < _lanes.Length; shard++)
@@ -120,7 +121,6 @@ internal sealed class EventDispatch(ReportingOptions options, ulong process, Uns
         return events.Count > 0 ? events : null;
     }
 
-    /// <summary>The delivery state of one shard.</summary>
     private sealed class Lane(EventBacklog backlog)
     {
         public EventBacklog Backlog { get; } = backlog;

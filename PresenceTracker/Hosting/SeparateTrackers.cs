@@ -5,15 +5,14 @@ using PresenceTracker.Diagnostics;
 namespace PresenceTracker.Hosting;
 
 /// <summary>
-/// Warns if a process has a hosted node and a tracker in an unregistered actor system that do not form one cluster. Each would list only
-/// some of the users.
+/// Warns if a process runs two trackers by mistake: one in an actor system that the application created but did not register as a service,
+/// and one that the .NET host therefore started itself (hosted). Unless they form one cluster, each lists only some of the users.
 /// </summary>
 /// <remarks>This is not an error, because the two may belong to different applications in one process, as in a test run.</remarks>
 internal static class SeparateTrackers
 {
     private static readonly ConcurrentDictionary<ActorSystem, Entry> Running = new();
 
-    /// <param name="isHosted">Whether a host started it in an actor system of its own.</param>
     public static void Add(ActorSystem system, Tracker tracker, bool isHosted)
     {
         var added = new Entry(system, tracker, isHosted);

@@ -4,7 +4,7 @@ using PresenceTracker.SignalR.Feeds;
 namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>A client's subscription that is in effect: what it asked for, and what the application's authorizer allowed.</summary>
-/// <param name="Epoch">A session counter, as of the answer. A new token, ban or reauthorization raises it, outdating the answer.</param>
+/// <param name="Epoch">The session's count of access changes (new token, ban, reauthorization) when asked. Outdated once it rises.</param>
 /// <param name="Ref">The version id of the client's presence; null if it has none.</param>
 /// <param name="List">The feed (open stream) that sends presences to the client, if any. <c>Messages</c> is the one for messages.</param>
 internal sealed record Grant(
@@ -16,7 +16,7 @@ internal sealed record Grant(
     ITopicFollower? Messages
 )
 {
-    /// <summary>The topics that the client receives through a feed of several topics.</summary>
+    /// <summary>For a feed of several topics (such as their counts), those that it sends, in which bans must be enforced.</summary>
     public IEnumerable<string> SentTopics() => List is null ? [] : Spec.List!.Topics.Where(topic => !Answer.Omitted.ContainsKey(topic));
 
     /// <summary>The topics that such a feed omits because of a ban. The session polls them, to add them when the ban ends.</summary>
@@ -24,7 +24,11 @@ internal sealed record Grant(
         Spec.List is { CanOmitTopics: true } ? Answer.Omitted.Where(topic => topic.Value.IsTrackerBan).Select(topic => topic.Key) : [];
 }
 
-/// <summary>What the authorizer has allowed for one subscription or request. A key identifies a user.</summary>
+/// <summary>
+/// The result of an authorization that succeeded, at least in part. A join fills in the presence's meta, visibility and right to read. A
+/// request for several keys (users) or topics fills in <c>Omitted</c>. The authorizer answers only for a whole list of keys, so finding the
+/// forbidden ones takes many rate-limited calls: each omitted key is <c>Undecided</c> or <c>Rejected</c>, and the next check resumes there.
+/// </summary>
 internal sealed record AuthorizerAnswer
 {
     public static AuthorizerAnswer Empty { get; } = new();
@@ -39,13 +43,11 @@ internal sealed record AuthorizerAnswer
     /// <summary>Why the client may not read the topic, although it may have its presence there.</summary>
     public Refusal? ReadRefusal { get; init; }
 
-    /// <summary>The requested keys or topics that the client may not see.</summary>
     public ImmutableDictionary<string, Refusal> Omitted { get; init; } = ImmutableDictionary<string, Refusal>.Empty;
 
-    /// <summary>The keys that are omitted until the rate-limited authorizer decides on them, in the order it will be asked.</summary>
+    /// <summary>In the order in which the authorizer will be asked about them, as is <see cref="Rejected"/>.</summary>
     public string[] Undecided { get; init; } = [];
 
-    /// <summary>The other omitted keys, from the oldest answer to the latest.</summary>
     public string[] Rejected { get; init; } = [];
 
     /// <summary>The user who joined. The presence remains theirs even if a later token identifies no user.</summary>
