@@ -1,15 +1,17 @@
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
-/// Handles a digest round, in which two nodes compare their contexts. A context is the sequence number up to which a node has applied all
-/// operations of a replica (one shard of one node). The nodes exchange a root hash over all contexts, then a hash per bucket (a group of
-/// contexts; the grid is the division into buckets), then the contexts of the unequal buckets. Equal states cost one hash and its response.
+/// Handles a digest round, in which two nodes compare their contexts, so that each can pull what it lacks. A context is the sequence number
+/// up to which a node has applied all operations of a replica (one shard of one node). A grid divides the contexts into buckets. The steps:
+/// A sends a root hash over all contexts. B answers <c>DigestEqual</c>, or a hash per bucket. A sends its contexts of the unequal buckets,
+/// with <c>Reply</c> set, which asks for B's. B sends those. Each side waits for the other's contexts in <c>Peer.PendingRequest</c>, and
+/// retries a small request. <c>Question</c> and <c>AnswerTo</c> pair a request with its response, so that response times can be measured.
 /// </summary>
 /// <remarks>
 /// Follows the version-vector digests of scuttlebutt reconciliation (van Renesse et al., 2008). Deviation: hashes come before the contexts.
 /// The absence of a replica from a digest means nothing, because only the membership removes replicas.
-/// A starting node also collects each peer's differing contexts in <c>Peer.Reading</c> (see <c>Compare</c>, <c>Read</c> and <c>Finish</c>).
-/// They become its target: the node is synced (caught up with the cluster) once it has reached them.
+/// A starting node is synced (caught up) once it has reached its target: the contexts of synced peers. It collects them in
+/// <c>Peer.Reading</c>: <c>Compare</c> notes the unequal buckets, <c>Read</c> their contexts, and <c>Finish</c> adds them to the target.
 /// </remarks>
 internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRule sync, DigestRounds rounds)
 {
@@ -33,8 +35,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
             return;
         }
 
-        // An unequal root hash does not indicate a loss yet. When presences change all the time, a root hash often crosses a push (a
-        // message with new changes) in flight.
+        // Not yet a sign of a loss: under steady load, a root hash often crosses a push (a message with new changes) in flight.
         rounds.OnActivity(step);
         AwaitContexts(peer, message, SendBucketHashes(peer, step), step);
     }
@@ -189,8 +190,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
 
     private (BucketGrid Grid, List<int> Unequal) CompareHashes(GossipMessage.DigestBuckets message, BucketGrid theirs)
     {
-        // A peer that knows few nodes has few buckets. The finer grid splits each unequal bucket into several, so that each fits into a
-        // message.
+        // A peer that knows few nodes has few, large buckets. The finer grid splits each unequal one into parts that fit into a message.
         var mine = state.Contexts.BucketHashes(theirs);
         var grid = theirs.FinerOf(OwnGrid());
         return (grid, [.. Enumerable.Range(0, grid.Count).Where(IsUnequal)]);
@@ -241,8 +241,7 @@ internal sealed class DigestExchange(GossipState state, PullTable pulls, SyncRul
         Finish(peer, reading, step.Now);
         if (!message.Reply && reading.Unread.Count > 0)
         {
-            // One message did not hold all contexts of the peer. This node asks for the rest immediately, and does not wait for the next
-            // round.
+            // The peer's contexts did not fit into one message. Request the rest now, without waiting for the next round.
             RequestContexts(peer, grid, [.. reading.Unread], answerTo: 0, step, first: 0);
         }
     }

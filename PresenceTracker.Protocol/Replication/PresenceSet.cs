@@ -6,8 +6,10 @@ namespace PresenceTracker.Protocol.Replication;
 /// context: the number up to which all operations are applied. A removal names the dots that it deletes, so there are no tombstones.
 /// </summary>
 /// <remarks>
-/// Not thread-safe: one shard owns it. Changes accumulate in a batch, and <see cref="CompleteBatch"/> returns them for readers. A presence
-/// whose connection or node is lost is <em>held</em>: it stays listed for its leave grace. A <em>lease</em> is one that expires by itself.
+/// Not thread-safe. Each write updates the stored <c>Replicas</c>, and the <c>Listing</c>: what readers see, published by
+/// <see cref="CompleteBatch"/>. The two can differ: a presence whose connection or node is lost is <em>held</em>, or still listed, for its
+/// leave grace. Two kinds of presence compete, and the loser ends automatically. A <em>lease</em> expires by itself and can move to another
+/// node: the highest <em>term</em> (takeover count) wins. Among the connections (<em>attempts</em>) of one client, the latest wins.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class PresenceSet
@@ -31,10 +33,8 @@ public sealed class PresenceSet
     /// <summary>The replica that this set writes.</summary>
     public ReplicaId Self { get; }
 
-    /// <summary>The stored replicas. Membership changes go here.</summary>
     internal ReplicaTable Replicas { get; }
 
-    /// <summary>What readers see of the replicas.</summary>
     internal Listing Listing { get; }
 
     /// <summary>The sequence of the last local operation.</summary>
@@ -43,7 +43,6 @@ public sealed class PresenceSet
     /// <summary>The sequence of the last local operation that was sent to the peers; null for a set that sends nothing.</summary>
     internal ulong? FlushedTo { get; set; }
 
-    /// <summary>The bytes that the logs of all replicas take.</summary>
     internal long LogBytes => _budget.Bytes;
 
     /// <summary>The local invisible presence that was written longest ago; null if there is none.</summary>
@@ -56,8 +55,8 @@ public sealed class PresenceSet
     public Presence? GetLocal(PresenceId id) => _self.Get(id);
 
     /// <summary>
-    /// Returns the term for a lease that this node takes. It is above every known term of the same topic, key and owner, including hidden
-    /// presences. If several nodes hold a lease, the highest term wins.
+    /// Returns the term for a lease that this node takes over or creates. It is above every known term of the same topic, key and owner,
+    /// including those of presences that are stored but not listed.
     /// </summary>
     public int NextTerm(PresenceId id)
     {
@@ -72,9 +71,8 @@ public sealed class PresenceSet
     /// then gets the requested visibility and meta in one step, so that the meta of an invisible presence is never listed.
     /// </summary>
     /// <remarks>
-    /// If another node has a newer presence of the same lease, the local presence ends in the same batch, and
-    /// <see cref="ChangeBatch.EndedAutomatically"/> reports it. So it does if a later connection (attempt) of the client is listed. Then
-    /// nothing is written, and the status is <see cref="TrackStatus.NotTracked"/>.
+    /// If it loses to another node's lease, it ends in the same batch. If it loses to a later connection of its client, nothing is written,
+    /// and the status is <see cref="TrackStatus.NotTracked"/>. <see cref="ChangeBatch.EndedAutomatically"/> reports both cases.
     /// </remarks>
     /// <param name="term">For a lease that is new here, <see cref="NextTerm"/> or its term before a crash. Otherwise 0.</param>
     public TrackResult Track(WriteOperation.Track track, int term = 0)
@@ -199,8 +197,8 @@ public sealed class PresenceSet
             return changes.AsOf > _self.Context ? ApplyVerdict.OwnReplica : ApplyVerdict.Stale;
         }
 
-        // Drop data for a replica that is being hidden. Hiding proceeds in slices, in descending dot order, so a new entry with a low dot
-        // would be shown and then hidden again.
+        // The entries of a lost node's replica are unlisted in batches, from the highest dot down. Drop its data meanwhile, because a new
+        // entry with a low dot would be listed and then unlisted again.
         if (Replicas.Get(changes.Replica) is not { Visibility.Direction: not VisibilityDirection.Hiding } replica)
         {
             return ApplyVerdict.UnknownReplica;
@@ -257,7 +255,7 @@ public sealed class PresenceSet
         if (track.IsInvisible is { } isInvisible && isInvisible != existing.IsInvisible)
             return ToggleVisibility(existing, track.Ref, track.OrUpdate ? track.Meta : existing.Meta, grace, track.Since);
 
-        // The connection has sent its client ID after it was tracked.
+        // The connection sent its client ID only after it was tracked, so rewrite the presence with that ID, even if the meta is equal.
         if (track is { OrUpdate: true, Attempt.Client: not 0 } && existing.Attempt.Client == 0)
             return Replace(existing, track.Ref, track.Meta, grace, login: track);
 

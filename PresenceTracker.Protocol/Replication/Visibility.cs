@@ -1,11 +1,14 @@
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
-/// Tracks which entries (presences) of a replica, the data that one run of one shard on one node writes, are shown to readers. An entry's
-/// dot is the sequence number of the operation that last wrote it. When the node fails, <c>VisibilityChanges</c> hides the entries in
-/// batches from the highest dot down, and when it returns, shows them from the lowest up. <see cref="ShownThrough"/> marks the progress,
-/// so the direction can reverse at any time. <c>ReplicaTable</c> decides when to show a replica, by comparing <see cref="ShowAt"/> and
-/// <see cref="CompleteAt"/> with its context: the sequence number up to which this node has applied all of its operations.
+/// Tracks which entries (presences) of a replica are shown to readers. A replica is the data that one run of one shard on one node writes.
+/// Its operations are numbered: an entry's dot is the number that last wrote it, and the context is the number up to which all are applied
+/// here. Entries are hidden in batches from the highest dot down, and shown from the lowest up, so the direction can reverse at any time.
+/// <para>When the node is lost: <see cref="StartHiding"/>, then <see cref="FinishHiding"/>. The replica is now stale: it may have presences
+/// that have since ended. When the node returns: <see cref="StopHiding"/>, a wait until the context reaches <see cref="ShowAt"/> (the one
+/// that the node then reports), <see cref="StartShowing"/>, then <see cref="ShowAll"/>.</para>
+/// <para>After a shard restart or a new node id, the new replica starts hidden, and the one that it <see cref="Replaces"/> stays shown. The
+/// two are swapped once the context reaches <see cref="CompleteAt"/>, where the node had written all its presences again.</para>
 /// </summary>
 internal sealed class Visibility(bool isShown)
 {
@@ -25,16 +28,14 @@ internal sealed class Visibility(bool isShown)
     /// <summary>Whether the replica is dropped once everything is hidden.</summary>
     public bool IsPurge { get; private set; }
 
-    /// <summary>Whether it may still have presences that ended while its node was down, and so waits for <see cref="ShowAt"/>.</summary>
     public bool IsStale { get; set; }
 
-    /// <summary>The context from which the replica is shown, so that a returning node does not briefly show its old state.</summary>
     public ulong? ShowAt { get; set; }
 
-    /// <summary>The replica from before a restart or a new node id, shown until this one has caught up. It may be dropped by now.</summary>
+    /// <summary>It stays set after the swap, when that replica has been dropped.</summary>
     public ReplicaId? Replaces { get; set; }
 
-    /// <summary>The context at which this replica takes the place of the older replica; null while it is unknown.</summary>
+    /// <summary>Null while it is unknown.</summary>
     public ulong? CompleteAt { get; set; }
 
     public bool IsAllShown => ShownThrough == ulong.MaxValue;
@@ -55,7 +56,6 @@ internal sealed class Visibility(bool isShown)
 
     public void Forget(ulong dot) => _shownAbove.Remove(dot);
 
-    /// <summary>Handles the node's return: hiding stops at its current position until the replica may be shown.</summary>
     public void StopHiding()
     {
         _isAway = false;

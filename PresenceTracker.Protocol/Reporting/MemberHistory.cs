@@ -5,8 +5,10 @@ namespace PresenceTracker.Protocol.Reporting;
 /// <summary>
 /// Remembers when each other node (member) was alive, so that this node can judge which joins and leaves the other reporters have seen. A
 /// reporter is a node that sends those events to a shared webhook or handler, and registers by publishing its status to the others. A node
-/// sees only the presences of members that it has met, and decides for itself when one is down (has ended). Two reporters therefore see the
-/// same changes only while they agree on the members, which they check by comparing hashes that include <see cref="Checksum"/>.
+/// sees only the presences of members that it has met, and decides for itself when one has ended (is down or gone). So reporters see the
+/// same changes only while they agree on the members: they compare hashes that include <see cref="Checksum"/>, and a match is recorded by
+/// <see cref="Agreed"/>. The history also flags two kinds of member whose reports are uncertain: one that failed before a registration
+/// could arrive (<see cref="Update"/>), and a reporter that stopped without its final status arriving (<see cref="IsAtUnannouncedStop"/>).
 /// </summary>
 internal sealed class MemberHistory(NodeDirectory directory)
 {
@@ -23,7 +25,6 @@ internal sealed class MemberHistory(NodeDirectory directory)
     /// <summary>The XOR of the process ids of the other members that are not down.</summary>
     public ulong Checksum { get; private set; }
 
-    /// <summary>Updates the history from the current cluster membership.</summary>
     /// <returns>The members that have just gone down or failed, and that may have been reporting without this node's knowledge.</returns>
     public List<NodeId> Update(MonotonicTime now)
     {
@@ -72,13 +73,12 @@ internal sealed class MemberHistory(NodeDirectory directory)
     }
 
     /// <summary>
-    /// Whether the event is a user's last leave, caused by the graceful stop of a reporter whose final status (<c>IsStopping</c>) was lost
-    /// along with its last changes. It may have seen another presence of the user, and used this event's id for a leave that was not last.
+    /// Whether the event is a user's last leave, caused by such a stop. That reporter may have seen another presence of the user, and sent
+    /// this leave as not the last. This node must then use a new event id for it, or the webhook or handler would skip it as a duplicate.
     /// </summary>
     public bool IsAtUnannouncedStop(KeyEvent seen) =>
         seen is { ChangesKey: true, Change.LeaveReason: LeaveReason.NodeLeft } && Find(seen.Presence.Node) is { OwesStopNotice: true };
 
-    /// <summary>Records that all reporters currently see the same live members as this node.</summary>
     public void Agreed(MonotonicTime now) => _alive.ForEach(member => member.AgreedAt = now);
 
     /// <summary>Whether all reporters saw this member alive at some point since that time. True for this node and unknown ones.</summary>

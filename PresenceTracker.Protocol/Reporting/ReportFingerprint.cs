@@ -21,7 +21,7 @@ internal readonly record struct ReportFingerprint(ulong Key, uint Event)
     /// <summary>False if the event was the key's last leave from the topic, as its reporter saw it.</summary>
     public bool IsOnline => (Event & OfflineBit) == 0;
 
-    /// <summary>Whether a newer reporter may lack the event without a loss: it joined later, or the presence's node has ended.</summary>
+    /// <summary>Whether the newest reporter may rightly lack the event: it joined afterwards, or the presence's node has ended.</summary>
     public bool MayPredateReporter
     {
         get => (Event & PredatesBit) != 0;

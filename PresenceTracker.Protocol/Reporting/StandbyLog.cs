@@ -1,8 +1,11 @@
 namespace PresenceTracker.Protocol.Reporting;
 
 /// <summary>
-/// Copies of the events that other reporters (nodes that send events to the same webhook or handler) are responsible for, so that this node
-/// can resend them if one disappears. A copy is kept until its event must have been delivered, or until memory runs out.
+/// Copies of the events that are assigned to other reporters (nodes that send events to the same webhook or handler). If one stops or
+/// fails, <see cref="Take"/> returns its copies, to be reassigned or resent. Deliveries are not confirmed to this node, so a copy expires
+/// when two conditions hold. All reporters have received the changes up to shortly after its assignment (that time is "stable"). And its
+/// reporter was not suspected of failure for long enough to send it: its announced delay, plus <c>SettleTime</c> to announce a new one.
+/// A stopping reporter's copies never expire, as it may leave events unsent. If memory runs out, the longest queue loses its oldest.
 /// </summary>
 internal sealed class StandbyLog(ReportingOptions options)
 {
@@ -33,8 +36,6 @@ internal sealed class StandbyLog(ReportingOptions options)
     {
         foreach (var copies in _byReporter.Values.Where(copies => copies.Reporter.Stopping is null))
         {
-            // A copy expires once all reporters have confirmed the changes of its time (it is "stable"), and its reporter has stayed
-            // unsuspected long enough to send it: the delay that it has announced, plus the time in which a new delay would be announced.
             var behind = TimeSpan.FromSeconds(copies.Reporter.Status.BehindSeconds ?? 0);
             var lastTrusted = copies.Reporter.SuspectedSince ?? now;
             while (
@@ -49,7 +50,7 @@ internal sealed class StandbyLog(ReportingOptions options)
     }
 
     /// <summary>Removes and returns the copies of one reporter.</summary>
-    /// <param name="discardedUpTo">The time of the latest copy that was discarded for lack of memory.</param>
+    /// <param name="discardedUpTo">When the latest copy that was discarded for lack of memory had been assigned; null if none was.</param>
     public List<Copy> Take(Reporter reporter, out MonotonicTime? discardedUpTo)
     {
         List<Copy> taken = [];

@@ -7,10 +7,11 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.SignalR.Access;
 
 /// <summary>
-/// Decides every client request, on every endpoint: reserved names, the caller's bans, anonymous access and then the authorizer. Each
-/// check returns the reason for a refusal, or null. Thread-safe.
+/// Decides every client request, on every endpoint: reserved names, the caller's bans, anonymous access and then the authorizer. A check
+/// returns null for full access, or else a <c>Refusal</c>. A refusal with a <c>Scope</c> is a partial grant: <c>PublishOnly</c>, for
+/// example, allows being present without reading. Code that does not look for that scope treats it as a plain refusal. Thread-safe.
 /// </summary>
-/// <remarks>Checks stop waiting when their token is canceled, so an authorizer that hangs cannot keep a connection open.</remarks>
+/// <remarks>Checks stop waiting when their token is canceled, so an authorizer that ignores it cannot keep a connection open.</remarks>
 internal sealed class AccessPolicy(
     Tracker tracker,
     IPresenceAuthorizer authorizer,
@@ -20,7 +21,7 @@ internal sealed class AccessPolicy(
 {
     private const int ParallelChecksMax = 8;
 
-    // A connection's other calls in the same topic wait for the one that is being authorized.
+    // Bounded, because a connection's other calls in the same topic wait for the one that is being authorized.
     private static readonly TimeSpan AuthorizerTimeout = TimeSpan.FromSeconds(30);
 
     public static readonly Refusal Anonymous = new(PresenceErrorCode.Unauthenticated, "This request requires authentication.");
@@ -154,7 +155,6 @@ internal sealed class AccessPolicy(
         Bans.RefusalOf(tracker, requester.UserIds, topic, key)
         ?? (requester.IsAnonymous && !requester.HasApiKey && !options.Value.AllowAnonymous ? Anonymous : null);
 
-    // An authorizer may ignore its token.
     private ValueTask<T> WaitAsync<T>(ValueTask<T> answer, CancellationToken token) =>
         answer.IsCompleted ? answer : new(answer.AsTask().WaitAsync(AuthorizerTimeout, tracker.SystemClock, token));
 

@@ -8,7 +8,9 @@ namespace PresenceTracker.SignalR.Backplane;
 
 /// <summary>
 /// Sends hub messages to one connection through its send queue, the <see cref="Outbox"/>. It never skips a message: if too many wait, the
-/// connection is closed with a reason. Thread-safe.
+/// connection is closed with a reason. All connections share the node's <see cref="BackplaneBudget"/>, which reads the properties here to
+/// slow senders down and to choose whom to disconnect. SignalR copies a message for each recipient, so a large one first reserves memory
+/// from that budget. Messages to one group, user or connection (a lane) get only a share of that memory. Thread-safe.
 /// </summary>
 internal sealed class BackplaneClient : OutboxSource
 {
@@ -93,7 +95,6 @@ internal sealed class BackplaneClient : OutboxSource
         _budget.Background.Observe(nameof(BackplaneClient), Task.Run(() => CloseConnectionAsync(option)));
     }
 
-    /// <summary>Called by the outbox before it writes a large message, to wait for node-wide memory for SignalR's copy of it.</summary>
     public override CopyLimiter.Reservation ReserveWriteBuffer(SharedPayload payload)
     {
         var copy = _budget.Copies.Reserve(this, ((OutgoingMessage)payload).Lane, payload.Bytes);
@@ -107,7 +108,7 @@ internal sealed class BackplaneClient : OutboxSource
         {
             _budget.CopyStartedAt = _budget.Time.GetTimestamp();
 
-            // The wait was caused by other clients, so it must not make this one look stalled.
+            // The wait for memory was caused by other clients, so it must not make this one look stalled.
             if (_hasWaitedForCopy)
                 RecordProgress();
         }

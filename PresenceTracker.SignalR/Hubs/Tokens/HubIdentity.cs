@@ -6,7 +6,12 @@ using PresenceTracker.SignalR.Hubs.Clients;
 
 namespace PresenceTracker.SignalR.Hubs.Tokens;
 
-/// <summary>The current user of a hub connection: from its first request, a later request, or a token that it sent in a hub call.</summary>
+/// <summary>
+/// The current user of a hub connection. Its claims have three sources: the first HTTP request; a later request (each long poll, stateful
+/// reconnect or .NET 11 authentication refresh brings a principal); and a renewal, which is a token sent in a hub call. A request may still
+/// carry an old token, so it overrides a renewal only if its token expires after all that the connection had by then. Claims of a different
+/// user are never used, and close the session: SignalR sets the user id once, at connect, and bans apply to that id.
+/// </summary>
 internal sealed class HubIdentity
 {
     private static readonly Refusal OtherUser = new(PresenceErrorCode.Unauthenticated, "The connection's user has changed. Connect again.");
@@ -19,12 +24,12 @@ internal sealed class HubIdentity
     private readonly PresenceCaller _initialCaller;
     private readonly bool _isRenewable;
 
-    // Null unless tokens are renewed in place.
+    // Null unless renewals are accepted: the endpoint supports them (_isRenewable), and the option RenewTokensInPlace is set.
     private readonly HubTokenValidator? _tokens;
     private ClaimsPrincipal? _lastCheckedUser;
     private volatile Renewal? _renewal;
 
-    // The claims of Context.User, before any hub code saw it.
+    // The claims of Context.User before any hub code saw it, to detect whether hub code has changed them.
     private Claim[] _issuedClaims;
 
     public HubIdentity(HubClient client, Credentials credentials, PresenceHubOptions options)
@@ -39,7 +44,6 @@ internal sealed class HubIdentity
         (_lastCheckedUser, _issuedClaims) = (_initialCaller.User, [.. connection.User.Claims]);
     }
 
-    // The principal changes with each long-polling request, a stateful reconnect, and the authentication refresh of .NET 11.
     public PresenceCaller Caller =>
         (CurrentRenewal?.User ?? LaterRequestUser) is { } user ? _initialCaller with { User = user } : _initialCaller;
 
@@ -51,7 +55,6 @@ internal sealed class HubIdentity
 
     private ClientSession Session => _client.Session;
 
-    // SignalR sets the user id once, at connect, and bans apply to that id. Claims of a different user must therefore be ignored.
     private ClaimsPrincipal? LaterRequestUser =>
         _user?.User is { } user && user != _initialCaller.User && IdentityOf(user) == IdentityOf(_initialCaller.User) ? user : null;
 
@@ -61,7 +64,6 @@ internal sealed class HubIdentity
             ? HubCredentials.ExpiryOf(user) ?? first
             : _initialCredentials.ExpiresAt;
 
-    // Polls and stateful reconnects may still carry an earlier token, which must not undo a renewal.
     private Renewal? CurrentRenewal =>
         _renewal is { } renewal && !(LaterRequestUser is { } user && HubCredentials.ExpiryOf(user) > renewal.LatestExpiry) ? renewal : null;
 

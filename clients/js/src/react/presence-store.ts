@@ -22,10 +22,10 @@ export class PresenceStore {
   lastSeen: LastSeenTimes | undefined;
   readonly views = new ResourcePool<ViewRequest, View>(viewIdOf);
 
-  /** When the components were last notified, by performance.now(). `usePresence` attributes a render soon after to that change. */
+  /** When the components were last notified, by performance.now(). `usePresence` takes a render soon after as caused by the store. */
   notifiedAt = -Infinity;
 
-  /** Counts the extra renders (probes) that `requestProbe` has caused, so that `usePresence` can recognize them. */
+  /** Counts the extra renders that `requestProbe` has caused, so that `usePresence` can recognize them. */
   probes = 0;
 
   /** The log of the latest client. */
@@ -92,7 +92,8 @@ export class PresenceStore {
     await this.client.topics.send(topic, name, payload ?? null);
   }
 
-  /** Renders every `usePresence` again shortly. A meta that really changed keeps its value, while one like `Date.now()` does not. */
+  // Publishing a meta causes a render, so a meta like `{ at: Date.now() }` would be published forever. If a meta changes in such a render,
+  // `usePresence` first asks here for an extra render (a probe). A real change keeps its value in that one, while a timestamp does not.
   readonly requestProbe = coalesce(() => {
     this.probes++;
     this.#notify();
