@@ -14,7 +14,7 @@ namespace PresenceTracker.Protocol.Bans;
 /// applications read. Leases replicate separately from the table, so each one that a node sees is merged into its register:
 /// - A stamped lease is a copy of a register's value, and the later stamp wins. Older nodes keep the stamp when they take it over.
 /// - An unstamped lease (stamp 0) is from a node of release 0.2, which has no table. Only its expiry identifies it, so the register keeps
-///   the expiry of the last one in <c>UnstampedUntil</c>. A lease with that expiry is already merged, and any other counts as a new ban.
+///   the expiry of the last one in <c>UnstampedUntil</c>. A lease with that expiry is already merged, and any other is usually a new ban.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BanLease(Presence Presence, BanKey Key, BanValue Value)

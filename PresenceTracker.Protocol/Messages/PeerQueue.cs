@@ -3,7 +3,7 @@ namespace PresenceTracker.Protocol.Messages;
 /// <summary>
 /// Queues the messages for one peer, and sends them in batches (frames), with a limit on unacknowledged bytes (the window). A peer that
 /// acknowledges nothing is periodically asked what it has received. What happens to a message depends on the state of the peer:
-/// <para>Responsive: every message is queued, and its sender waits while the queue is full.</para>
+/// <para>Responsive: messages are queued, and senders wait while the queue is full. At a hard limit, their sends are rejected.</para>
 /// <para>Suspected of failure, or silent for <c>SilentAsksMax</c> asks: no sender waits, and messages that do not fit are dropped.</para>
 /// <para>Gone (down), or link broken (silent for <c>BrokenLinkAsks</c> asks although not suspected): all messages are dropped.</para>
 /// An acknowledgement ends the silence. <see cref="Trust"/> ends being suspected or gone.

@@ -10,7 +10,7 @@ namespace PresenceTracker.Protocol.Reporting;
 /// read its last status to decide what to resend, or whether a reset is needed: the receiver discards its state, and gets a join for every
 /// presence. Times are Unix milliseconds.
 /// </summary>
-/// <param name="BehindSeconds">How far back to resend its events, as they may be undelivered; 0 if it keeps up, null while new.</param>
+/// <param name="BehindSeconds">An upper bound of the age of its oldest undelivered event; 0 if it keeps up, null while it is new.</param>
 /// <param name="StartedAt">When it began to report. Null for release 0.2.0.</param>
 /// <param name="ResetBefore">When it planned a reset. Null if there is none, or the joins that follow it have been delivered.</param>
 /// <param name="IsRepairing">Whether the receiver may need corrections that only this reporter knows, as after a partition.</param>

@@ -53,7 +53,7 @@ internal sealed class ViewComparison(ReportingClock clock, MemberHistory members
             || older.View == ViewOf(listed, selfAsReporter: false, selfAsMember: true)
             || older.View == ViewOf(listed, selfAsReporter: false, selfAsMember: false);
 
-        // The webhook or handler orders events by time, so there is no agreement while the older one's clock is still behind ours.
+        // The webhook or handler orders events by time, so such a partial match does not count while the older one's clock is behind ours.
         var isClockBehind = clock.UnixNow - older.Clock > ReportingClock.ToleranceMilliseconds;
         return lacksOnlyThisNode && !isClockBehind;
     }
