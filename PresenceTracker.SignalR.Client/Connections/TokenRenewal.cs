@@ -9,7 +9,7 @@ namespace PresenceTracker.SignalR.Client.Connections;
 /// remaining lifetime, which schedules the next renewal without a wall clock. Sending null only asks for that lifetime.</para>
 /// <para>A <em>routine</em> renewal sends only a changed token, and never reconnects: at worst, the server closes the connection when the
 /// token expires. A <em>required</em> one (<c>_isRequired</c>) sends even an unchanged token, and reconnects if there is none or the
-/// connection cannot renew. <see cref="RenewNow"/> requires one, and <see cref="TryRecover"/> may. A new attempt also satisfies it.</para>
+/// connection cannot renew. <see cref="RenewNow"/> requires one, and <see cref="TryRecover"/> may. A reconnect also satisfies it.</para>
 /// <para>In a <em>move</em> off a stopping node, an attempt runs on a second transport while the current connection is still open.</para>
 /// </remarks>
 internal sealed class TokenRenewal

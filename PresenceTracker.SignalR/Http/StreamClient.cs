@@ -1,7 +1,7 @@
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>Adapts an HTTP request to a <see cref="ClientSession"/>, which checks access and rechecks it after changes.</summary>
-/// <remarks>The endpoint writes the server-sent events itself. Losing access cancels <see cref="Closed"/>, which ends the stream.</remarks>
+/// <remarks>The endpoint writes the events. A stream cannot drop one topic, so a revocation ends it via <see cref="Closed"/>.</remarks>
 internal sealed class StreamClient(ApiRequest request, PresenceCaller caller, Credentials credentials) : ISessionClient
 {
     // Not disposed: it has no timer, and the session may be closed after the request has ended.

@@ -6,7 +6,7 @@ namespace PresenceTracker.SignalR.Sessions.Core;
 /// <summary>
 /// Describes one subscription that a client has or asks for. A call replaces it with a changed copy. It can have a presence (<c>Owner</c>)
 /// and feeds to the client (<c>List</c> of presences, <c>Messages</c>; a different object restarts the feed). There are four kinds:
-/// - No <c>Key</c>: the client only reads, which needs the right to list, unless the feed has its own check.
+/// - Only feeds: reading needs the feed's own check, or else the right to list. With a <c>Key</c> (Blazor), it is checked like a join.
 /// - <c>Key</c> and <c>Owner</c>: the client has joined, which usually lets it read too. Supabase channels always need the right to list.
 /// - The same with <c>IsServerTracked</c>: server code added the presence. The client cannot change it, and needs its own right to read.
 /// - <c>Key</c> and <c>IsServerTracked</c>, but no <c>Owner</c>: only a feed for a hub's callbacks, authorized like a server join.
