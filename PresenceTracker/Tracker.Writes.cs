@@ -11,6 +11,7 @@ public sealed partial class Tracker
 {
     /// <summary>Tracks a key in a topic for the lifetime of its owner.</summary>
     /// <remarks>
+    /// An owner is a connection, an actor or a lease, which expires unless it is tracked again, through any node, within its duration.
     /// If another node holds the lease, the lease is renewed there. If that node is not up or does not respond within 1 second, this node
     /// takes over the lease. Subscribers then see the new presence join, and the old one leave as <see cref="LeaveReason.Replaced"/> or
     /// together with its node.
@@ -257,6 +258,7 @@ public sealed partial class Tracker
         CancellationToken cancellationToken = default
     )
     {
+        // The owners can be mixed. This path splits the writes, and runs those that are not leases locally.
         var ends = presences.Select(presence => WriteOperation.EndOf(_check.Id(presence.Topic, presence.Key, presence.Owner)));
         return await _leases.WriteAsync([.. ends], cancellationToken).ConfigureAwait(false);
     }
@@ -303,8 +305,8 @@ public sealed partial class Tracker
         ArgumentNullException.ThrowIfNull(connectionId);
         Logins.OnConnectionLost(connectionId);
 
-        // After any drain, the node's leave covers all its presences. If they ended one by one, some nodes would see a client leave
-        // before they see it rejoin on another node.
+        // A stopping node's presences end together when it leaves the cluster. Otherwise some nodes would see a client leave before they
+        // see it rejoin elsewhere. So the grace is extended while the node moves its clients away (drains), and is not started after that.
         return HostShutdown is { Started.IsCancellationRequested: true }
             ? Task.CompletedTask
             : _shards.ConnectionLostAsync(connectionId, silence, IsDraining ? UntilNodeLeaves : TimeSpan.Zero, cancellationToken);

@@ -6,7 +6,7 @@ apiVersion: v1
 kind: Service
 metadata: { name: presence-nodes }
 spec:
-  # A headless service for node discovery. It includes pods that are not ready, because a pod becomes ready only after it finds the others.
+  # A headless service for node discovery. It includes pods that are not ready, so that pods that start together find each other.
   clusterIP: None
   publishNotReadyAddresses: true
   selector: { app: presence }

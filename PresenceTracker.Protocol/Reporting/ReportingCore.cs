@@ -15,8 +15,9 @@ namespace PresenceTracker.Protocol.Reporting;
 /// discard all earlier events, and a join for every presence follows.</para>
 /// <para>The receiver skips event ids that it knows. All nodes derive the same id for a change, so that repeating it is harmless. An event
 /// that must not be skipped gets a <em>unique id</em> instead.</para>
-/// <para>Only a key's sender knows what the receiver has of it. So it <em>follows</em> the key: it sends the key's next first join or last
-/// leave too, in any reporter's topic, until all reporters have seen the key's last change.</para>
+/// <para>Only a key's sender knows what the receiver has of it. So it <em>follows</em> the key: it also sends the key's next first join or
+/// last leave, until all reporters have seen the last change. If the topic's reporter is another node, both send it, and the id decides
+/// whether the receiver skips one. <c>FollowAllKeys</c> follows every key for a time, always with unique ids.</para>
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReportingCore
@@ -139,8 +140,8 @@ public sealed class ReportingCore
     {
         _monitor.Start(started.Registry); // The internal topic in which each reporter publishes its status.
 
-        // The first reporter sends every presence. A later one takes over its topics from this second on. Join times are whole seconds, so
-        // the previous sender leaves all joins of this second to it, including those that are already listed.
+        // The first reporter sends every presence. A later one sends the joins that are dated from its start on, because the others skip
+        // those. The dates are whole seconds, so that includes joins that happened earlier in this second.
         var isFirst = !_reporters.Listed.Any();
         foreach (var topic in started.Topics)
         {
@@ -157,8 +158,8 @@ public sealed class ReportingCore
         if (!isFirst)
             return;
 
-        // If other nodes have presences, the cluster is older than this node, and an earlier reporter may have used their leaves' ids.
-        // The receiver would skip those leaves as duplicates. So this node follows all keys for a while, with unique ids.
+        // In an older cluster, this node's copy may still have a presence whose leave an earlier reporter has sent. The join above puts it
+        // online again, and the receiver would skip the repeated leave. Following gives that leave a unique id.
         if (started.Topics.SelectMany(topic => topic).Any(presence => presence.Node.Address != _reporters.Self.Address))
             _recovery.FollowAllKeys(_options.StabilityWait);
 
@@ -195,7 +196,7 @@ public sealed class ReportingCore
 
     private void SendWhatIsDue(List<ReportingEffect> effects)
     {
-        // A stopped reporter may have sent changes that never reached this node. Correct their keys, or reset if one is unknown here.
+        // A stopped reporter may have sent changes that never reached this node. Plan corrections, or reset if a key is unknown here.
         var hasWaitedForChanges = _clock.Now >= _handover.Deadline || _reporters.IsStopping;
         if (hasWaitedForChanges && !_handover.TryCorrect())
             _reset.Plan(ResetCause.ReporterLost);
@@ -232,8 +233,8 @@ public sealed class ReportingCore
     {
         var reset = _reset.Complete();
 
-        // The cluster's first reporter has queued all joins in Start. It repeats them only if another reporter has appeared since, whose
-        // events may have overtaken the reset.
+        // The cluster's first reporter has queued all joins in Start. It must repeat them only if there are any, and another reporter has
+        // appeared since, whose events the reset may have discarded.
         var isFirst = reset is { Cause: ResetCause.FirstReporter, IsRetry: false };
         if (isDelivered && isFirst && (!_monitor.HasMetReporter || _topics.Count == 0))
             return;

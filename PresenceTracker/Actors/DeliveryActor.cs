@@ -9,9 +9,13 @@ namespace PresenceTracker.Messages;
 /// <summary>
 /// Delivers application messages between nodes, apart from the presence actors so that those never wait for message traffic. It passes
 /// commands to the state machine <see cref="DeliveryPart"/>, which calls <c>Execute</c> with effects, including the numbered answers to
-/// callers. Received messages go to local readers through the exchange. A group is a set of recipients, such as a topic's listeners. A
-/// barrier is a request and reply with each peer, which waits for the messages in transit. A drain flushes the messages before shutdown.
+/// callers. A group is a set of recipients, such as a topic's listeners. A barrier is a request and reply with each peer, which waits for
+/// the messages in transit. A drain flushes the messages before shutdown.
 /// </summary>
+/// <remarks>
+/// <see cref="MessageExchange"/> is the thread-safe side that the application uses. A received message is either for the subscribers of a
+/// topic, or raw bytes for a named channel that the application has opened between its servers, and reads from a queue.
+/// </remarks>
 internal sealed class DeliveryActor(NodeRuntime runtime) : PeerActor(runtime, Part.Delivery)
 {
     private readonly MessageExchange _exchange = runtime.Messages;
@@ -76,7 +80,7 @@ internal sealed class DeliveryActor(NodeRuntime runtime) : PeerActor(runtime, Pa
                 CountReceived(envelope.From, envelope.Bytes);
                 Handle(new DeliveryInput.MessageReceived(envelope.From, envelope.Message));
                 break;
-            case DeliveryCommand.Opened opened:
+            case DeliveryCommand.Opened opened: // A new channel starts with the list of reachable peers.
                 foreach (var peer in _part.Reachable)
                     opened.Channel.Offer(new NodeMessage(peer, NodeMessageKind.Reachable));
                 break;
@@ -95,6 +99,7 @@ internal sealed class DeliveryActor(NodeRuntime runtime) : PeerActor(runtime, Pa
     }
 
     /// <summary>Drops the sends that still wait for the node to join. Their callers fail when the node has stopped.</summary>
+    /// <remarks>A node that is configured without peers keeps them, because no other node misses them.</remarks>
     private void AbandonHeldSends()
     {
         var expectsPeers = Runtime.Settings.IsInAkkaCluster || !Runtime.Settings.DiscoverySettings().IsEmpty;
@@ -117,7 +122,7 @@ internal sealed class DeliveryActor(NodeRuntime runtime) : PeerActor(runtime, Pa
     private void Handle(object message)
     {
         _part.Receive(message, this);
-        _exchange.Publish(_part.Core);
+        _exchange.Publish(_part.Core); // Copies the core's counters and flags for other threads. It sends nothing.
         if (_handledBytes == 0)
             return;
 
@@ -156,7 +161,7 @@ internal sealed class DeliveryActor(NodeRuntime runtime) : PeerActor(runtime, Pa
                 if (_callers.Remove(number, out var refused))
                     refused.TrySetException(_part.Core.HasDrained ? MessageExchange.Stopping() : MessageExchange.QueueFull());
                 break;
-            case DeliveryEffect.SkipStalledReaders:
+            case DeliveryEffect.SkipStalledReaders: // A channel that nobody has read for 2 s loses new messages until it catches up.
                 _handledBytes += _exchange.Channels.Values.Sum(channel => channel.ReleaseIfStalled());
                 break;
             case ReachabilityChanged(var peer, var isReachable):

@@ -138,7 +138,7 @@ public sealed class PresenceTrackerOptions
     /// </summary>
     public string? HoconFile { get; set; }
 
-    /// <summary>Additional settings in HOCON. They override all other options.</summary>
+    /// <summary>Additional settings in HOCON. They override all options except <see cref="InMemory"/> and <c>Transport</c>.</summary>
     public string? Hocon { get; set; }
 
     /// <summary>The content of <see cref="HoconFile"/>, if the caller has already read it: a pipe can be read only once.</summary>

@@ -57,7 +57,8 @@ internal sealed class HubRoutes
         var rules = PresenceMethods.ByName[method.Name];
         if (rules.ManagesConnection)
         {
-            // Only token renewal overlaps, because it waits for authentication. The others must be ordered with all other calls.
+            // Like the handshake, these methods give no access, so filters do not see them. Only token renewal overlaps, because it waits
+            // for authentication. The others must be ordered with all other calls.
             var isRenewal = method.Name == nameof(PresenceHub.RenewPresenceToken);
             return new(rules, MayOverlap: isRenewal, isRenewal ? RenewTokenAsync : InvokeAsync);
         }

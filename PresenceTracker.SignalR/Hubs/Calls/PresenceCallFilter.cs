@@ -8,8 +8,8 @@ using Microsoft.Extensions.Options;
 namespace PresenceTracker.SignalR.Hubs.Calls;
 
 /// <summary>
-/// The outermost hub filter, through which every call of a <see cref="PresenceHub"/> passes before the application's filters. It decides
-/// how a call is guarded, and when it starts. Calls of other hubs pass unchanged. Thread-safe.
+/// The outermost hub filter, through which every call of a <see cref="PresenceHub"/> passes before the application's filters. It looks up
+/// the method's <see cref="HubRoute"/>, which says how to run the call and when it may start. Thread-safe.
 /// </summary>
 /// <remarks>
 /// SignalR runs a connection's calls one at a time, so one slow join would delay all others. A client can ask for its presence calls to
@@ -43,7 +43,8 @@ internal sealed class PresenceCallFilter(IServiceProvider services, SignalRInter
         var connection = ConnectionCalls.Of(call.Context);
         connection.Client.Identity.UpdateContextUser(internals);
 
-        // A route can replace SignalR's pipeline, so that guards written for older methods also apply to newer ones.
+        // An application's filters may know only the hub methods of an earlier release. For a method that was added since, route.Run
+        // replaces SignalR's pipeline (next) with one that first shows those filters the equivalent older call, or rejects the call.
         var routes = _routesByHub.GetOrAdd(call.HubMethod.ReflectedType!, static (hub, filter) => filter.CreateRoutes(hub), this);
         var route = routes.Find(call.HubMethod);
         var run = route?.Run ?? next;
@@ -57,6 +58,7 @@ internal sealed class PresenceCallFilter(IServiceProvider services, SignalRInter
             return routes.IsSequential ? connection.RunInOrderAsync(call, subjects: null, run) : run(call);
 
         // Wait for the earlier calls that share a subject, or for all if subjects is null. An overlapping call lets later ones start.
+        // A route does not allow that if the call runs the application's code, which may expect one call at a time.
         var subjects = route.Method.Subjects?.Invoke(call.HubMethodArguments);
         return subjects is not null && route.MayOverlap
             ? connection.RunOverlappingAsync(call, subjects, run)
