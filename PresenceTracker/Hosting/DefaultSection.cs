@@ -34,9 +34,7 @@ internal static partial class DefaultSection
         // invalid or has unknown keys and no options. Many services have a "Token", so that key alone does not count as an option.
         var hasOptions = values.Exists(value => value.Key != NodeSection.Token);
         var isForNode =
-            Has(ClusterKeys)
-            || (Has(SecurityKeys) && (options.Transport is not null || !Contradictions.IsLoopback(options.NodeHost)))
-            || (unknown.Count == 0 && (hasOptions || values.Count == 0));
+            Has(ClusterKeys) || (unknown.Count == 0 && (hasOptions || values.Count == 0)) || (Has(SecurityKeys) && IsReachable(options));
         var errors = isForNode ? [] : merged.Faults();
         if (!isForNode && (!errors.IsEmpty || (unknown.Count > 0 && !hasOptions)))
         {
@@ -61,6 +59,12 @@ internal static partial class DefaultSection
         NodeSection.Apply(source.Read(configuration.GetSection(Name)).FindAll(value => !value.IsBlank), merged);
         return merged;
     }
+
+    /// <summary>Whether other machines can reach the node. HOCON can override the address that it listens on.</summary>
+    private static bool IsReachable(PresenceTrackerOptions options) =>
+        options.Transport is not null
+        || !Contradictions.IsLoopback(options.NodeHost)
+        || (options.Faults().IsEmpty && !Contradictions.IsLoopback(options.Read().Config.GetString(PresenceConfig.BindHost)));
 
     private static string Describe(List<ConfigurationFault> faults) =>
         string.Join("; ", faults.Take(KeysLoggedMax)) + (faults.Count > KeysLoggedMax ? $"; and {faults.Count - KeysLoggedMax} more" : "");

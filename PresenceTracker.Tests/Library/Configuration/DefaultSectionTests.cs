@@ -107,8 +107,10 @@ public sealed class DefaultSectionTests : IAsyncLifetime
         Assert.Contains(error, Assert.Single($"{failure}".Split('\n')), StringComparison.Ordinal);
     }
 
-    [Fact]
-    public void A_node_that_other_machines_can_reach_never_ignores_the_token()
+    [Theory]
+    [InlineData("0.0.0.0", null)]
+    [InlineData("127.0.0.1", "akka.remote.dot-netty.tcp.hostname = 0.0.0.0")]
+    public void A_node_that_other_machines_can_reach_never_ignores_the_token(string nodeHost, string? hocon)
     {
         var valid = Build(""" "ApiKey": "key", "Token": "sixteen bytes and more" """, Exposed);
         var empty = Build(""" "ApiKey": "key", "Token": "" """, Exposed);
@@ -116,9 +118,9 @@ public sealed class DefaultSectionTests : IAsyncLifetime
         Assert.NotNull(TrackerOf(valid).Settings.Token);
         Assert.Throws<PresenceConfigurationException>(() => TrackerOf(empty));
 
-        static void Exposed(IServiceCollection services) =>
+        void Exposed(IServiceCollection services) =>
             services.AddPresenceTracker(options =>
-                (options.NodeHost, options.NodePublicHost, options.NodePort) = ("0.0.0.0", "127.0.0.1", 0)
+                (options.NodeHost, options.NodePublicHost, options.NodePort, options.Hocon) = (nodeHost, "127.0.0.1", 0, hocon)
             );
     }
 
