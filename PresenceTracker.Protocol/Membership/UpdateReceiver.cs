@@ -4,12 +4,12 @@ using PresenceTracker.Protocol.Membership.Join;
 namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>
-/// Applies the updates that are piggybacked on each message of the failure detector (SWIM §4.1), and the sender's own record. Precedence
-/// follows §4.2.
+/// Applies what each message of the failure detector carries (SWIM §4.1): the sender's description of itself (its record), and updates that
+/// report a node as alive, suspect, down or left. <c>Precedence</c> says how a named node compares to the one known at its address (§4.2).
 /// </summary>
 /// <remarks>
 /// An incarnation is one run of a process at an address, ordered by a counter. A process that raises its counter is <c>Renamed</c>, and its
-/// late messages are <c>Outdated</c>. What the paper calls the incarnation number, which a member raises to refute, is its refutation here.
+/// late messages are <c>Outdated</c>. A refutation (SWIM's incarnation number) is a number that a member raises to prove that it is alive.
 /// </remarks>
 internal sealed class UpdateReceiver(
     MembershipState state,
@@ -20,7 +20,7 @@ internal sealed class UpdateReceiver(
 )
 {
     /// <summary>Applies the sender's record and its updates.</summary>
-    /// <param name="willReply">Whether the caller sends a response anyway, which then carries all that the sender must know.</param>
+    /// <param name="willReply">Whether the caller responds anyway. If not, <c>Announce</c> sends our record and updates if needed.</param>
     /// <returns>Whether the sender is a member. If not, the rest of its message is ignored.</returns>
     public bool Receive(NodeRecord record, ImmutableArray<MemberUpdate> updates, bool willReply, MembershipStep step)
     {
@@ -60,10 +60,7 @@ internal sealed class UpdateReceiver(
         return true;
     }
 
-    /// <summary>
-    /// SWIM §4.2: only the member itself can refute a suspicion, with a higher refutation. A member that sends us a message and
-    /// is still suspected has not learned of the suspicion, so this node tells it.
-    /// </summary>
+    /// <summary>Notifies a sender that is still listed as suspect or down, because only the member can refute that (SWIM §4.2).</summary>
     public void SendSuspicion(string address, MembershipStep step)
     {
         if (state.Members.TryGet(address, out var member) && member.State != MemberState.Up)
@@ -85,6 +82,7 @@ internal sealed class UpdateReceiver(
                 contacts.ContactUnlessRecent(address, step);
                 return false;
             case Precedence.EarlierIncarnation or Precedence.Removed:
+                // Notify the sender that it has been replaced or removed. A node that is still running can then refute that.
                 step.Send(address, state.Members.NoticeFor(address));
                 return false;
             case Precedence.Outdated:
@@ -95,9 +93,9 @@ internal sealed class UpdateReceiver(
     }
 
     /// <summary>
-    /// Deviation: SWIM §4.2 ignores a suspicion with an old number. This node sends the current refutation to the accuser. The
-    /// accuser has missed it and may not get it again, because others forward it only briefly and the link from the member may be broken.
-    /// In a large cluster only neighbors answer.
+    /// Deviation: SWIM §4.2 ignores a suspicion that the member has already refuted. If the sender raised it (is its accuser), this node
+    /// sends it the refutation that it missed: others forward that only briefly, and the link from the member may be broken. In a large
+    /// cluster, where each node gossips only to a few neighbors, only those answer (<c>GossipsTo</c>).
     /// </summary>
     private void SendMissedRefutations(ImmutableArray<MemberUpdate> updates, string from, MembershipStep step)
     {
@@ -139,7 +137,7 @@ internal sealed class UpdateReceiver(
                 contacts.ContactUnlessRecent(update.Node.Address, step);
                 break;
 
-            // The sender does not know that the reported node has left.
+            // The sender does not know that the reported node has left, so gossip the leave again.
             case Precedence.Removed when state.Members.LeaveUpdateFor(update.Node.Address) is { } leave:
                 state.Updates.Add(leave);
                 break;

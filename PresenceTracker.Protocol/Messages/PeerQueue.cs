@@ -12,13 +12,14 @@ namespace PresenceTracker.Protocol.Messages;
 /// A stream is a numbered sequence of frames; a new one begins when the frames in flight are given up. All queues share this source of
 /// stream numbers, because a peer that returns with a higher incarnation may remember earlier streams.
 /// </param>
-/// <param name="hasGap">Whether this node has published messages before it knew the peer.</param>
+/// <param name="hasGap">Whether the peer has already missed messages (a gap), because this node published some before it knew it.</param>
 internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSource streams, bool hasGap)
 {
     // The approximate memory overhead of a message, in addition to its content.
     private const int MessageOverheadBytes = 16;
 
-    // A group update tells the peer which message groups have members on this node. This many updates take a few hundred kilobytes.
+    // A message can be addressed to a group, and then goes only to the nodes with members of it. A group update tells the peer which
+    // groups have members on this node. This many updates take a few hundred kilobytes.
     private const int GroupUpdatesMax = 10_000;
 
     private readonly Queue<ReadOnlyMemory<byte>> _queue = [];
@@ -34,7 +35,7 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
     private MonotonicTime _silentSince;
     private int _unansweredAsks;
     private int _asksWhileTrusted; // The unanswered asks that were sent while the peer was not suspected of having failed.
-    private (ulong Stream, ulong Sequence) _drainAsked;
+    private (ulong Stream, ulong Sequence) _drainAsked; // The last frame that AskToDrain has asked about.
     private bool _isSendingGroupUpdate;
     private bool _isSuspected;
 
@@ -64,6 +65,7 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
     // Reports a gap when there is no message to send. The window does not limit empty frames, so they wait until nothing is in flight.
     private bool NeedsEmptyFrame => _hasGap && !IsGone && !HasFramesInFlight;
 
+    // Counts the messages whose last part is in flight. Group updates (IsGroupNews) do not count.
     private int CompletedInFlight => _inFlight.Sum(frame => frame.Parts.Count(part => part is { RestBytes: 0, IsGroupNews: false }));
 
     /// <returns>Whether the sender must wait. If so, <see cref="TakeAdmitted"/> returns the number later.</returns>
@@ -125,6 +127,7 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
 
     public void Receive(DeliveryMessage.Received received, MonotonicTime now, List<DeliveryEffect> effects)
     {
+        // Ignore acknowledgements of earlier streams. Stream 0 comes from a peer that has just learned of this node and knows no stream.
         if (received.Stream != _stream && received.Stream != 0)
             return;
 
@@ -152,8 +155,8 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
         }
         else if (hasAsked)
         {
-            // The peer has lost its position in the stream. The frames in flight may still have arrived, so resending them could deliver
-            // duplicates.
+            // Answering an ask, the peer lacks frames that it had acknowledged, so it has lost its position in the stream. The frames in
+            // flight may still have arrived, so resending them could deliver duplicates.
             BeginStream(effects);
         }
 
@@ -173,7 +176,7 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
             DropAll(effects);
     }
 
-    /// <summary>Once everything is sent, asks for the last acknowledgement instead of waiting for the periodic one.</summary>
+    /// <summary>At shutdown, once everything is sent, asks for the last acknowledgement instead of waiting for the periodic one.</summary>
     public void AskToDrain(List<DeliveryEffect> effects)
     {
         if (_queue.Count > 0 || _drainAsked == (_stream, _sequence))
@@ -183,10 +186,8 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
         effects.Add(new DeliveryEffect.SendMessage(peer, new DeliveryMessage.Ask(_stream, _sequence)));
     }
 
-    /// <summary>
-    /// Sends the last frame, unless messages are still queued. It needs no acknowledgement: a peer that does not receive it in order
-    /// reports missed messages when this node has left.
-    /// </summary>
+    // At shutdown, sends an empty frame that marks the end, unless messages are still queued. It needs no acknowledgement: a peer that
+    // does not receive it in order reports missed messages when this node has left.
     public void End(List<DeliveryEffect> effects)
     {
         if (IsGone || _queue.Count > 0)

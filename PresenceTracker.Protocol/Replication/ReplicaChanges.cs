@@ -3,7 +3,9 @@ namespace PresenceTracker.Protocol.Replication;
 /// <summary>
 /// The only replication message: "replica r, dots (from, to], as of version V". A dot is the sequence number of the operation that
 /// tracked or last updated a presence. The message carries exactly the entries that were live at V and have a dot in (from, to]. It is
-/// either a delta, which also carries the removals in that range, or a chunk: a part of a snapshot, without removals.
+/// either a delta, which also carries the removals in that range, or a chunk: a part of a snapshot, without removals. An entry is a
+/// presence, and a version is the sequence number of the replica's latest operation. Each node keeps a log of recent removals to build
+/// deltas from. A receiver that is further behind than that log reaches gets a series of chunks instead, which is called a catch-up.
 /// </summary>
 /// <param name="Replica">The replica (one run of one shard on one node) that wrote the dots.</param>
 /// <param name="From">Lower end of the range, exclusive.</param>
@@ -31,7 +33,7 @@ public sealed record ReplicaChanges(
     ImmutableArray<Removal> Removals
 )
 {
-    /// <summary>Whether the message carries the log segment (from, to] beside the entries.</summary>
+    /// <summary>Whether the message carries the removals in (from, to] as well as the entries.</summary>
     public bool IsDelta => !Removals.IsDefault;
 
     /// <summary>Whether the fields are consistent, so that applying the message breaks no invariant of the receiver.</summary>
@@ -76,9 +78,7 @@ public sealed record ReplicaChanges(
 }
 
 /// <summary>How much of a replica a receiver has. The sender uses it to decide what to send next.</summary>
-/// <param name="Context">
-/// The highest contiguous sequence applied. A sender whose log reaches back this far answers with deltas from here.
-/// </param>
+/// <param name="Context">The highest contiguous sequence applied. A sender whose log reaches back this far sends deltas from here.</param>
 /// <param name="SnapshotReceivedTo">
 /// Where the next chunk of a running catch-up begins: every dot up to here is known as of a version above the context. Zero if no catch-up
 /// runs.
@@ -106,9 +106,7 @@ public enum ApplyVerdict
     /// <summary>The receiver already knew everything in the message.</summary>
     Stale,
 
-    /// <summary>
-    /// The replica's node is unknown, or its presences are being unlisted. The message is dropped, and gossip repairs the loss.
-    /// </summary>
+    /// <summary>The replica's node is unknown, or its presences are being unlisted: dropped. Gossip repairs the loss.</summary>
     UnknownReplica,
 
     /// <summary>Another node claims a newer version of the local replica. The message is dropped and counted.</summary>
@@ -117,6 +115,6 @@ public enum ApplyVerdict
     /// <summary>The message contradicts itself, or names a topic of another shard: dropped and counted.</summary>
     Malformed,
 
-    /// <summary>The message would split the known dots into too many ranges: dropped and counted.</summary>
+    /// <summary>The receiver tracks the dots that it has as ranges, and the message would make too many: dropped and counted.</summary>
     TooScattered,
 }

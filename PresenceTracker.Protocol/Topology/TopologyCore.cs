@@ -5,8 +5,8 @@ using PresenceTracker.Protocol.Overlay;
 namespace PresenceTracker.Protocol.Topology;
 
 /// <summary>
-/// Decides from the number of live nodes whether this node talks to all others (full mesh) or only to its neighbors in the overlay. Runs
-/// the overlay, and the broadcast over its links.
+/// Decides from the number of live nodes whether this node talks to all others (full mesh) or only to a few neighbors. Owns two state
+/// machines (cores): the overlay (HyParView) chooses those neighbors, its <c>ActiveView</c>, and the broadcast relays data through them.
 /// </summary>
 /// <remarks>
 /// Not thread-safe: one actor owns it. Nodes need not switch at the same time. A node in full-mesh mode may miss a broadcast, and periodic
@@ -18,18 +18,18 @@ public sealed class TopologyCore
     private readonly TopologyOptions _options;
     private readonly Prng _prng;
     private readonly TokenSource _tokens = new();
-    private readonly SortedSet<NodeId> _members = [];
-    private readonly Queue<OverlayInput> _pending = [];
+    private readonly SortedSet<NodeId> _members = []; // The other live nodes.
+    private readonly Queue<OverlayInput> _pending = []; // Inputs caused by the overlay's own effects wait until all of those are executed.
     private readonly List<OverlayEffect> _overlayEffects = [];
     private readonly List<BroadcastEffect> _broadcastEffects = [];
     private BroadcastCore _broadcast;
     private bool _isRunning; // This node takes part in the overlay, possibly while it still uses the full mesh.
     private bool _isLarge; // The cluster has exceeded the full-mesh limit, and has not shrunk enough since.
     private bool _isSettled; // This node has had neighbors for long enough in a large cluster, and talks only to them.
-    private ulong? _settleDue;
-    private ulong? _leaveDue;
+    private ulong? _settleDue; // The token of the timer that sets _isSettled. A timer with another token is stale.
+    private ulong? _leaveDue; // The token of the timer after which this node leaves the overlay of a cluster that has shrunk.
     private MonotonicTime? _lastJoinAt;
-    private ImmutableArray<NodeId>? _neighbors;
+    private ImmutableArray<NodeId>? _neighbors; // As last reported in NeighborsChanged. Null means the full mesh.
 
     /// <exception cref="ArgumentOutOfRangeException">An option is out of its range.</exception>
     public TopologyCore(TopologyOptions options, NodeId self, Prng prng)
@@ -42,7 +42,7 @@ public sealed class TopologyCore
         _broadcast = new BroadcastCore(options.Broadcast, self);
     }
 
-    /// <summary>This node under its present incarnation.</summary>
+    /// <summary>This node's id. It changes when membership raises the node's incarnation counter, which starts a new incarnation.</summary>
     public NodeId Self { get; private set; }
 
     /// <summary>The overlay of the present incarnation. It may have neighbors even in full-mesh mode.</summary>
@@ -107,7 +107,7 @@ public sealed class TopologyCore
                 _members.Add(record.Node);
                 break;
             case MembershipEffect.StateHashDiffers(var node) when _isRunning && _members.Contains(node):
-                // Both nodes are idle, yet their states differ. The overlay may have no path between them.
+                // The presence data of both nodes has stopped changing, yet it differs. The overlay may have no path between them.
                 Dispatch(new OverlayInput.JoinVia(node), now, effects);
                 break;
             case MembershipEffect.IncarnationRaised(_, var self):
@@ -169,10 +169,7 @@ public sealed class TopologyCore
         }
     }
 
-    /// <summary>
-    /// Runs after each input. Starts or leaves the overlay as the cluster size requires, and reports changed neighbors to gossip and
-    /// membership.
-    /// </summary>
+    /// <summary>Starts or leaves the overlay as the cluster size requires, and reports changed neighbors.</summary>
     private void UpdateMode(MonotonicTime now, List<TopologyEffect> effects)
     {
         var nodes = _members.Count + 1;
@@ -184,8 +181,8 @@ public sealed class TopologyCore
         }
         else
         {
-            // The overlay runs between the two size thresholds too. Other nodes may have seen a larger cluster and still talk only to
-            // their neighbors, so this node must be a neighbor to receive their broadcasts.
+            // The overlay also runs just below the full-mesh limit, where neither CanLeaveOverlay nor NeedsOverlay holds. Nodes that have
+            // seen a larger cluster may still talk only to their neighbors, so this node must be one to receive their broadcasts.
             _isLarge |= _options.NeedsOverlay(nodes);
             _leaveDue = null;
             if (!_isRunning)

@@ -20,7 +20,7 @@ internal sealed class TopicSubscription(Reconciler reconciler, string topic) : S
     private readonly List<RoomRequest> _requests = [];
 
     private readonly Queue<(object?[] Arguments, TaskCompletionSource<JsonElement> Result)> _waitingSends = [];
-    private TaskCompletionSource? _leaveResult;
+    private TaskCompletionSource? _leaveResult; // The task that Remove returns, shared by all callers that wait.
 
     // The presence on the old connection, during a move: the client has switched to another node, but both connections are open.
     private OwnPresence? _previousPresence;
@@ -31,7 +31,6 @@ internal sealed class TopicSubscription(Reconciler reconciler, string topic) : S
     private readonly Retry _reduceFeedRetry = new(reconciler);
     private readonly Retry _removalRetry = new(reconciler);
 
-    // What the server has confirmed.
     private Feed _feed;
     private OwnPresence? _presence;
 
@@ -55,7 +54,7 @@ internal sealed class TopicSubscription(Reconciler reconciler, string topic) : S
 
     public bool IsUnused => _requests.Count == 0 && _waitingSends.Count == 0 && !_isLeavingPrevious && !_removalRetry.IsBlocked;
 
-    /// <summary>The key under which the server lists this client, and whether that is to stay so. Null if it is not listed.</summary>
+    /// <summary>The key of the confirmed presence, and whether it is still wanted. Null if there is none or it is unknown.</summary>
     public (string? Key, bool IsKept)? Listing =>
         _presence is var (key, _) && !_isServerStateUnknown
             ? (key, InFlight?.Kind != StepKind.Removal && DesiredPresence() is { } desired && desired.Key == key)
@@ -74,6 +73,7 @@ internal sealed class TopicSubscription(Reconciler reconciler, string topic) : S
             );
 
         _requests.Add(request);
+        // A component without a key or a signed-in user only watches (IsAnonymous). It can now join under this request's key.
         if (request.Key is not null)
             _requests.ForEach(other => other.IsAnonymous = false);
         if (request.Meta is not null)
@@ -153,7 +153,7 @@ internal sealed class TopicSubscription(Reconciler reconciler, string topic) : S
     {
         LeavePreviousIfUnwanted();
 
-        // Settled means that only updates remain. A join or a listener may be waiting behind an update that is in flight.
+        // Settled: no call that adds or removes something is left. While an update is in flight, Plan shows what waits behind it.
         var isSettled = (InFlight?.Kind == StepKind.Update ? Plan() : next) is null or { Kind: StepKind.Update };
         foreach (var request in _requests)
         {
@@ -177,6 +177,7 @@ internal sealed class TopicSubscription(Reconciler reconciler, string topic) : S
             _updateRetry.Clear();
         PublishToRooms();
 
+        // Messages also wait during a move (HoldsSends), because they could overtake those sent through the old node.
         while (isSettled && !reconciler.Mover.HoldsSends && !IsOpeningFirstConnection && _waitingSends.TryDequeue(out var send))
         {
             if (reconciler.Connector.Session is { } session)
@@ -205,6 +206,7 @@ internal sealed class TopicSubscription(Reconciler reconciler, string topic) : S
         }
     }
 
+    // Forgets the confirmed state. A move (Restoring) causes no gap if the old connection is listening, because that still delivers.
     public override void Reset()
     {
         _previousPresence = _presence;
@@ -246,7 +248,7 @@ internal sealed class TopicSubscription(Reconciler reconciler, string topic) : S
 
     public void OnMessagesMissed() => _requests.ForEach(request => request.HasMessageGap = true);
 
-    /// <summary>The server has rejected an update after its reply. The meta is sent again, and that call gets the verdict.</summary>
+    /// <summary>The server rejected an update after replying with success. Resends the meta, so that a call returns the error.</summary>
     public void OnUpdateRejected() => DesiredPresence()?.Owner.Meta?.Resend();
 
     public override void OnEnded(HubException error)
@@ -311,9 +313,10 @@ internal sealed class TopicSubscription(Reconciler reconciler, string topic) : S
             return SelectFeedKeepingPresence(StepKind.Addition, next, error => Reject(requests, error));
         }
 
-        var joinSelectsFeed = presence is not null && feed == Feed.List && _feed == Feed.None;
+        var joinSelectsFeed = presence is not null && feed == Feed.List && _feed == Feed.None; // Then no Watch is needed.
         if (_feed < feed && !joinSelectsFeed)
             return Watch(StepKind.Addition, feed);
+        // Join also if the presence is left over from an earlier room, and the server has yet to accept this room's first meta.
         return presence is var (key, owner) && (_presence is null || owner is { IsFromComponent: false, Meta.Accepted: null })
             ? Join(key, owner, hasFeed: feed != Feed.None || !_canTrack)
             : null;
@@ -395,12 +398,13 @@ internal sealed class TopicSubscription(Reconciler reconciler, string topic) : S
             }
             else if (!owner.IsFromComponent && meta.Accepted is not null && meta.Accepted != version && !ErrorPolicy.IsTransient(error))
             {
-                // The server may object only to the new meta, so the next step rejoins with the previous one.
+                // A rejoin with a changed meta was rejected. The server may object only to that meta, so retry with the previous one.
                 meta.RollBack(version, error);
             }
             else
             {
                 Reject(requests, error);
+                // The meta or its owner has changed during the call, so the rejection may not apply to the next join.
                 if (meta.Latest != version || !_requests.Contains(owner))
                     OnPresenceChanged();
             }
@@ -421,6 +425,7 @@ internal sealed class TopicSubscription(Reconciler reconciler, string topic) : S
 
         void OnRejected(HubException error)
         {
+            // No caller awaits a meta resent by OnUpdateRejected, so the room reports the error as an event.
             if (version.IsResent && _requests.Contains(owner))
                 owner.Room.RaiseRefused(error);
             if (!owner.IsFromComponent && !version.IsResent)
@@ -453,7 +458,7 @@ internal sealed class TopicSubscription(Reconciler reconciler, string topic) : S
 
     private Step Unlisten() => Removal("UnlistenToTopic", _ => _isListening = false);
 
-    // A rejected Leave does not remove the listener.
+    // After a rejected Leave, a listener may remain on the server, so _isListening becomes unknown (null) unless there was none.
     private Step Leave() => Removal("Leave", isAccepted => OnUnsubscribed(isAccepted || _isListening == false ? false : null));
 
     /// <param name="finish">Called when the call is not going to be repeated, with whether the server accepted it.</param>

@@ -17,8 +17,8 @@ internal sealed class PreviewFeed(Viewer viewer, ViewSource source)
     );
 
     // Used only by the loop.
-    private readonly Dictionary<string, PolledTopic> _shown = [];
-    private readonly Dictionary<string, IDisposable?> _retainedIndexes = [];
+    private readonly Dictionary<string, PolledTopic> _shown = []; // By topic, the count and preview that the viewer has.
+    private readonly Dictionary<string, IDisposable?> _retainedIndexes = []; // Keeps each topic's sort order cached between ticks.
     private bool _hasDelivered;
 
     public static PreviewFeed Start(Viewer viewer, ViewSource source)
@@ -72,6 +72,7 @@ internal sealed class PreviewFeed(Viewer viewer, ViewSource source)
         if (_hasDelivered && changes.Length == 0)
             return;
 
+        // Intern makes viewers with equal changes share one object, which is encoded once. The first change is the full result (a reset).
         viewer.AddChange(round.Intern(new() { IsReset = !_hasDelivered, Counts = changes }));
         _hasDelivered = true;
         viewer.OnChanged();

@@ -22,7 +22,7 @@ internal sealed partial class StandInCall(
     IReadOnlyDictionary<string, MethodInfo> hubMethods
 )
 {
-    // A filter that holds a lock during each call would wait forever for its own earlier pass.
+    // Applies while an older pass of a write waits inside the filters. A filter that holds a lock during each call would deadlock then.
     private static readonly TimeSpan PassTimeout = TimeSpan.FromSeconds(5);
 
     private readonly TaskCompletionSource<object?> _outcome = new();
@@ -69,7 +69,7 @@ internal sealed partial class StandInCall(
         }
 
         var result = await RunOwnPassAsync(rewritten: AreEqual(allowed, method.ToOlderCalls(call)) ? null : allowed).ConfigureAwait(false);
-        // If only some keys were allowed, the filters saw the older call fail. Show them a successful one for the allowed keys.
+        // If a read of several users (keys) was allowed only for some, the filters saw it fail. Show them a successful call for those.
         if (check?.FindAllowedPart() is { } part)
             await RunOlderPassAsync(part, check, arrived: new()).ConfigureAwait(false);
         return result;
@@ -90,7 +90,7 @@ internal sealed partial class StandInCall(
         }
         catch (Exception) when (refusal is not null)
         {
-            // The method itself rejects the call, or omits what is not allowed.
+            // The authorizer's rejection was only for the filters. The real method rejects the call later, or omits what is not allowed.
         }
 
         async ValueTask<object?> AnswerAsync(HubInvocationContext filtered)
@@ -113,7 +113,7 @@ internal sealed partial class StandInCall(
         var arrived = new TaskCompletionSource<HubInvocationContext>();
         var pass = filters.RunAsync(call, async filtered =>
         {
-            // Throws if this pass has timed out.
+            // The await throws if WaitForFiltersAsync has timed out and canceled the task, so that the method does not run late.
             arrived.TrySetResult(filtered);
             await arrived.Task.ConfigureAwait(false);
             if (rewritten is not null && !AreEqual(rewritten, method.ToOlderCalls!(filtered)))
@@ -122,7 +122,8 @@ internal sealed partial class StandInCall(
             return await HubRoutes.InvokeAsync(filtered).ConfigureAwait(false);
         });
 
-        // Filters that reject only the newer method may not know it. An "invalid request" error makes the client retry with the older one.
+        // Filters that reject only the newer method may not know it. With HasFallback, "invalid request" makes the client retry with the
+        // older one. The library's own errors (the types nested in CodedHubExceptions) already have a code, and pass unchanged.
         try
         {
             if (await WaitForFiltersAsync(pass, arrived).ConfigureAwait(false) is null && method.HasFallback)
