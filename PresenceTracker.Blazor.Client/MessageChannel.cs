@@ -10,12 +10,12 @@ namespace PresenceTracker.Blazor.Client;
 /// <summary>Sends and receives a topic's messages for one component. Call it only on the renderer's dispatcher.</summary>
 internal sealed class MessageChannel : IDisposable
 {
-    private readonly PageConnection _connection;
-    private readonly PresenceRoom _room;
+    private readonly PageConnection _connection; // The page's shared client, connected from Acquire or OpenRoom until the release.
+    private readonly PresenceRoom _room; // The client's handle for the topic. It raises Said for each message.
     private readonly Func<Action, Task> _dispatch;
     private readonly Action _errorChanged;
     private readonly ILogger _logger;
-    private MessageCallbacks? _callbacks;
+    private MessageCallbacks? _callbacks; // Queues the received messages for the component's callback.
     private HubException? _sendError;
     private bool _isDisposed;
 
@@ -30,10 +30,10 @@ internal sealed class MessageChannel : IDisposable
 
     public string Topic => _room.Topic;
 
-    /// <inheritdoc cref="PresenceMessages.Error"/>
+    /// <summary>Why the last send failed or, if it did not, why the server rejected or ended the subscription.</summary>
     public HubException? Error { get; private set; }
 
-    /// <summary>Call it once. A null name selects all messages. For a gap, the callback receives null.</summary>
+    /// <summary>Call it once. A null name selects all messages. If messages may have been lost, the callback receives null.</summary>
     public void Listen(string? name, Func<RoomMessage?, Task> callback)
     {
         var callbacks = _callbacks = new MessageCallbacks(callback, _dispatch, _logger);
@@ -44,7 +44,7 @@ internal sealed class MessageChannel : IDisposable
         };
         _room.MessagesMissed += _ => callbacks.Enqueue(message: null);
         _room.StatusChanged += _ => _dispatch(UpdateError);
-        _room.ListenWithoutJoining();
+        _room.ListenWithoutJoining(); // Receives messages without listing the user as present.
     }
 
     public async Task<bool> TrySendAsync(string name, object? payload)

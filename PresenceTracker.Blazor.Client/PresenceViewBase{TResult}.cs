@@ -20,9 +20,9 @@ public abstract class PresenceViewBase<TResult> : ComponentBase, IDisposable
     // A node that is starting has no data until it is ready, which must not hold up the response for long.
     private const int StaticRenderTimeoutSeconds = 5;
 
-    private PageConnection? _connection;
+    private PageConnection? _connection; // Shares one client among the page's components, and keeps it connected while any uses it.
     private PresenceHubClient? _client;
-    private HubView? _view;
+    private HubView? _view; // The live query: the server keeps its result up to date.
     private string? _parameterError;
     private bool _isRenderQueued;
 
@@ -41,7 +41,7 @@ public abstract class PresenceViewBase<TResult> : ComponentBase, IDisposable
     {
         GC.SuppressFinalize(this);
         if (_client is not null)
-            _ = _connection!.ReleaseAsync(_view);
+            _ = _connection!.ReleaseAsync(_view); // Also disposes the view, after the current render.
         (_client, _view) = (null, null);
     }
 
@@ -49,7 +49,7 @@ public abstract class PresenceViewBase<TResult> : ComponentBase, IDisposable
     {
         _connection ??= Services.GetService<PageConnection>();
         if (!RendererInfo.IsInteractive && _connection is not { IsInProcess: true })
-            return;
+            return; // Static rendering and prerendering get data only from a client that runs within the server.
 
         _client ??= _connection?.Acquire() ?? throw ComponentErrors.NotSetUp(this);
         try

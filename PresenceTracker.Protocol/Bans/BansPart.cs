@@ -29,8 +29,8 @@ public sealed class BansPart
     private readonly Func<long> _utcNow;
     private readonly Part _shard; // The handler that holds the bans topic, and so writes the leases.
     private readonly BanTable _table;
-    private readonly TableSync<BanKey, BanValue> _sync;
-    private readonly BanListing _listing;
+    private readonly TableSync<BanKey, BanValue> _sync; // Exchanges the rows with the neighbor nodes, in batches (pages).
+    private readonly BanListing _listing; // Compares the leases with the table, and queues the writes that correct them.
     private readonly BanLoading _loading; // Decides when a starting node has all bans.
     private readonly Queue<Decided> _unacknowledged = []; // Requests that wait for the neighbors, oldest first.
     private bool _isRepairScheduled;
@@ -46,7 +46,7 @@ public sealed class BansPart
         _table = new BanTable(options);
         _sync = new(self, _table.Rows, options.Pages, EncodedSizeOf, page => new TableMessage.BanPage(page));
         _listing = new BanListing(self, _table, _sync, nextRef);
-        _sync.IsComplete = !options.HasStore;
+        _sync.IsComplete = !options.HasStore; // With a store (a database), the table has yet to be loaded.
         _loading = new BanLoading(_sync, _listing);
     }
 
@@ -112,7 +112,7 @@ public sealed class BansPart
                 Merge(rows, source: 0, now, context);
                 break;
             case GossipEffect.BecameSynced or BanStoreInput.Unavailable or BanLoading.TransferOverdue or BanLoading.ListingOverdue:
-                break;
+                break; // Receive passes these to _loading.
             case TopicDiff diff:
                 Read(diff, now, context);
                 break;
@@ -122,7 +122,7 @@ public sealed class BansPart
                 break;
             case SweepDue:
                 _isSweepScheduled = false;
-                _table.Sweep(now, context);
+                _table.Sweep(now, context); // Removes old rows that no longer ban anyone.
                 break;
             default:
                 _sync.Receive(message, context);
@@ -141,11 +141,12 @@ public sealed class BansPart
 
     private void Decide(BanRequest request, long now, IPartContext context)
     {
+        // Listed is the user's leases as the caller saw them. Resolve merges them into the row, and Next dates the decision after both.
         var key = request.Key;
         var decision = BanLease.Resolve(key, _table[key], request.Listed).Next(now, request.Until, request.Reason);
         if (!_table.Write(key, decision, now, context))
         {
-            request.Reject();
+            request.Reject(); // The table is full.
             return;
         }
 
@@ -165,7 +166,7 @@ public sealed class BansPart
             changed.Add(lease.Key);
             var isUnban = BanListing.IsUnban(change);
             if (change.Kind == PresenceEventKind.Left && !isUnban)
-                continue;
+                continue; // The ban stands if its lease only expired, moved to another node, or was lost with its node.
 
             // Release 0.2 unbans by ending the lease, without a timestamp. With now: 0, the unban is dated just after the ban that it ends,
             // so it cancels only that ban, and every node derives the same row.
@@ -177,9 +178,7 @@ public sealed class BansPart
             _listing.OnChanged(key, now, context);
     }
 
-    /// <summary>
-    /// Writes the lease of a ban or unban. The decision is in force even if the shard fails, and the next repair then lists it.
-    /// </summary>
+    /// <summary>Writes the lease of a ban or unban. If the shard fails, the decision still holds, and the next repair lists it.</summary>
     private sealed class DecisionWrite(ImmutableArray<WriteOperation> operations, Decided decided) : ShardRequest(operations)
     {
         public override void Complete(ImmutableArray<WriteResult> results, IPartContext context) => context.Tell(Part.Bans, decided);

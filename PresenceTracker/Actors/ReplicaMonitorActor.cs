@@ -29,10 +29,10 @@ internal sealed class ReplicaMonitorActor : PartActor
     private static readonly TimeSpan AliasDelay = TimeSpan.FromMilliseconds(700);
 
     private readonly RemotePeers _peers;
-    private readonly TrackerProbe? _trackerProbe;
+    private readonly TrackerProbe? _trackerProbe; // Asks an Akka.Cluster member whether it runs a tracker, before the handshake.
     private readonly MonitorPart _part;
     private readonly SeedAliases _seeds;
-    private readonly SilentPeers _silentPeers;
+    private readonly SilentPeers _silentPeers; // Decides when a peer has not answered for so long that its connection is replaced.
     private readonly ImmutableArray<IDiscovery> _discoveries;
     private readonly int _addressesMax;
     private readonly SeedResolver _seedResolver;
@@ -106,7 +106,7 @@ internal sealed class ReplicaMonitorActor : PartActor
         }
     }
 
-    // A crash of a child stops the node, like a crash of any other actor except a shard.
+    // A crash of a child stops the node, like a crash of any other actor except a shard (which stores presences).
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ => Directive.Escalate);
 
     protected override void PostStop() => Context.System.EventStream.Unsubscribe(Self);
@@ -121,11 +121,11 @@ internal sealed class ReplicaMonitorActor : PartActor
             case MembershipEnvelope envelope:
                 Runtime.Traffic.Of(envelope.FromAddress).Receive(envelope);
                 Runtime.Metrics.MembershipReceived(envelope.Message);
-                Runtime.LegacyNodes.OnReceived(envelope);
-                Runtime.Ports.OnReceived(envelope.FromAddress);
+                Runtime.LegacyNodes.OnReceived(envelope); // Records whether the sender runs release 0.1.
+                Runtime.Ports.OnReceived(envelope.FromAddress); // Ports tests a peer's port before a send, unless it is known to be open.
                 _silentPeers.OnReceived(envelope.FromAddress, envelope.Message);
                 if (envelope.Message is MembershipMessage.Welcome welcome)
-                    Tell(Part.Delivery, new DeliveryCommand.Expect(welcome.Members));
+                    Tell(Part.Delivery, new DeliveryCommand.Expect(welcome.Members)); // A new node's sends wait for these members.
                 Handle(new MembershipInput.MessageReceived(envelope.FromAddress, envelope.Message));
                 break;
             case ActorIdentity answer:
@@ -161,7 +161,7 @@ internal sealed class ReplicaMonitorActor : PartActor
                 _seedResolver.OnUnresolved(unresolved);
                 break;
             case AliasesDue due when _seeds.Resolved(due.Seed.Seed, due.Seed.Addresses):
-                Handle(CurrentSeeds());
+                Handle(CurrentSeeds()); // The condition has stored the aliases, and they changed the addresses to contact.
                 break;
             case ResolveSeedsDue:
                 _seedResolver.Begin(Self);
@@ -205,7 +205,7 @@ internal sealed class ReplicaMonitorActor : PartActor
                 if (_silentPeers.OnSending(address, message, Context.System.Scheduler.MonotonicClock))
                     _peers.Reconnect(address);
                 if (message is MembershipMessage.PingRequest probe)
-                    Tell(Part.Delivery, new DeliveryInput.CheckLink(probe.Target));
+                    Tell(Part.Delivery, new DeliveryInput.CheckLink(probe.Target)); // Target missed a ping, so test delivery to it too.
                 _peers.Tell(address, EnvelopeFor(address, message));
                 break;
             case MembershipEffect.ReportViolation(var violation):
@@ -250,7 +250,7 @@ internal sealed class ReplicaMonitorActor : PartActor
         Runtime.Gauges.RemovedNodeCount = members[MemberState.Removed].Count();
         _membershipLog.OnAdmitted(members[MemberState.Up]);
         if (_seeds.SetLiveNodes(members[MemberState.Up].Concat(members[MemberState.Suspect]).ToHashSet(StringComparer.Ordinal)))
-            Self.Tell(CurrentSeeds());
+            Self.Tell(CurrentSeeds()); // A seed is live at one alias, so its other aliases were dropped.
     }
 
     private sealed record AliasesDue(SeedResolver.Resolved Seed);

@@ -8,7 +8,9 @@ namespace PresenceTracker.Protocol.Membership.Join;
 /// </summary>
 /// <remarks>
 /// A node sends a hello, and the response is a welcome. Either admits its sender as a member, unless its <see cref="Precedence"/> shows
-/// that it was removed or superseded. An incarnation is one run of a process, ordered by its start counter.
+/// that it was removed, that a later process has its address (<c>EarlierIncarnation</c>), or that it has raised its counter since it sent
+/// the message (<c>Outdated</c>). An incarnation is one run of a process, ordered by its start counter. Both messages prove that the sender
+/// has the cluster's shared token, if there is one. Seeds are the addresses that a starting node contacts first.
 /// </remarks>
 internal sealed class Handshake(MembershipState state, PeerContacts contacts, Refuter refuter, UpdateReceiver receiver)
 {
@@ -21,10 +23,7 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
     // Still joining: it awaits its seeds and has never admitted a peer, so nothing shows that its settings match the cluster's.
     private bool IsJoiner => !state.Members.HasHadMembers && contacts.AwaitsAnswer;
 
-    /// <summary>
-    /// Returns whether the sender's settings match ours. If not, reports the mismatch and rejects the sender, unless this node is a
-    /// younger joiner (see <see cref="YieldsTo"/>).
-    /// </summary>
+    /// <summary>Returns whether the settings match. If not, reports that, and rejects the sender unless <see cref="YieldsTo"/>.</summary>
     public bool CheckSettings(MembershipMessage.Hello hello, MembershipStep step)
     {
         if (FindMismatch(hello) is not { } mismatch)
@@ -37,7 +36,7 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
             return false;
         if (YieldsTo(hello.Self.Node))
         {
-            // A sender without the token can name any address, so this node does not contact it.
+            // Send our own hello, for the older node to reject. Not if it lacks the token, because it could then name any address.
             if (kind != MembershipViolationKind.OtherToken)
                 contacts.ContactUnlessRecent(joiner, step);
         }
@@ -59,7 +58,7 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
         var precedence = state.Members.PrecedenceOf(hello.Self);
         if (precedence == Precedence.Removed)
         {
-            step.Send(joiner.Address, state.Members.NoticeFor(joiner.Address));
+            step.Send(joiner.Address, state.Members.NoticeFor(joiner.Address)); // Notifies it of its removal.
             return;
         }
 
@@ -82,7 +81,7 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
         var proof = HandshakeProof.OfWelcome(state.Options.Token, state.Self.Node, hello.Target);
         var members = MembersExcept(joiner.Address);
         step.Send(joiner.Address, new MembershipMessage.Welcome(state.Self.Record, hello.Target, members, counterAbove, proof));
-        receiver.SendSuspicion(joiner.Address, step);
+        receiver.SendSuspicion(joiner.Address, step); // If we suspect that it has failed, notifies it, so that it can refute that.
     }
 
     /// <summary>Handles a hello from this same process, which means that a seed is another spelling of our own address.</summary>

@@ -5,9 +5,10 @@ namespace PresenceTracker.SignalR.Sessions.Core;
 /// <summary>
 /// Makes every decision of one client's session. It holds the identity, the users who must appear offline (hidden keys) and a
 /// <see cref="Slot"/> for each subscription. It has no lock, task or clock: <see cref="SessionDriver"/> passes each input to
-/// <see cref="Handle"/>, and executes the queued <see cref="Effects"/>. Slots queue checks, which ask the application's authorizer.
-/// A new token, a ban or a reauthorization raises the epoch, a counter. That outdates all earlier answers, so each slot rechecks its
-/// access (its grant). The session is settled when that is done or, once it is closed, when its slots have finished their work.
+/// <see cref="Handle"/>, and executes the queued <see cref="Effects"/>. A slot queues an <see cref="Attempt"/> to have the application's
+/// authorizer check it. Its grant is what it then has: a presence, or streams of presences and messages (feeds). A new token, a ban or a
+/// reauthorization raises the epoch, a counter. That outdates all earlier answers, so each slot rechecks its grant. The session is settled
+/// when that is done or, once it is closed, when its slots have finished their work.
 /// </summary>
 /// <param name="owner">The owner of the connection's presences; null if it has none, or one for each topic.</param>
 internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? owner)
@@ -119,9 +120,9 @@ internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? ow
             slot.Invalidate();
 
         if (HiddenKeys.IsOverdue)
-            OnHiddenKeysLoaded(Epoch, keys: null);
+            OnHiddenKeysLoaded(Epoch, keys: null); // The load has taken longer than OutdatedMax, so it counts as failed.
         else
-            HiddenKeys.OnEpochRaised();
+            HiddenKeys.OnEpochRaised(); // Reloads them, if they were loaded or loading.
         AdvanceAll();
     }
 
@@ -160,7 +161,7 @@ internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? ow
         else if (isConnected && HasLostSocket && CloseReason is null)
         {
             HasLostSocket = false;
-            AdvanceAll(static slot => slot.Enqueue(new ResumeCall()));
+            AdvanceAll(static slot => slot.Enqueue(new ResumeCall())); // Tracks each presence again, in case it has timed out.
         }
     }
 
@@ -219,7 +220,7 @@ internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? ow
         _queuedChecks.Clear();
     }
 
-    /// <summary>Applies the action to each slot, and lets it continue.</summary>
+    /// <summary>Applies the action to each slot, which then takes every step that needs no further input.</summary>
     private void AdvanceAll(Action<Slot>? action = null)
     {
         foreach (var slot in _slots.Values)
@@ -242,7 +243,7 @@ internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? ow
         {
             _queuedChecks.RemoveFirst();
             if (attempt.Slot.Attempt != attempt)
-                continue;
+                continue; // The slot has abandoned it while it was queued.
 
             (attempt.Phase, _runningChecks) = (AttemptPhase.Asking, _runningChecks + 1);
             Emit(new SessionEffect.Authorize(attempt));
@@ -264,7 +265,7 @@ internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? ow
             if (HiddenKeys.IsLoading || _slots.Values.Any(static slot => slot.IsOutdated))
                 return;
 
-            HiddenKeys.Reveal();
+            HiddenKeys.Reveal(); // Stops hiding the previous epoch's keys. Any earlier, they could show in a topic being revoked.
         }
 
         if (_slots.Values.Any(static slot => slot.IsFinishing))

@@ -35,10 +35,10 @@ export interface ClientEvents {
  */
 export class PresenceClient extends Unproxied {
   readonly #listeners: Listeners<ClientEvents>;
-  readonly #connection: Connection;
+  readonly #connection: Connection; // Connects and reconnects. Its `session` is the open connection, if there is one.
   readonly #tokens: TokenRenewal;
   readonly #log: Log;
-  readonly #mover: Mover;
+  readonly #mover: Mover; // Moves the client to a second connection when its server node is shutting down and asks for that.
   #hasConnected = false;
   #failuresSinceRenewal = 0;
   #status: ConnectionStatus = "stopped";
@@ -47,13 +47,13 @@ export class PresenceClient extends Unproxied {
   /** Not named `log`, which a subclass may use. @internal */
   readonly internalLog: Log;
 
-  /** @internal */
+  /** Makes the hub calls that bring the server in line with what the application has joined and watched. @internal */
   readonly reconciler: Reconciler;
 
-  /** @internal */
+  /** Routes the server's events to the topics that the application uses. @internal */
   readonly topics: Topics;
 
-  /** @internal */
+  /** Routes the server's events to the live queries (views) of the `watch` methods. @internal */
   readonly viewRouter: ViewRouter = new ViewRouter();
 
   /** Tracks which of a list of keys are online, in any topic. */
@@ -108,12 +108,12 @@ export class PresenceClient extends Unproxied {
     this.topics = new Topics(this.#connection, this.reconciler);
     this.friends = new FriendsList(this.#connection, this.reconciler, this.#log);
     this.#mover = new Mover(this.#connection, this.reconciler, this.topics, this.#tokens, this.#log);
-    const getPhase = () => this.#connection.phase;
+    const getPhase = () => this.#connection.phase; // Aborted when the current session, or series of connection attempts, ends.
     if (isUrl) {
       this.#connection.use(() => buildHub(String(target), this.#log, getPhase, getToken && this.#tokens.wrap(getToken)));
     } else {
       this.#connection.use(target);
-      interceptWaits(target, this.#log, getPhase, callback => this.#tokens.wrap(callback));
+      interceptWaits(target, this.#log, getPhase, callback => this.#tokens.wrap(callback)); // Makes token and socket waits abortable.
     }
   }
 
@@ -207,7 +207,7 @@ export class PresenceClient extends Unproxied {
   async renewToken(): Promise<void> {
     const { session } = this.#connection;
     this.#failuresSinceRenewal = 0;
-    await this.#tokens.renew({ includingCookie: true });
+    await this.#tokens.renew({ includingCookie: true }); // A client without a token reconnects, to send its current cookie.
 
     // Permissions can change while the token stays the same.
     this.reconciler.retryAll();
@@ -232,7 +232,7 @@ export class PresenceClient extends Unproxied {
       this.reconciler.run(() => {
         // Sends the leaves that the caller has not awaited.
         this.reconciler.start("remove");
-        this.#tokens.discardUnused();
+        this.#tokens.discardUnused(); // The user may change before the next start.
         resolve(this.#connection.stop());
         this.topics.stop(error ?? new Error("The client was stopped."));
         this.#publish(error);
@@ -250,7 +250,7 @@ export class PresenceClient extends Unproxied {
   #sessionStarted(session: Session): void {
     this.#hasConnected = true;
     this.#tokens.sessionStarted(session);
-    this.topics.inbox.beginConnection();
+    this.topics.inbox.beginConnection(); // The new connection may repeat recent messages.
     this.reconciler.run();
     this.#publish(undefined);
     if (!session.ended.aborted && !this.reconciler.isRestoring) {
@@ -267,7 +267,7 @@ export class PresenceClient extends Unproxied {
 
   #failed(error: Error | undefined, isForToken: boolean): void {
     if (!isForToken) {
-      this.#tokens.discardPrefetched();
+      this.#tokens.discardPrefetched(); // A token saved for the next connection is kept only if this one closed to replace its token.
     }
 
     this.#log.failure("The connection", error, { isObserved: isForToken || this.#listeners.observes("status", "disconnected") });

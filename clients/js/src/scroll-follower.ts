@@ -40,7 +40,7 @@ interface Rows<TMeta extends object = object> {
 /** The range of a list that has not been measured yet. @internal */
 export const FIRST_RANGE: PageRange = { offset: 0, limit: 2 * OVERSCAN_ROWS };
 
-/** Positions the rows of a page, and adds placeholders for the rest of the requested range. @internal */
+/** Positions the loaded rows (a page). Until the query is active, adds placeholders for the rest of the requested range. @internal */
 export function layOut<TMeta extends object>(
   { users, offset, total, status }: Rows<TMeta> & { total: number; status: SubscriptionStatus },
   requested: PageRange,
@@ -65,8 +65,10 @@ export function checkRowHeight(rowHeight: number): void {
 }
 
 /**
- * Requests the range that a scrolling element shows, anchored to its first visible user, and scrolls along when those rows move.
- * @internal
+ * Keeps a long list of users in step with a scrolling element. It passes the range of rows to load to `onRange`. The caller gets that page
+ * from the server, draws it, and calls `drawn`. The range names the first visible user (the anchor), whom the server keeps in row
+ * `anchorRow` of the page. If users join or leave above, the page's offset changes, and this class scrolls by as many rows, so that the
+ * visible users stay in place. @internal
  */
 export class ScrollFollower {
   readonly #element: HTMLElement;
@@ -82,7 +84,7 @@ export class ScrollFollower {
   #wasHidden = false;
   #isReloading = false;
 
-  #requestId: string | undefined;
+  #requestId: string | undefined; // Identifies the last requested range, so that it is not requested again.
   #focused: Element | null = null;
 
   constructor(element: HTMLElement, rowHeight: number, onRange: (range: PageRange) => void) {
@@ -117,7 +119,7 @@ export class ScrollFollower {
 
   /** Call it when a page is in the DOM, before the browser paints. */
   drawn({ users, offset }: Rows, isLoading = false): void {
-    // A scrolled list is empty while its view is opened again. Like a hidden one, it cannot show its place.
+    // A list is empty while its query is opened again. Like a hidden one, it loses its scroll position, which #measure restores later.
     this.#isReloading = isLoading && this.#scrollTop > 0;
     if (this.#isReloading) {
       this.#wasHidden = true;
@@ -178,7 +180,7 @@ export class ScrollFollower {
     this.#wasHidden = isHidden;
   }
 
-  /** Uses the median, so that the list does not follow one user who was renamed. */
+  /** By how many rows the visible users have moved. It is the median, so that the list does not follow one user who was renamed. */
   #shiftOfVisibleRows(topRow: number, next: Rows): number {
     const positions = new Map(next.users.map(({ key }, row) => [key, next.offset + row]));
     const shifts = this.#drawn.users.flatMap(({ key }, row) => {
