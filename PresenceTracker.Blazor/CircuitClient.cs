@@ -44,7 +44,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
 
     public PresenceCaller Caller => _caller;
 
-    /// <summary>When the user was authenticated. The session compares it with the time of a recent sign-out.</summary>
+    /// <summary>When the page opened, or its provider last reported another user. The session compares it with recent sign-outs.</summary>
     public long? AuthenticatedAt { get; private set; }
 
     /// <summary>How long the browser had been silent when its connection was lost, for the last-seen time.</summary>
@@ -93,6 +93,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
                 return;
 
             (IsConnected, Silence) = (true, TimeSpan.Zero);
+            // From now on, the session's background work runs in the new connection's execution context. Check all access again.
             _session?.Driver.CaptureContext();
             _session?.Reauthorize();
             _session?.SetConnected(true);
@@ -117,7 +118,7 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
         return read.IsCompletedSuccessfully;
     }
 
-    /// <summary>Reads the user, and revokes the subscriptions under a previous user's id. The read that began last wins.</summary>
+    /// <summary>Reads the user; the read that began last wins. A change revokes the old id's subscriptions and rechecks the rest.</summary>
     /// <param name="changed">The state from the provider's change event; null to ask the provider.</param>
     public async Task<PresenceCaller> ReadUserAsync(Task<AuthenticationState>? changed = null)
     {

@@ -4,7 +4,7 @@ namespace PresenceTracker.Protocol.Reporting;
 /// Queues one shard's events for a webhook or handler. An entry is one event or, when memory is short, the net change between two views
 /// (snapshots) of a topic. Views share memory with the live state, so a net change costs the same however many events it replaces.
 /// </summary>
-/// <param name="unstable">Remembers the latest events. A stopping node publishes them, so that the others find what they missed.</param>
+/// <param name="unstable">The latest events, which other nodes may not have seen. A stopping node publishes them for comparison.</param>
 internal sealed class EventBacklog(UnstableReports unstable)
 {
     private const int NetChangeBytes = 200;
@@ -34,14 +34,12 @@ internal sealed class EventBacklog(UnstableReports unstable)
     /// <summary>Adds a join for every presence in the view. <c>at</c> is the time that the events carry, in Unix milliseconds.</summary>
     public void AddJoinsOfAll(TopicView topic, long at, MonotonicTime now)
     {
-        // Later changes must follow the joins.
+        // Later changes must follow the joins, so they must not be merged into a net change that is already queued.
         _coalescing.Remove(topic.Topic);
         Add(new NetChange(TopicView.Empty(topic.Topic), topic, at) { Since = now });
     }
 
-    /// <summary>
-    /// Merges the diff into its topic's net change (dropped if both views are empty). Until that is sent, later diffs must be merged too.
-    /// </summary>
+    /// <summary>Merges the diff into its topic's net change. Later diffs must be merged too, while <see cref="IsCoalescing"/>.</summary>
     public void Coalesce(TopicDiff diff, KeyEvent[] events, long at, MonotonicTime now)
     {
         Array.ForEach(events, unstable.Add);
@@ -76,6 +74,7 @@ internal sealed class EventBacklog(UnstableReports unstable)
         {
             if (node.Value is NetChange change)
             {
+                // Taking an event fixes the net change, so later diffs need a new entry. This one stays first until it has no events left.
                 if (_coalescing.TryGet(change.Before.Topic, out var open) && open == node)
                     _coalescing.Remove(change.Before.Topic);
                 if (change.Remaining.TryDequeue(out var next))

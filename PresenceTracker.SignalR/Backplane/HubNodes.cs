@@ -11,15 +11,14 @@ using PresenceTracker.SignalR.Backplane.Schema;
 namespace PresenceTracker.SignalR.Backplane;
 
 /// <summary>
-/// Exchanges messages with the same hub on other nodes. The channel opens on first use, because the node must not start before the host.
-/// Thread-safe.
+/// Exchanges SignalR backplane messages with the same hub on other nodes, over a channel: a named message stream between nodes. A send to a
+/// group reaches the nodes that joined it. The channel opens on first use, because the node must not start before the host. Thread-safe.
 /// </summary>
 internal sealed partial class HubNodes : IDisposable
 {
     private const int NameBytesMax = 200;
 
-    // Every node that serves the hub joins this group. A SignalR group with an empty name still works, because its members are all on those
-    // nodes.
+    // Every node that serves the hub joins this group. A SignalR group named "" still works, because its members are all on those nodes.
     private static readonly string[] AllServersGroup = [""];
 
     private readonly Lock _opening = new();
@@ -47,6 +46,7 @@ internal sealed partial class HubNodes : IDisposable
 
     public TimeProvider Time => Tracker.SystemClock;
 
+    /// <summary>Changes the groups of remote connections, and retries after a node was lost. Budget reports its queue size.</summary>
     public RemoteGroupChanges GroupChanges { get; }
 
     public Task<NodeChannel> OpenAsync()
@@ -73,7 +73,7 @@ internal sealed partial class HubNodes : IDisposable
         var message = new BackplaneMessage { Delivery = delivery };
         var isSent = await UnlessStoppedAsync(channel => channel.SendAsync(message.ToByteArray(), groups)).ConfigureAwait(false);
 
-        // It does not throw, because hubs send from OnDisconnectedAsync during a shutdown.
+        // Warn if this node has stopped and other nodes miss the message. Do not throw: hubs send from OnDisconnectedAsync at shutdown.
         if ((isSent && !Tracker.Stopped.IsCompleted) || Tracker.Nodes.Count <= 1)
             return;
 
@@ -157,7 +157,7 @@ internal sealed partial class HubNodes : IDisposable
         var channel = await Tracker.OpenChannelAsync(_hub).ConfigureAwait(false);
         Budget.Add(GroupChanges);
 
-        // Keep unconfirmed group changes for a while, because the channel does not report nodes that were lost before it opened.
+        // The channel does not report nodes lost before it opened. Assume one, so that unconfirmed group changes are kept for a while.
         GroupChanges.NodeLost();
 
         // Use the thread pool, because replies need _channel, which may not be assigned yet. Suppress the execution context, so that the

@@ -30,9 +30,9 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner, TimePro
 
     public long? Progress => owner!.WriteProgress;
 
-    /// <summary>Writes or queues a payload. It is discarded if its source or the connection has ended.</summary>
+    /// <summary>Writes or queues a payload. It is discarded if its source has ended, or as described for <see cref="Close"/>.</summary>
     /// <param name="finished">Completed when the payload has been written, discarded or rejected.</param>
-    /// <returns>False if the source's <see cref="Overflow"/> policy rejected it.</returns>
+    /// <returns>False only if the source's <see cref="Overflow"/> policy rejected it. A discarded payload counts as accepted.</returns>
     public bool TrySend(OutboxSource source, SharedPayload payload, TaskCompletionSource? finished = null)
     {
         lock (_gate)
@@ -207,7 +207,7 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner, TimePro
         }
     }
 
-    /// <summary>Makes the lane's first entry current, unless it waits for <see cref="Fill"/> or for memory to copy its payload.</summary>
+    /// <summary>Makes the lane's first entry current. False if it must wait; an unfilled placeholder then signals its creator.</summary>
     private bool TryBeginWrite(Lane lane)
     {
         var entry = lane.Peek();
@@ -217,6 +217,7 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner, TimePro
             return false;
         }
 
+        // The write may copy a large payload into a buffer of this connection. Reserve memory for that copy, and resume when it is granted.
         if (entry is { Payload.IsLarge: true, Copy: null })
         {
             entry.Copy = entry.Source.ReserveWriteBuffer(entry.Payload);
@@ -233,7 +234,7 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner, TimePro
         if (entry.Payload is null)
             entry.Source.HasGap = false;
 
-        // A backplane message can be larger than the queue's limit. From here on, only SignalR's copy of it counts, through entry.Copy.
+        // A backplane message can exceed the queue's limit, so stop counting it now. The memory reserved for its copy still covers it.
         if (entry.Source.Overflow == Overflow.Disconnect)
             ReleasePayload(entry);
         return true;
@@ -289,6 +290,7 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner, TimePro
         entry.Reached?.TrySetResult();
     }
 
+    // Counts the payload against the node's memory (once, however many connections share it) and, if IsCounted, this connection's limit.
     private void Hold(OutboxEntry entry, SharedPayload payload)
     {
         entry.Payload = payload;

@@ -19,7 +19,7 @@ internal sealed partial class SocketSession
         catch (Exception refused) when (previousChannel is not null)
         {
             // As in Phoenix, a rejected join also ends the previous one, because the client considers itself in neither. A join that is
-            // only rate limited does not: the client retries, and others must not see it leave.
+            // only rate limited does not: the client retries, and others must not see it leave. It may leave with the rejected join's ref.
             if (refused is LimitExceededException { IsTemporary: true })
                 previousChannel.RefusedJoinRef = frame.JoinRef;
             else
@@ -36,6 +36,7 @@ internal sealed partial class SocketSession
             throw new PresenceRefusedException("too many channels joined", PresenceErrorCode.LimitExceeded);
         }
 
+        // signIn completes when the frame's token has been applied to all channels. The previous channel may have ended by then.
         var join = SocketJoin.Of(frame.Topic, frame.Payload);
         await signIn.ConfigureAwait(false);
         previousChannel = _channels.GetValueOrDefault(frame.Topic);
@@ -52,7 +53,7 @@ internal sealed partial class SocketSession
         var grant = await _presences.JoinAsync(call).ConfigureAwait(false);
 
         // The reply waits until the other nodes send the topic's messages here, so that the client misses none after it. An unresponsive
-        // node delays that for a second, during which the connection handles its other frames.
+        // node delays that for a second. So if the reply has not begun and there are other nodes, wait in the background, not here.
         var confirming = ConfirmWhenSubscribedAsync(channel, ((ChannelFeed)grant.Messages!).Subscribing!);
         if (channel.PendingReply is { IsValueCreated: false } && _tracker.Directory.Nodes.Any())
             _tracker.Background.Observe(nameof(SocketSession), confirming);
@@ -63,6 +64,7 @@ internal sealed partial class SocketSession
             await _presences.CallAsync(previousChannel.Room, new UnsubscribeCall()).ConfigureAwait(false);
     }
 
+    // Supabase clients read before they track, so they need the right to list. A key that may only publish gets a feed that sends nothing.
     private FeedSource SourceOf(SocketChannel channel, SocketFrame join)
     {
         var key = channel.IsSupabase ? KeyOf(channel) : channel.Join.Key;

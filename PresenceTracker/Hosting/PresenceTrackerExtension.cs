@@ -18,9 +18,7 @@ using PresenceTracker.Wire;
 
 namespace PresenceTracker;
 
-/// <summary>
-/// Runs the tracker as an extension of your own actor system, configured by the <c>presence</c> section of the system's HOCON.
-/// </summary>
+/// <summary>Runs the tracker as an extension of your own actor system, configured by the <c>presence</c> section of its HOCON.</summary>
 /// <remarks>
 /// <para>The extension registers its serializer and changes nothing else in the system. The registration makes Akka.NET recreate all
 /// serializers, which drops any added with <c>system.Serialization.AddSerializer</c>. Declare your serializers in HOCON, or with
@@ -52,7 +50,7 @@ public sealed class PresenceTrackerExtension : IExtension
     {
         ApplicationNode.CheckMayStartTracker(system);
 
-        // Null in an actor system that the application created.
+        // Null in an actor system that the application created. SeparateTrackers then warns if the .NET host runs an unconnected tracker.
         var nodeSetup = system.Settings.Setup.Get<PresenceNode.SystemSetup>() is { HasValue: true } setup ? setup.Value : null;
         var settings = ReadSettings(system, nodeSetup?.Settings);
         system.Settings.InjectTopLevelFallback(PresenceConfig.Reference);
@@ -92,6 +90,7 @@ public sealed class PresenceTrackerExtension : IExtension
 
         async Task<Akka.Done> LeaveAsync()
         {
+            // Report a shutdown caused by TLS as a failure. On a signal that the .NET host also handles, its server closes first.
             if (CoordinatedShutdown.Get(system).ShutdownReason is { ExitCode: TlsHandshakeFailed } reason)
                 supervisor.Tell(new PresenceSupervisor.Failing($"{reason}"), ActorRefs.NoSender);
             var leaving = ProcessEnd.IsHostHandlingSignal(system) ? tracker.LeaveWithHostAsync(runtime.SystemClock) : tracker.LeaveAsync();
@@ -120,7 +119,6 @@ public sealed class PresenceTrackerExtension : IExtension
         return runtime;
     }
 
-    /// <returns>The supervisor of the node's actors.</returns>
     private static IActorRef StartActors(ExtendedActorSystem system, NodeRuntime runtime)
     {
         var discoveries = runtime.Ports.Link is { } link
@@ -128,6 +126,7 @@ public sealed class PresenceTrackerExtension : IExtension
             : Discoveries.From(runtime.Settings, runtime.StartedAs.Address, system).ToImmutableArray();
         var props = Props.Create(() => new PresenceSupervisor(runtime, discoveries)).WithDispatcher(PresenceConfig.Dispatcher);
         var supervisor = system.SystemActorOf(props, ActorPaths.RootName);
+        // Report the nodes that Akka.Remote has blocked (quarantined), unless the system runs only the tracker and has no system messages.
         if (HasRemoting(system) && !PresenceConfig.RefusesSystemMessages(system.Settings.Config))
         {
             var quarantines = Props.Create(() => new QuarantineActor(runtime.Directory, runtime.Ports, runtime.Quarantines));

@@ -7,9 +7,9 @@ namespace PresenceTracker.Messages;
 
 /// <summary>Connects the senders and readers of application messages on this node with the delivery actor. Thread-safe.</summary>
 /// <remarks>
-/// That actor runs <see cref="DeliveryCore"/> (the core), which exchanges messages with the other nodes (peers). A message can go to
-/// groups: hashes of topics or of a channel's groups. A send usually completes at once. It waits for the actor until the node knows its
-/// peers (has joined), while the queues are full, and while a stopping node sends its last messages (the drain). Once drained, it fails.
+/// That actor runs <see cref="DeliveryCore"/> (the core), which exchanges messages with the other nodes (peers). Readers subscribe to a
+/// topic, or open a channel (a named stream between nodes). A group is the hash of a topic or of a channel's group name. A send completes
+/// at once, but waits for the actor until the node knows its peers (has joined), while the queues are full, and while the node stops.
 /// </remarks>
 internal sealed class MessageExchange
 {
@@ -62,8 +62,8 @@ internal sealed class MessageExchange
     /// <param name="groups">Only nodes with members of any of these get it; null for all.</param>
     public Task SendAsync(byte[] content, NodeId? to, IReadOnlyList<ulong>? groups, CancellationToken cancellationToken)
     {
-        // A node without peers skips the send. The exception is its first message to groups, from which the core learns that a peer
-        // that it meets later may have missed messages.
+        // A node without peers skips the send, except for its first message to groups (_hasPublished is still false). From that one, the
+        // core learns that a peer that it meets later may have missed messages.
         var hasJoined = HasJoined;
         if (hasJoined && !_hasPeers && to is null && (_hasPublished || groups is null))
             return Task.CompletedTask;
@@ -92,8 +92,8 @@ internal sealed class MessageExchange
             _node[Part.Delivery].Tell(command, ActorRefs.NoSender);
     }
 
-    /// <summary>Fails when the node stops, so that no caller waits for a dead actor.</summary>
-    /// <returns>The result of a <c>Find</c> or <c>Barrier</c> command; empty for other commands.</returns>
+    /// <summary>Sends a command to the delivery actor and awaits its answer. Fails when the node stops, so that no caller hangs.</summary>
+    /// <returns>For <c>Find</c>, the peers in the group. For <c>Barrier</c> (a flush), those that did not confirm it. Else empty.</returns>
     public async Task<ImmutableArray<NodeId>> TellAsync(Func<TaskCompletionSource<ImmutableArray<NodeId>>, object> command)
     {
         var answer = new TaskCompletionSource<ImmutableArray<NodeId>>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -104,7 +104,7 @@ internal sealed class MessageExchange
         return await answer.Task.ConfigureAwait(false);
     }
 
-    /// <summary>Completes when the other nodes have acknowledged all accepted messages, or when the time for that is over.</summary>
+    /// <summary>The drain of a stopping node: waits a limited time for peers to acknowledge its messages. Later sends fail.</summary>
     public async Task DrainAsync()
     {
         _isDraining = true;
@@ -138,7 +138,7 @@ internal sealed class MessageExchange
             Metrics.MessagesUnread(dropped);
     }
 
-    /// <summary>Passes a notification to every open channel.</summary>
+    /// <summary>Notifies every open channel that a peer has become reachable or unreachable.</summary>
     public void Offer(NodeMessage message)
     {
         foreach (var channel in Channels.Values)

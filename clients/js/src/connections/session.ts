@@ -27,6 +27,7 @@ export class Session {
 
   /** Whether the hub has accepted `EnablePresenceNotices`. Servers before 0.3 and hubs that only offer some of our methods do not. */
   isStandardHub = false;
+  /** Whether any call has succeeded. If none has, a connection that ends early may have been rejected by the server. */
   hasAcceptedCall = false;
   readonly hub: HubConnection;
 
@@ -90,7 +91,8 @@ export class Session {
           throw refusal;
         }
 
-        // The socket is closing, a request failed, the node is stopping, or it knows a later connection of this client.
+        // Not a refusal of this call, so reconnect. In the order above: the socket is closing, the error is not the server's reply, the
+        // node is stopping or has lost a shard, or it knows a later connection of this client.
         this.#drop(asError(error));
       }
 
