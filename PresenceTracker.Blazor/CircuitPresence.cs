@@ -41,11 +41,11 @@ public sealed partial class CircuitPresence
 
     internal Tracker Tracker { get; }
 
-    internal CircuitClient Client { get; }
+    internal CircuitClient Client { get; } // The page's user, and the session that owns its presences.
 
     internal TopicQueues Queues { get; } = new();
 
-    internal PendingJoins Joins { get; } = new();
+    internal PendingJoins Joins { get; } = new(); // Work that may end in a join. The page's sends and listens wait for it.
 
     /// <summary>Called with the topic when the page has become listed in it.</summary>
     internal Action<string>? Joined { get; set; }
@@ -93,7 +93,7 @@ public sealed partial class CircuitPresence
             Tracker.Settings.CheckMeta(requestedMeta);
         return Queues.RunAsync(topic, async () =>
         {
-            // Reading the user can query a database or cause a render, so a render that changes nothing must not do it.
+            // Refresh the signed-in user only if this call changes something: the read can query a database or cause another render.
             var joined = _topics.GetValueOrDefault(topic);
             if (string.IsNullOrEmpty(key))
                 key = await GetKeyAsync().ConfigureAwait(false);
@@ -128,7 +128,7 @@ public sealed partial class CircuitPresence
     /// <summary>Call it within <see cref="Queues"/>, which runs the steps of each topic one at a time.</summary>
     internal bool IsListedIn(string topic) => Find(topic)?.IsListed == true;
 
-    /// <summary>Records, during prerendering, that the page will join the topic once its circuit starts.</summary>
+    /// <summary>Records, during prerendering, that a new page will join. The page that it replaces then leaves with a grace.</summary>
     internal async Task ExpectJoinAsync(string topic, string? key) =>
         _pages.Begin(topic, string.IsNullOrEmpty(key) ? await GetKeyAsync() : key);
 
@@ -138,6 +138,7 @@ public sealed partial class CircuitPresence
             ? ban.Reason ?? ""
             : revoked.Message;
 
+    /// <summary>The circuit has connected or reconnected. Sends the joins and metas that had to wait for a connection.</summary>
     internal async Task ConnectedAsync()
     {
         var resuming = Client.OnConnectedAsync();

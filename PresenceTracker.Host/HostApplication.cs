@@ -23,7 +23,7 @@ internal static partial class HostApplication
     // ASP.NET Core's own setting.
     private const string AllowedHosts = "AllowedHosts";
 
-    // Starts after the drain. Requests that are still running after this time are aborted.
+    // Starts after the node has moved its clients to other nodes. Requests that are still running after this time are aborted.
     private static readonly TimeSpan ShutdownTimeout = TimeSpan.FromSeconds(8);
 
     // These log a startup error with a stack trace and also throw it. They are muted during startup, and the program prints one line.
@@ -116,7 +116,7 @@ internal static partial class HostApplication
         builder.Configuration.AddInMemoryCollection(given);
         SettingsFile.AddNamedFile(builder.Configuration);
 
-        // An argument overrides the file.
+        // Register the files that secrets were read from, except where a command-line argument overrides that secret.
         foreach (var file in secretFiles.Where(file => !given.ContainsKey(file.Option.Key)))
             builder.Services.AddSingleton(file);
 
@@ -155,7 +155,7 @@ internal static partial class HostApplication
 
     private static void ConfigurePipeline(WebApplication app, HostSettings settings)
     {
-        // Routing comes second, or a path base such as /rooms would match one of our own routes first.
+        // Routing follows the removal of the path base, or a path base such as /rooms would match one of our own routes first.
         if (settings.PathBase is { Length: > 0 } pathBase)
             app.UsePathBase(pathBase).UseRouting();
         app.UseExceptionHandler(new ExceptionHandlerOptions { ExceptionHandler = HostProblems.WriteAsync });
@@ -189,9 +189,7 @@ internal static partial class HostApplication
     }
 
     /// <summary>Starts the node, and then the HTTP server.</summary>
-    /// <exception cref="HostStartException">
-    /// A setting is invalid, or an address cannot be bound, for example because its port is in use.
-    /// </exception>
+    /// <exception cref="HostStartException">A setting is invalid, or an address cannot be bound, such as a port in use.</exception>
     /// <exception cref="OperationCanceledException">Shutdown was requested during startup.</exception>
     public static async Task StartAsync(WebApplication app)
     {
@@ -212,7 +210,7 @@ internal static partial class HostApplication
 
         try
         {
-            _ = app.Services.GetRequiredService<PresenceNode>();
+            _ = app.Services.GetRequiredService<PresenceNode>(); // Resolving the node starts it.
             await app.StartAsync();
         }
         catch (NodeStartException error)

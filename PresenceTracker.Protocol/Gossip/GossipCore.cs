@@ -16,10 +16,10 @@ namespace PresenceTracker.Protocol.Gossip;
 public sealed class GossipCore
 {
     private readonly GossipState _state;
-    private readonly PullTable _pulls;
-    private readonly PullServer _server;
-    private readonly SyncRule _sync;
-    private readonly DigestRounds _rounds;
+    private readonly PullTable _pulls; // Offer tells it that a peer has reached a context. It pulls if this node is behind.
+    private readonly PullServer _server; // Answers the peers' pulls.
+    private readonly SyncRule _sync; // Decides when this node has caught up with the cluster after its start.
+    private readonly DigestRounds _rounds; // Rounds stop when idle. OnActivity restarts them; OnPossibleLoss also forces digests.
     private readonly DigestExchange _digests;
     private readonly ReplicationLag _lag;
     private readonly ContextRequests _requests;
@@ -221,7 +221,7 @@ public sealed class GossipCore
             case GossipMessage.PushAck ack:
                 return OnAck(peer, ack, step);
             case GossipMessage.DigestRoot root:
-                // A peer sends its first root when it marks this node up. It has dropped all earlier requests.
+                // A peer sends its first root when it marks this node up. Until then it dropped our context requests, so repeat them.
                 if (peer.RootReceivedAt is null)
                     _requests.Resend(peer, step);
                 _digests.OnRoot(peer, root, step);
@@ -248,8 +248,8 @@ public sealed class GossipCore
         if (message.Subject?.Shard >= _state.Options.ShardCount)
             return GossipViolation.MalformedDigest;
 
-        // A Subject marks a context request. Without buckets, it is a request to pass on to the subject's node, or the answer passed back.
-        // With buckets, it asks this node, which ignores it just after a process pause, while its presences are outdated. The peer retries.
+        // A Subject (a replica) marks a context request. Without buckets, it is one to relay to that replica's node, or the relayed answer.
+        // With buckets, it asks this node. Just after a process pause, our presences are outdated, so it is ignored and the peer retries.
         if (message is { Subject: { } subject, Buckets.IsEmpty: true })
         {
             _requests.OnRelayMessage(peer, subject, message, step);
@@ -265,8 +265,8 @@ public sealed class GossipCore
     }
 
     /// <summary>
-    /// Sends a local change to every peer that keeps up. In a full mesh receivers do not forward it. In a large cluster, this node instead
-    /// broadcasts the change through its overlay neighbors, which forward it.
+    /// Sends a local change to each peer whose flow control window has room for it (<c>Reserve</c> returns the push number, or else 0). In
+    /// a large cluster, this node has a few neighbors instead, and broadcasts the change through them (<c>Publish</c>).
     /// </summary>
     private void Push(ImmutableArray<ReplicaChanges> deltas, GossipStep step)
     {
@@ -336,7 +336,7 @@ public sealed class GossipCore
 
     private void Deliver(GossipEffect.DeliverChanges delivery, GossipStep step)
     {
-        // Changes that were pushed while this process was frozen may add users who have left since. A pull fetches only the net change.
+        // Pushes that queued up during a process pause may add users who have since left. Skip them, and pull only the net change.
         var isPushed = delivery.PushNumber > 0 || delivery.IsBroadcast;
         if (isPushed && _pause.IsReadingBacklog(step.Now) && _state.Peers.Get(delivery.From) is { } via)
         {

@@ -55,7 +55,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
     public ReplicaState? Get(ReplicaId id) => _replicas.TryGetValue(id, out var replica) ? replica : null;
 
-    /// <summary>The highest term of the lease with this id, or 0 if unknown. A term rises when another node takes the lease over.</summary>
+    /// <summary>The highest term of a lease (a presence that expires unless renewed), or 0. It rises with each takeover.</summary>
     public int HighestTermOf(PresenceId id)
     {
         var highest = 0;
@@ -129,7 +129,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         }
     }
 
-    /// <summary>Shows a waiting replica once its context has reached the target.</summary>
+    /// <summary>Call it when the context moves. Swaps a complete successor for its predecessor, or shows a caught-up replica.</summary>
     public void ContextMoved(ReplicaState replica)
     {
         var visibility = replica.Visibility;
@@ -175,8 +175,8 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     }
 
     /// <summary>
-    /// While the logs together take too much memory, the longest log drops its older half. If that half of the local log may hold
-    /// operations that are not flushed yet, all other logs go first, because the flush builds its deltas from the log.
+    /// Each replica logs its recent operations. While the logs take too much memory, the longest drops its older half. If that half of
+    /// this node's own log may hold unsent operations, all other logs go first, because the changes for the peers are built from it.
     /// </summary>
     /// <param name="unflushed">How many of the latest local operations are not sent to the peers yet.</param>
     public void TrimLogs(ulong unflushed)
@@ -245,7 +245,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     private void Hide(ReplicaState replica, LeaveReason reason, bool isPurge, MonotonicTime now)
     {
         replica.Visibility.StartHiding(reason, isPurge, replica.Entries.HighestDot);
-        VisibilityChanges.HideDepartures(replica, listing, now);
+        VisibilityChanges.HideDepartures(replica, listing, now); // Removed entries that were still listed pending a possible update.
         TrackVisibilityChange(replica);
     }
 
@@ -261,7 +261,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         }
     }
 
-    /// <summary>Stops hiding and purging the node's replicas, however many entries are already hidden.</summary>
+    /// <summary>Makes a node live: adds a replica if its process has none here, and otherwise stops hiding and purging it.</summary>
     private void Reactivate(NodeRecord node, bool wasDown)
     {
         SetLive(node.Node, isLive: true);
@@ -278,6 +278,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
             return;
         }
 
+        // Note its presences in their leave grace (time to reconnect). Those still in it after the catch-up have left, and are unlisted.
         latest.InLeaveGraceAtReturn = listing.HeldOf(node.Node);
         StopHiding(latest);
         if (PredecessorOf(latest) is { } old)
@@ -312,7 +313,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
             Leaving = latest.Leaving,
         };
 
-        // If only the incarnation changed, the shard's next epoch follows and announces when it is complete.
+        // If only the incarnation changed, the point of completion is unknown. The node announces it with the shard's next epoch.
         replica.Visibility.CompleteAt = id.Epoch > latest.Id.Epoch ? node.EpochOf(id.Shard).CompleteAt : null;
         replica.Visibility.Replaces = latest.Id;
         replica.Visibility.IsStale = latest.Visibility.IsStale;

@@ -39,7 +39,7 @@ internal sealed class EventRouter(
             return;
         }
 
-        // There is no room, so the diff is merged with the topic's later diffs. Every key that differs in the end gets a unique id.
+        // The backlog is full or already merges this topic's diffs, so merge this one. Every key that differs in the end gets a unique id.
         backlog.Coalesce(diff, events, clock.UnixNow, clock.Now);
         foreach (var seen in events.Where(seen => seen.ChangesKey))
             keys.Report(seen, usesUniqueId: true, mayOthersReport: true);
@@ -65,8 +65,8 @@ internal sealed class EventRouter(
     }
 
     /// <summary>Routes the standby copies of a stopped or failed node again, each to the next in rank, which may be this node.</summary>
-    /// <param name="isHandedOver">Whether that node has stopped gracefully, and has announced that its backlog is empty.</param>
-    /// <returns>False if events may be lost: copies since <paramref name="undeliveredSince"/> were dropped for lack of memory.</returns>
+    /// <param name="isHandedOver">Whether it stopped gracefully with an empty backlog: it has sent what was stable before the stop.</param>
+    /// <returns>False if events may be lost: this node has no room for the copies, or has dropped some that may be undelivered.</returns>
     public bool TakeOver(Reporter reporter, MonotonicTime undeliveredSince, bool isHandedOver)
     {
         var copies = standby.Take(reporter, out var discardedUpTo);
@@ -117,7 +117,7 @@ internal sealed class EventRouter(
         if (!seen.ChangesKey && seen.MayChangeKey)
             RecordPossibleKeyChange(seen, before, owner);
 
-        // The first match sends it: a successor if this node is stopping, this node if it follows the key, or else normally the owner.
+        // The sender is another reporter if this node is stopping (SuccessorFor), this node if it follows the key, or normally the owner.
         if ((choice.SuccessorFor(seen) ?? (isFollowed ? null : choice.ReporterOf(seen, owner, clock.Now))) is { } other)
         {
             standby.Add(other, report, clock.Now, clock.Now);
@@ -154,7 +154,7 @@ internal sealed class EventRouter(
         && seen.Presence.Node != reporters.Self
         && seen.Presence.SinceUnixSeconds * 1000 < reset.Latest;
 
-    /// <summary>Prepares a standby copy for sending. It keeps its id if the stopped or failed reporter may have sent it.</summary>
+    /// <summary>Prepares a copy. It keeps its id if the reporter may have sent it: all but the leaves that its end caused.</summary>
     private KeyEvent Inherit(KeyEvent copy, Reporter reporter, bool isHandedOver)
     {
         if (!reporter.MayHaveSeen(copy))
@@ -171,7 +171,7 @@ internal sealed class EventRouter(
         // that the receiver orders it after everything that the reporter has sent.
         if (isHandedOver && keys.IsCurrent(copy))
             copy = copy with { At = clock.UnixNow };
-        if (copy.MayChangeKey)
+        if (copy.MayChangeKey) // Another node may see it as a first join or last leave, so follow the key.
             keys.Inherit(copy, isHandedOver);
         return copy;
     }

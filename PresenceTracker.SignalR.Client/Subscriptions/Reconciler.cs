@@ -58,7 +58,8 @@ internal sealed class Reconciler
 
     public IReadOnlyDictionary<string, TopicSubscription> Topics => _topics;
 
-    /// <summary>Whether a subscription that awaits its data may show as active: only in a move to another node, which waits.</summary>
+    // In a move, the client leaves a stopping node: it pauses new calls (Pausing), then subscribes again on another node (Restoring). A
+    // subscription that awaits its data there asks this to keep its active status. The call also makes the move wait for that data.
     public bool KeepActive() => _isAnyKeptActive = Mover.Stage == MoveStage.Restoring;
 
     public void LogRejection(string method, string subject, HubException error)
@@ -103,7 +104,7 @@ internal sealed class Reconciler
         var isAdding = plans.Exists(plan => plan is { Step.Kind: StepKind.Addition, Subscription.WaitsForRemovals: false });
         foreach (var (subscription, step) in plans)
         {
-            subscription.Publish(step);
+            subscription.Publish(step); // Updates the status that the application sees, and completes its calls.
             if (step is null)
                 RemoveIfUnused(subscription);
 
@@ -112,12 +113,13 @@ internal sealed class Reconciler
                 Send(subscription, step);
         }
 
+        // A token renewal and a move both wait until the server has answered all additions.
         Tokens.CompleteIfUsable(isRestored: !isAdding);
         Mover.Advance(isRestored: !isAdding && !_isAnyKeptActive);
     }
 
-    // Removing a view waits for its replacement. A removal in a topic waits only if its presence is to end (not IsKept) and no other topic
-    // keeps that key listed, because friends would otherwise see the user go offline during the switch.
+    // Any removal outside a topic waits. In a topic, it waits only if it ends the presence of a key (user) that no other topic keeps
+    // listed, or friends would see the user go offline. Listing is the key that the server lists there, and whether it is to stay.
     private bool MustOutlastAdditions(Subscription subscription) =>
         subscription is not TopicSubscription topic
         || (topic.Listing is (var key, IsKept: false) && !_topics.Values.Any(other => other.Listing == (key, true)));
@@ -154,7 +156,7 @@ internal sealed class Reconciler
         {
             LogRejection(step.Method, subscription.Subject, error);
 
-            // A limit or an authorizer may allow the new room only after the old one has been left.
+            // A limit or an authorizer may allow the new room only after the old one is left. So retry if a removal is due or overlapped.
             subscription.WaitsForRemovals =
                 step is { Kind: StepKind.Addition, IsOptional: false }
                 && (_removalsAccepted != removalsBefore || _subscriptions.Exists(other => NextStepOf(other)?.Kind == StepKind.Removal));

@@ -44,7 +44,7 @@ internal sealed class ApiRequest(HttpContext context)
     /// <summary>Called by ASP.NET Core for a handler's parameter of this type.</summary>
     public static ValueTask<ApiRequest?> BindAsync(HttpContext context) => new(new ApiRequest(context));
 
-    /// <summary>Rejects a signed-out user, and an expired token, which a scheme accepts for some minutes of clock skew.</summary>
+    /// <summary>Rejects a signed-out user, and an expired token, which authentication accepts for some minutes of clock skew.</summary>
     public static void CheckToken(HttpContext context)
     {
         if (!Credentials.TryRead(context, out var credentials) && !credentials.IsBackend)
@@ -53,9 +53,7 @@ internal sealed class ApiRequest(HttpContext context)
             SignOuts.RefusalOf(context)?.Throw();
     }
 
-    /// <exception cref="PresenceRefusedException">
-    /// The caller is banned from all topics, or is anonymous while <c>AllowAnonymous</c> is false. Or the node cannot load the bans.
-    /// </exception>
+    /// <exception cref="PresenceRefusedException">The caller is banned everywhere or must sign in, or bans cannot be loaded.</exception>
     public async ValueTask CheckCallerAsync()
     {
         if (HasApiKey)
@@ -67,14 +65,13 @@ internal sealed class ApiRequest(HttpContext context)
         Policy.CheckRules(requester, topic: null, key: null)?.Throw();
     }
 
+    /// <summary>Waits until the bans are loaded from the store. A node without a store does not wait (<c>mayActFirst</c>).</summary>
     /// <exception cref="PresenceRefusedException">The node cannot load the bans.</exception>
     public async ValueTask WaitForBansAsync() =>
         (await Bans.WaitUntilLoadedAsync(Tracker, mayActFirst: true, Aborted).ConfigureAwait(false))?.Throw();
 
-    /// <summary>The keys that appear offline to the caller. Nothing is hidden from a backend, or on the admin page.</summary>
-    /// <exception cref="PresenceRefusedException">
-    /// The authorizer rejected the caller, failed, timed out or returned too many keys.
-    /// </exception>
+    /// <summary>The keys (users) that appear offline to the caller. Nothing is hidden with the API key, or on the admin page.</summary>
+    /// <exception cref="PresenceRefusedException">The authorizer rejected the caller, failed, timed out or hid too many keys.</exception>
     public async Task<HiddenKeys> HiddenKeysAsync() =>
         HasApiKey || IsAdminPage
             ? HiddenKeys.None
@@ -91,10 +88,11 @@ internal sealed class ApiRequest(HttpContext context)
         var (omitted, hidden) = await InSessionAsync<string[]>(reads: true, async (requester, token) =>
             {
                 var refusal = await Policy.CheckListAsync(requester, topic, token).ConfigureAwait(false);
+                // WatchedKeysOnly forbids listing the topic, but allows a query for specific keys, which are then authorized instead.
                 if (refusal?.Scope != GrantScope.WatchedKeysOnly || query?.Kind != ViewKind.Keys)
                     return refusal is null ? [] : throw refusal.ToException();
 
-                // The query also has each unsplit value of the parameter, such as "ann,cat". Those are omitted instead of checked.
+                // For "ann,cat", the query has ann, cat and the whole text, which could be a key too. That one is hidden, not checked.
                 var unsplit = Array.FindAll(query.Keys, key => key.Contains(',') || key != key.Trim());
                 (await Policy.CheckKeysAsync(requester, [.. query.Keys.Except(unsplit)], token).ConfigureAwait(false))?.Throw();
                 return unsplit;
@@ -108,8 +106,7 @@ internal sealed class ApiRequest(HttpContext context)
     public MessageRateLimiter? FindRateLimiter() =>
         IsBackend ? null : Sessions.Senders.LimiterOf((object?)Caller.UserId ?? context.Connection.RemoteIpAddress ?? (object)"");
 
-    /// <param name="sender">The sender that the caller asks for. Only a backend can choose it.</param>
-    /// <returns>The sender.</returns>
+    /// <returns>The message's sender: <paramref name="sender"/> for a backend, or else the user's id if in the topic, or null.</returns>
     /// <exception cref="PresenceRefusedException">The caller may not send messages to the topic.</exception>
     public async Task<string?> CheckSendAsync(string topic, string name, string? sender)
     {
@@ -190,8 +187,8 @@ internal sealed class ApiRequest(HttpContext context)
         return client;
     }
 
-    /// <summary>Runs a check in a session of its own, so that it is repeated after a ban or a reauthorization of the caller.</summary>
-    /// <param name="reads">Whether to load the hidden keys: the users who must appear offline to the caller.</param>
+    /// <summary>Runs a check in a temporary client session, which repeats it if the caller is banned or reauthorized meanwhile.</summary>
+    /// <param name="reads">Whether the session also loads the hidden keys. <c>HiddenKeysAsync</c> runs an empty check for that.</param>
     private async Task<(T Result, HiddenKeys Hidden)> InSessionAsync<T>(bool reads, Func<Requester, CancellationToken, Task<T>> check)
     {
         using var session = new StreamClient(this, Caller, credentials: default).Session;

@@ -40,7 +40,7 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
         if (!hasLimits && !ClosesOldest)
             return null;
 
-        // A key's connections are ordered by a timestamp (login stamp). A new one is sure to be later only than those this node has seen.
+        // CloseOldest orders a key's connections by a timestamp (login stamp), which must exceed the others. So first catch up with peers.
         if (ClosesOldest)
             await tracker.Synced.WaitAsync(cancellationToken).ConfigureAwait(false);
 
@@ -62,12 +62,13 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
                 return admission;
 
             admission.Dispose();
-            // A closed connection stays listed for the leave grace but must not count, so ask its node before rejecting the join.
+            // A closed connection stays listed for a while (the leave grace) but must not count, so ask its node before rejecting the join.
             var ended = await connections.ClosedAsync(exceeded.Others, cancellationToken).ConfigureAwait(false);
             closed.UnionWith(ended.Select(presence => presence.Owner));
             if (FindExceededLimit(request, closed) is null)
                 continue;
 
+            // Waiting helps only if a client connection, which may be about to close, owns one of the presences that count.
             if (!exceeded.Others.Any(OpenConnections.HasConnection) || waited >= CloseDetectionTimeout)
             {
                 throw exceeded.ToException();
@@ -77,7 +78,7 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
         }
     }
 
-    /// <summary>Tracks the presence, or updates its visibility and meta, and returns its ref.</summary>
+    /// <summary>Tracks the presence, or updates its visibility and meta (metadata). Returns its ref (version id).</summary>
     public async ValueTask<string?> WriteAsync(ClientSession session, Attempt attempt)
     {
         if (attempt.Change.Write == PresenceWrite.Track)
@@ -112,6 +113,7 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
         }
     }
 
+    // session.Logins adds the login stamp and ClientAttempt, by which a newer connection replaces an older one of the key or client.
     private async Task<string?> TrackAsync(ClientSession session, TrackRequest request)
     {
         try
@@ -172,7 +174,7 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
         ClientAttempt AttemptOf(Presence presence) => attempts[presence.Owner].FirstOrDefault();
         string DeviceOf(Presence presence) => AttemptOf(presence).Client is not 0 and var client ? $"{client}" : presence.Owner;
 
-        // The client's earlier connection is about to end. Those to other hubs stay, but are the same device.
+        // This connection replaces the client's earlier one to the same hub (CompetesWith). Those to other hubs stay, as the same device.
         others.RemoveAll(presence => AttemptOf(presence).CompetesWith(request.Attempt));
         var otherDevices = others.FindAll(presence => !AttemptOf(presence).HasSameClient(request.Attempt));
         if (ClosesOldest)

@@ -104,7 +104,7 @@ internal sealed class CountPoller(ViewSource source)
 
             foreach (var (topic, watched) in _topics)
             {
-                if (source.FailureOf(topic) is { } failure)
+                if (source.FailureOf(topic) is { } failure) // The node has stopped, or the topic's shard is down for good.
                 {
                     foreach (var viewer in watched.Delivered.Keys)
                         failures[viewer] = failure;
@@ -116,7 +116,7 @@ internal sealed class CountPoller(ViewSource source)
             foreach (var (viewer, counts) in changes)
                 deliveries.Add(viewer, deliveries.Intern(new() { Counts = [.. counts] }));
 
-            deliveries.Enqueue();
+            deliveries.Enqueue(); // Only queues the changes. Notify lets the viewers write to their clients, outside the lock.
         }
 
         deliveries.Notify();
@@ -127,7 +127,7 @@ internal sealed class CountPoller(ViewSource source)
         }
     }
 
-    /// <param name="PolledWith">The viewer's hidden keys at the last poll; null before its first poll.</param>
+    /// <param name="PolledWith">The hidden keys at the last poll, or null. While unchanged, the count is adjusted, not redone.</param>
     private readonly record struct DeliveredCount(TopicCount Count, HiddenKeys? PolledWith);
 
     private sealed class WatchedTopic

@@ -50,9 +50,9 @@ export interface ConnectionObserver {
   failed(error: Error | undefined, isForToken: boolean): void;
 }
 
-// Keeps a SignalR connection (a "hub") open from `start` to `stop`. It knows nothing about subscriptions. A session lasts from one connect
-// to the next disconnect. A node that is stopping asks the client to move: to connect to another node before it closes this connection.
-// `Mover` does that with `openNext`, `switchTo` and `closeOther`.
+// Keeps a SignalR connection (a "hub") open from `start` to `stop`. A session lasts from one connect to the next disconnect, and a login
+// from `start` through all reconnects. A stopping node asks the client to move: to connect to another node before this connection closes.
+// `Mover` does that with `openNext`, `switchTo` and `closeOther`. `#identity` adds the client ID and attempt number to each hub's URL.
 export class Connection {
   /** Undefined while disconnected. */
   session: Session | undefined;
@@ -63,7 +63,7 @@ export class Connection {
   readonly #askedToMove = new WeakSet<HubConnection>();
   #hub: HubConnection | undefined;
 
-  // The open connection that has sent `presence_login` with our "place" among the user's logins, of which a server may close the oldest.
+  // The open connection that reported our "place": this login's position among the user's logins, of which a server may close the oldest.
   #loginHub: HubConnection | undefined;
 
   // The second connection of a move: first the next one, and then the previous one.
@@ -94,7 +94,7 @@ export class Connection {
     this.#observer = observer;
   }
 
-  /** Whether the client is connected to a node that is draining, and can open a second connection. */
+  /** Whether the current node is stopping and has asked the client to move, and the client can open a second connection. */
   get isAskedToMove(): boolean {
     return this.session !== undefined && this.#buildHub !== undefined && this.#askedToMove.has(this.session.hub);
   }
@@ -251,12 +251,13 @@ export class Connection {
     return hub.start();
   }
 
+  /** Calls a method that no hub has, so the server's rejection proves that the connection is alive. */
   #responds(hub: HubConnection, timeoutMs: number): Promise<boolean | undefined> {
     const isAnswered = hub.invoke(PROBE_METHOD).then(() => true, error => RefusedError.isAnswer(error, PROBE_METHOD));
     return withDeadline(timeoutMs, this.phase, isAnswered);
   }
 
-  /** An arrow function, so that the same listener can be removed. */
+  /** Disconnects when the user leaves the page. When the page or the network is back, reconnects at once or checks the connection. */
   readonly #pageChanged = ({ type }: Event): void => {
     if (type === "pagehide") {
       this.#isPageLeft = true;
@@ -278,6 +279,7 @@ export class Connection {
     this.#endWait();
   }
 
+  /** Whether a call of the application may be running on a hub that it shares with us. Our check would wait behind that call. */
   get #mayRunApplicationCall(): boolean {
     return this.session?.isShared === true && hasPendingCalls(this.session.hub);
   }
@@ -285,6 +287,7 @@ export class Connection {
   #connected(hub: HubConnection, { wasOpen = false } = {}): void {
     // The connection may have failed again before this continuation ran.
     if (isOpen(hub)) {
+      // The URL could not carry the client ID: the application has opened the hub, or a new parameter would break the URL's signature.
       if (wasOpen || hasSignedUrl(hub)) {
         hub.invoke("IdentifyPresenceClient", this.#identity.nextAttempt()).catch(() => {});
       }
@@ -298,7 +301,7 @@ export class Connection {
     this.#closing = {};
     const session = (this.session = new Session(hub, this.#buildHub === undefined, this.phase, cause => this.drop(cause)));
 
-    // A server before 0.5 gives the login a new place without reporting it. With the old one, the client would replace itself.
+    // A server before 0.5 assigns a new place on a join without reporting it. Forget the old one, or the client would replace itself.
     session.onJoined = () => (this.#identity.place = hub === this.#loginHub ? this.#identity.place : undefined);
 
     // Without this, the server closes the connection instead of sending a notice, from which the client recovers too.
