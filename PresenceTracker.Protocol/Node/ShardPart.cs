@@ -64,7 +64,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         _currentMessage = message;
         if (message is not ShardRequest or OwnerCleanup)
         {
-            // Requests that came earlier must take effect before this message.
+            // Earlier requests must take effect first. This includes the case of OwnerCleanup, although it is a request itself.
             WriteBatch(context);
         }
 
@@ -105,14 +105,13 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         var fault = new RequestFault.Crashed(identity.Shard, cause);
         if (!_isHandling || Core.CurrentWrite is not null)
         {
-            // The crash came before or during the batch's writes, so the unanswered requests have not taken effect and go to the next
-            // epoch. CurrentWrite is the request that caused the crash, if any. Only that one fails.
+            // The crash came outside Handle, or while the core executed the request CurrentWrite. Only that request fails. The other
+            // unanswered ones have not taken effect, and go to the next epoch. After any other crash, EndEpoch fails them all.
             _unanswered.AddRange(_requests.TakePending(except: Core.CurrentWrite));
         }
 
         FailMessage(_currentMessage, fault, context);
 
-        // OwnersPart keeps a copy of the local presences for the next epoch, so it must learn of every answered request.
         NotifyOwners(context);
         EndEpoch(fault, context);
     }
@@ -126,6 +125,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
 
     internal ShardRequest RequestOf(ReplicationEffect.Written written) => _requests.Get(written.Token);
 
+    // This node is stopping. The last-seen part needs the presences whose leave no remaining node will report, to record their times.
     private void ReportDepartures(DeparturesRequested requested, IPartContext context)
     {
         var now = context.Now;
@@ -168,16 +168,13 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
                 context.Tell(Part.LastSeen, new ShardDepartures([], []));
                 break;
             case GossipEffect.DeliverChanges { PushNumber: > 0 } push:
-                // Otherwise the sender would wait for the acknowledgement forever, and push nothing more.
+                // Have the gossip part (Heartbeat) acknowledge the changes. Otherwise the peer would wait forever, and push nothing more.
                 context.Tell(Part.Heartbeat, new GossipInput.PushHandled(push.From, push.PushNumber));
                 break;
         }
     }
 
-    /// <summary>
-    /// Adds the request to the next batch. The first request puts <see cref="EndOfBatch"/> at the end of the mailbox. So the batch collects
-    /// the requests that have already arrived, and a single request does not wait.
-    /// </summary>
+    // A batch's first request puts EndOfBatch last in this shard's mailbox, so the batch collects only requests that have already arrived.
     private void AddToBatch(ShardRequest request, IPartContext context)
     {
         if (_requests.Add(request))
@@ -215,6 +212,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
                 context.Tell(Part.Heartbeat, input);
                 break;
             case ReplicationEffect.Written written:
+                // OwnerGone (a connection or actor has ended) completes by asking OwnersPart for its presences, so update that part first.
                 var request = _requests.Complete(written);
                 if (request is OwnerGone)
                     NotifyOwners(context);
@@ -250,6 +248,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
         }
     }
 
+    // Sends the results of answered requests to OwnersPart, which keeps a copy of the local presences, by owner, for the next epoch.
     private void NotifyOwners(IPartContext context)
     {
         if (_requests.TakeChanges() is { } changes)

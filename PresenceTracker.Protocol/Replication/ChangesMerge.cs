@@ -34,10 +34,8 @@ internal readonly struct ChangesMerge(ReplicaState replica, Listing listing, Mon
         }
     }
 
-    /// <summary>
-    /// Applies the operations in sequence order. If a presence changed twice, the message lacks the entry in between. The order then lets
-    /// us follow the removals from the presence that readers see to its latest state.
-    /// </summary>
+    // Applies the operations in sequence order, so that the removals lead from the presence that readers see to its latest state, even if
+    // it changed twice and the message lacks the entry in between. Skips entries outside outdatedRanges, where the message has no news.
     private void ApplyInOrder(ReplicaChanges changes, List<(ulong From, ulong To)> outdatedRanges)
     {
         var removals = changes.IsDelta ? changes.Removals : [];
@@ -83,6 +81,7 @@ internal readonly struct ChangesMerge(ReplicaState replica, Listing listing, Mon
             return;
         }
 
+        // Replaced and Superseded both mean that another presence takes its place. That one may come from a third node, and arrive later.
         if (isShown && removal.Cause is RemovalCause.Replaced or RemovalCause.Superseded && now is not null)
         {
             listing.LeaveOrAwaitSuccessor(presence, hasReconnected: removal.Cause == RemovalCause.Superseded, now.Value);
@@ -97,6 +96,7 @@ internal readonly struct ChangesMerge(ReplicaState replica, Listing listing, Mon
 
     private void ApplyEntry(Presence entry)
     {
+        // An entry up to SettledAt (see Settle) is either stored already, or was removed and must not come back.
         if (entry.Dot <= replica.SettledAt || replica.Get(entry.Dot) is not null)
         {
             return;
@@ -128,6 +128,8 @@ internal readonly struct ChangesMerge(ReplicaState replica, Listing listing, Mon
         replica.Insert(entry);
     }
 
+    // Lists the new version of a presence. An entry is shown, or hidden, for example because its node is down. A hidden one stays listed
+    // during its leave grace (time for its user to reconnect). Exchange and Update both swap versions; only Update keeps that grace.
     private void Supersede(Presence previous, bool isShown, Presence entry)
     {
         // Turning invisible or visible is no update: the presence in its leave grace ends, and the new one joins once its replica is shown.
@@ -173,7 +175,7 @@ internal readonly struct ChangesMerge(ReplicaState replica, Listing listing, Mon
         }
     }
 
-    /// <returns>Whether readers see the presence.</returns>
+    /// <summary>Removes the entry from the replica, but not from the listing. Returns whether it was shown to readers.</summary>
     private bool Drop(Presence presence)
     {
         var isShown = replica.Visibility.IsShown(presence.Dot);

@@ -29,7 +29,7 @@ internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds f
 
     private Tracker Tracker => Session.Tracker;
 
-    /// <summary>Joins the topic or, without a key, only watches it. Replaces what the connection has there.</summary>
+    /// <summary>Joins the topic or, without a key, only watches it. Replaces the connection's subscription to that topic.</summary>
     public async Task<Grant> JoinAsync(JoinCall request)
     {
         Validate(request.Topic, request.Key, request.Meta);
@@ -41,7 +41,8 @@ internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds f
     }
 
     /// <param name="key">Null for the id of the authenticated user.</param>
-    /// <returns>The ref of the presence.</returns>
+    /// <param name="origin">With <c>ServerTracking</c>, the client is unaware of the join, so it keeps its feed (a null kind).</param>
+    /// <returns>The ref (version id) of the presence.</returns>
     public async Task<string> JoinAsync(
         string topic,
         string? key,
@@ -75,7 +76,8 @@ internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds f
         if (subscribe is null)
             return null;
 
-        // The callbacks get their own slot, so they continue if the client leaves or joins the topic. They may reuse the join's permission.
+        // The callbacks get their own slot (Reader), so they continue if the client leaves or joins the topic. If the join also allowed
+        // reading, the authorizer is not asked again, unless the session's count of access changes (Epoch) has risen since.
         var list = new FeedSource(async (_, _) => subscribe(await feeds.AcquireAsync(topic).ConfigureAwait(false)));
         var spec = new SubscriptionSpec(topic)
         {

@@ -44,7 +44,7 @@ internal sealed partial class SocketSession : IPresenceClient
     private int _readAheadBytes;
     private volatile Refusal? _closeReason;
 
-    // Whether the client may rejoin its channels after the session was closed.
+    // Whether the client may rejoin its channels after the server has closed the session, which sets _closeReason.
     private volatile bool _mayRejoin;
     private bool _isEnded;
 
@@ -163,7 +163,7 @@ internal sealed partial class SocketSession : IPresenceClient
         }
     }
 
-    /// <summary>Completes when the next frame can be read.</summary>
+    // Queues the frame by topic. Completes when it is handled or, if there is room to read ahead, once the session waits (see remarks).
     private async Task DispatchAsync(SocketFrame frame)
     {
         if (frame.IsUnreadable)
@@ -179,7 +179,7 @@ internal sealed partial class SocketSession : IPresenceClient
             return;
         }
 
-        // Apply tokens here, in order of arrival, whatever their topics wait for. WhenAny leaves a failure for AnswerAsync to report.
+        // Apply Supabase access tokens in order of arrival, before queuing by topic. WhenAny leaves a failure for AnswerAsync to report.
         var signIn =
             _closeReason is null && MayHaveToken(frame) ? (await Task.WhenAny(SignInAsync(frame)).ConfigureAwait(false)).Unwrap() : null;
         var bytes = FrameOverheadBytes + _connection.LastFrameBytes;
@@ -205,6 +205,7 @@ internal sealed partial class SocketSession : IPresenceClient
         var channel = _channels.GetValueOrDefault(frame.Topic);
         try
         {
+            // If the reply to the channel's join is still delayed, send it now, because it must precede the reply to this frame.
             await ConfirmJoinAsync(channel).ConfigureAwait(false);
             try
             {
@@ -224,7 +225,7 @@ internal sealed partial class SocketSession : IPresenceClient
         }
         catch (PresenceException) when (_closeReason is not null && frame.Event == Join)
         {
-            // The close decides whether the client may repeat the join on its next connection.
+            // The session is closed. DispatchAsync rejects the join for good, unless the client may repeat it on its next connection.
             return;
         }
         catch (Exception refused) when (Refusal.Of(refused) is { } refusal)
@@ -245,6 +246,7 @@ internal sealed partial class SocketSession : IPresenceClient
                 .ConfigureAwait(false);
         }
 
+        // A rejected join has also ended the client's previous join of the topic, so report that channel as closed.
         if (frame.Event == Join && channel is not null && !_channels.ContainsKey(frame.Topic))
         {
             await SendClosedAsync(channel).ConfigureAwait(false);

@@ -8,7 +8,7 @@ namespace PresenceTracker.Reading;
 /// The times at which keys were last online. Shards write them, <c>LastSeenActor</c> replicates them, and any thread reads them. Shards
 /// record a leave before they publish it, so a reader never finds a key offline without its time. Thread-safe; the lock is never held
 /// across a wait. It only guards <see cref="LastSeenPart"/>, the state machine that holds the table and exchanges it with other nodes, and
-/// the backlog of rows that wait to be written to the store (a database), if there is one.
+/// the backlog of rows that wait to be written to the store (a database), if there is one. A key is usually a user id.
 /// </summary>
 internal sealed class LastSeenTimes
 {
@@ -36,6 +36,7 @@ internal sealed class LastSeenTimes
     /// <summary>Completes when this node has the times that other nodes knew at its start, or has stopped waiting for them.</summary>
     public TaskCompletionSource Loaded { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    /// <summary>Completed by <c>LastSeenActor</c> when this stopping node has passed its times on, or has given up.</summary>
     public TaskCompletionSource HandedOver { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     public int KeyCount
@@ -73,7 +74,6 @@ internal sealed class LastSeenTimes
     }
 
     /// <summary>Records a shard's changes. A store also gets the joins, to date this node's users if the node crashes.</summary>
-    /// <param name="leaves">The leaves in the batch; null if it has none.</param>
     public void Record(ChangeBatch batch, List<PresenceEvent>? leaves)
     {
         if (leaves is null && _backlog is null)
@@ -94,7 +94,7 @@ internal sealed class LastSeenTimes
             RequestFlush();
     }
 
-    /// <returns>False if the store's backlog has no room for the change.</returns>
+    /// <summary>Forgets the key's time on all nodes. Returns false if the store's backlog has no room for the change.</summary>
     public bool Erase(string key)
     {
         lock (_gate)
@@ -161,7 +161,7 @@ internal sealed class LastSeenTimes
             return [.. _part.Shared];
     }
 
-    /// <summary>Completes when the neighbors have all of this node's times, or when the time for that is over.</summary>
+    /// <summary>Before this node stops, sends its times to its gossip peers. Waits until they have them, or times out.</summary>
     public async Task HandOverAsync(IActorRef supervisor)
     {
         supervisor.Tell(new CoordinatorMessage.HandoverRequested(), ActorRefs.NoSender);
@@ -179,7 +179,7 @@ internal sealed class LastSeenTimes
             _part.Receive(message, context);
     }
 
-    // Asks the actor to send the new times to the other nodes.
+    // Asks the actor to send new times to the other nodes. The part's write methods return true if no such flush is scheduled yet.
     private void RequestFlush()
     {
         if (!_runtime.Stopped.IsCompleted)

@@ -7,6 +7,7 @@ namespace PresenceTracker.Protocol.Membership.FailureDetection;
 /// <remarks>
 /// An accuser is a node whose own probe of the member failed. The member refutes a suspicion by raising its refutation number. Where all
 /// traffic goes through a server such as Redis, a <see cref="LinkOutage"/> is a loss of that server, during which silence proves nothing.
+/// <c>Outage.Holds</c> is true during an outage and shortly after it, up to a time limit.
 /// </remarks>
 internal sealed class Suspicions(MembershipState state, Dissemination dissemination)
 {
@@ -21,9 +22,8 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
         if (isNew && IsAccusedByThisNode(member))
             state.Updates.MarkUrgent(member.SuspicionOrDown! with { Accuser = state.Self.Address });
 
-        // Deviation: SWIM relies on dissemination to tell the suspect in time. Here the accuser tells the suspect directly, now and with
-        // each contact attempt. So once the link to the suspect works again, the suspicion ends within a second and does not wait for some
-        // node's next probe.
+        // Announce sends the member its own suspicion, now and in NotifySuspects. Deviation: SWIM leaves that to gossip. This way, the
+        // suspicion ends within a second once the link to the member works again, and does not wait for some node's next probe.
         dissemination.Announce(member.Address, step);
     }
 
@@ -48,9 +48,9 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
 
     /// <summary>
     /// Handles another node's report that the member is down. Deviation: in SWIM §4.2 that report is final. But a node that returns from a
-    /// network partition reports every node on the other side as down. So unless this node's own probe has failed too, the report only
-    /// counts as a fully confirmed suspicion, which the member can refute. HashiCorp's memberlist library does the same when it merges
-    /// another node's state. During an outage, that probe is replaced by a report from a witness: a member that joined before the outage.
+    /// network partition reports the whole other side as down. So it is final only if this node's own probe has failed too or, during an
+    /// outage, if the reporter joined before the outage (a witness). Otherwise it counts as a suspicion with the shortest timeout, which
+    /// the member can refute, as when HashiCorp's memberlist library merges another node's state.
     /// </summary>
     public void OnDownUpdate(Member member, ulong refutation, string reporter, MembershipStep step)
     {
@@ -78,8 +78,8 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     }
 
     /// <summary>
-    /// Runs with every contact attempt. Tells a member of its suspicion if this node accuses it, or if others have accused it for longer
-    /// than it takes to confirm a failure. A live member answers with its refutation, which must have been lost on its way here.
+    /// Runs periodically. Notifies a member of its suspicion if this node accuses it, or if the suspicion is older than its shortest
+    /// timeout. A live member answers with its refutation, which must have been lost on its way here.
     /// </summary>
     public void NotifySuspects(MembershipStep step)
     {
@@ -91,10 +91,9 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     }
 
     /// <summary>
-    /// Deviation from SWIM §4.1, which reports a failure only for a while. A member that has refuted a suspicion may have been
-    /// partitioned and missed some failures. This node notifies it of them, because no other node would confirm its suspicions of the
-    /// dead. This node waits one contact interval after the refutation, so that the nodes that were partitioned with the member have
-    /// returned too.
+    /// Sends the latest failures to each member that has refuted a suspicion, and so may have missed them in a network partition. No other
+    /// node would confirm its own suspicions of the dead. Waits <c>ContactInterval</c> after the refutation, so that the nodes that were
+    /// partitioned with the member have returned too. Deviation: SWIM §4.1 reports a failure only for a while.
     /// </summary>
     public void SendMissedFailures(MembershipStep step)
     {
@@ -115,9 +114,8 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     }
 
     /// <summary>
-    /// In a large cluster a node whose neighbors have all died gets no broadcasts until it has new neighbors. They tell it which members
-    /// have died since it joined or returned. They leave out earlier failures, because most of those members are alive when two halves of
-    /// a cluster meet again.
+    /// In a large cluster, a node gets broadcasts only through a few neighbors, and misses them if those all die. So send it the failures
+    /// since it joined or returned. Leave out earlier ones, because most of those members are alive when two halves of a cluster meet.
     /// </summary>
     public void SendFailuresToNewNeighbor(Member neighbor, MembershipStep step) =>
         SendAccusations(DownMembers.TakeWhile(dead => dead.Since > neighbor.JoinedAt), neighbor, step);

@@ -24,7 +24,7 @@ export interface TopicSnapshot<TMeta extends object = AnyMeta> extends PresenceS
   status: SubscriptionStatus;
 }
 
-// Whether a hook lists its user, and what it receives. Until a mode is subscribed, a hook shows the snapshot of the mode `sameDataAs`.
+// Whether a hook joins the topic, and what it receives (`feed`). Until a mode is subscribed, it shows the snapshot of mode `sameDataAs`.
 export const MODES = {
   join: { isPresent: true, feed: "list", sameDataAs: "watch" },
   joinCount: { isPresent: true, feed: "count", sameDataAs: "watchCount" },
@@ -64,12 +64,12 @@ export class SharedTopic {
     this.#log = log;
     this.#notify = notify;
     this.#request = new TopicRequest(
-      { ...MODES[mode], isDeclarative: true },
+      { ...MODES[mode], isDeclarative: true }, // Retry after a rejection, because a hook has no promise to reject.
       {
         synced: () => this.#synced(),
         statusChanged: () => {
           log.failure(`The subscription to ${JSON.stringify(name)}`, this.#request.error, { isObserved: false });
-          // An error hides the list only if the subscription is not active. A rejected meta update leaves it active.
+          // An error hides the list, unless the server has accepted the join or watch (`serves`) and only rejected a meta update.
           this.#isDenied = this.#request.error !== undefined && !topic.serves(this.#request);
           this.#publish();
         },
@@ -80,7 +80,7 @@ export class SharedTopic {
     this.#request.wantsMessages = mode === "listen";
   }
 
-  /** @param hooks Newest first. The newest key and the newest meta win. */
+  /** Subscribes, or sends a changed key or meta, unless the request has ended (`closedBy`). `hooks` is newest first; the newest wins. */
   apply(hooks: readonly HookRequest[]): void {
     const key = hooks.find(hook => hook.key !== undefined)?.key;
     const metaJson = hooks.find(hook => hook.metaJson !== undefined)?.metaJson;
