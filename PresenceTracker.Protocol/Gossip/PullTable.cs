@@ -71,7 +71,7 @@ internal sealed class PullTable(GossipState state)
             wanted.OnResponse(from.Id, changes.LatestVersion);
         }
 
-        if (reply.Last && !pull.IsUseful)
+        if (reply.Last && !pull.IsUseful) // The response had nothing that this node lacked.
         {
             DropSource(wanted, step);
             return;
@@ -124,6 +124,7 @@ internal sealed class PullTable(GossipState state)
         }
     }
 
+    // Waits until the shard has applied the whole response. Then pulls again if that peer is still ahead, and otherwise ends the pull.
     private void Continue(WantedReplica wanted, GossipStep step)
     {
         var position = PositionOf(wanted);
@@ -175,9 +176,7 @@ internal sealed class PullTable(GossipState state)
         }
     }
 
-    /// <summary>
-    /// Starts the next waiting pull. Every waiting replica has a source, so the search skips at most one entry per outstanding pull.
-    /// </summary>
+    /// <summary>Starts the next waiting pull. Every waiting replica has a source, so the search skips only outstanding pulls.</summary>
     private void StartNext(GossipStep step)
     {
         if (_outstanding < state.Options.PullsMax && _wanted.Values.FirstOrDefault(wanted => wanted.Pull is null) is { } next)
@@ -210,10 +209,10 @@ internal sealed class PullTable(GossipState state)
 
     private TimeSpan TimeoutFor(PullSource source, PullPosition position)
     {
-        var longest = GossipOptions.PullTimeout - source.SilentFor;
+        var longest = GossipOptions.PullTimeout - source.SilentFor; // The source is dropped once its timeouts add up to PullTimeout.
         if (position.SnapshotReceivedTo > position.Context || source.Context - position.Context > SmallResponseMax)
         {
-            return longest;
+            return longest; // A snapshot is under way, or much is missing.
         }
 
         // A peer answers a pull no faster than a digest (a comparison of state), so use the longer of the two measured timeouts.

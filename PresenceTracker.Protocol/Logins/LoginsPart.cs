@@ -4,13 +4,14 @@ using PresenceTracker.Protocol.Replication;
 namespace PresenceTracker.Protocol.Logins;
 
 /// <summary>
-/// Limits the concurrent sessions of a key (a user). A login is a session on one node, and its presences carry a timestamp by which all
-/// nodes order logins alike. Each node ends only its own logins, so the newest always survives. See "Logins" in docs/internals/protocol.md.
+/// The state machine (part) that limits the concurrent sessions of a key (a user). A login is a session on one node. Its presences, which
+/// every node sees (lists), carry a timestamp by which all nodes order logins alike. Each node ends only its own logins, so the newest
+/// always survives. See "Logins" in docs/internals/protocol.md.
 /// </summary>
 /// <remarks>
-/// <para>A login with too many newer ones listed gets a <c>Conflict</c>. Those may only be lingering after a lost connection or node, so
-/// each check queries their nodes whether they are active: listed and connected. Once enough are confirmed, the login is <em>replaced</em>:
-/// its presences are untracked, and then their owner (such as a connection) is notified.</para>
+/// <para>A login with <c>SessionsMax</c> newer ones gets a <c>Conflict</c>, which is checked periodically. They may be left over from a
+/// lost connection or node, so each check asks their nodes whether they are active: listed and connected. Once enough are confirmed, the
+/// login is <em>replaced</em>: its presences are untracked, and then their owner (such as a connection) is notified.</para>
 /// <para>A login is <em>superseded</em> if the same client has reconnected. Both then count as one session.</para>
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -48,7 +49,7 @@ public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource sou
             case LoginInput.CheckDue due:
                 Check(due, context);
                 break;
-            case LoginInput.MessageReceived(var from, { Active: null } query):
+            case LoginInput.MessageReceived(var from, { Active: null } query): // A query. The answer is the same message with Active set.
                 Review(query.Key, context);
                 Send(from, query with { Active = ActiveLoginsOf(query.Key, context.Now) }, context);
                 break;
@@ -74,7 +75,7 @@ public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource sou
             context.Execute(new LoginEffect.CloseSuperseded(login));
     }
 
-    /// <summary>Brings the key's local logins up to date with what is listed.</summary>
+    /// <summary>Opens or clears the conflicts of the key's local logins, and continues the removal of the replaced ones.</summary>
     /// <returns>The presences of the key's logins on all nodes, with the newest login first.</returns>
     private ILookup<LoginId, Presence> Review(string key, IPartContext context)
     {
@@ -106,7 +107,7 @@ public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource sou
         }
 
         var conflict = login.Conflict ?? BeginConflict(login, context);
-        // Do not wait for the first check if the new login has already joined all topics of the old one.
+        // If no query was sent yet (number 0), send one at once if the newest login has already joined all topics of this one.
         if (conflict.QueryNumber == 0 && login.SessionsMax == 1 && IsInAllTopicsOf(listed.First(), listed[login.Id]))
             Query(login, conflict, listed, context);
     }
@@ -133,7 +134,7 @@ public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource sou
         var (login, conflict) = due;
         var listed = Review(login.Key, context);
         if (login.Conflict != conflict || !source.LoginsOf(login.Key).Contains(login))
-            return;
+            return; // The conflict is over, so its timer stops.
 
         context.Schedule(due, CheckInterval);
         if (login.IsReplaced)
@@ -183,18 +184,19 @@ public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource sou
         var active = answer.Active!.Value.Select(other =>
             (Id: new LoginId(other.Stamp, sender, other.Attempt), ActiveSince: now + -other.Age)
         );
+        // The answer replaces the sender's earlier one. Only logins that were asked about, and are still listed, count.
         conflict.Confirmed.RemoveAll(other => other.Id.ProcessId == sender);
         conflict.Confirmed.AddRange(active.Where(other => Replaces(other.Id, login) && Includes(conflict.Candidates, other.Id)));
         conflict.Confirmed.RemoveAll(other => !Includes(listed.Select(presences => presences.Key), other.Id));
         if (conflict.Confirmed.DistinctBy(other => other.Id.Session).Count() < login.SessionsMax)
             return;
 
-        var beganAt = conflict.Confirmed.Select(other => other.ActiveSince).Append(activeSince).Max();
+        var beganAt = conflict.Confirmed.Select(other => other.ActiveSince).Append(activeSince).Max(); // When all were first active.
         if (conflict.NoticedAt - beganAt > CatchUpTime && now - conflict.NoticedAt < CatchUpTime)
-            return;
+            return; // Noticed late, as after a partition. A later check asks again.
 
         login.IsReplaced = true;
-        BeginConflict(login, context);
+        BeginConflict(login, context); // From here on, the conflict's checks retry the removal.
         Untrack(login, listed, context);
     }
 
@@ -224,7 +226,7 @@ public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource sou
 
     private static bool Replaces(LoginId other, Login login) => other.IsNewerThan(login.Id) && other.Session != login.Id.Session;
 
-    // A node of release 0.4 serves copies of presences without their attempt.
+    // Also matches without the attempt (the client's id and connection number), which a node of release 0.4 drops from relayed presences.
     private static bool Includes(IEnumerable<LoginId> listed, LoginId id) =>
         listed.Any(other => other == id || other == id with { Attempt = default });
 

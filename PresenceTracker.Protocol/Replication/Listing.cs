@@ -2,14 +2,14 @@ namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
 /// Decides which of a shard's presences readers see (are <em>listed</em>), so that a user who reconnects appears neither offline nor twice.
-/// A presence is listed while it is live, with two exceptions. A <em>held</em> one stays listed until a deadline: after losing its
-/// connection or node, for its leave grace; or, already ended by its node, briefly until its successor arrives. A <em>suppressed</em> one
-/// is live but unlisted, because its user has reconnected. It is listed again if its node recovers or fails to end it.
-/// A new presence displaces an older one of the same topic and key (user) by three rules:
-/// - Attempts: a client that has an ID numbers its connections, and only the latest is listed.
-/// - Arrivals: a join replaces the key's held presences, and those on a suspect or departed node. While that node's users keep arriving
-///   elsewhere, its <see cref="DepartureHold"/> extends the leave grace of the rest.
-/// - Leases (<c>Term</c> above 0): a program can renew one through any node. Each node ends its own copy once it lists a newer one.
+/// A presence is listed until it ends, with two exceptions. A <em>held</em> one stays listed until a deadline: for its leave
+/// grace (a configured delay) after losing its connection or node; or, already ended, briefly until the user's next presence (its
+/// successor) arrives. A <em>suppressed</em> one has not ended but is unlisted, because its user has reconnected. It is listed again if
+/// its node recovers or fails to end it. A new presence displaces an older one of the same topic and key (user) by three rules:
+/// - Attempts: a client that has an ID numbers its connections (attempts), and only the latest is listed.
+/// - Arrivals: a join replaces the key's held presences, and those on a departed (suspect, down or gone) node. While that node's users keep
+///   arriving elsewhere, its <see cref="DepartureHold"/> extends the leave grace of the rest.
+/// - Leases (<c>Term</c> above 0): presences that a program renews through any node. Each node ends its copy once it lists a newer one.
 /// </summary>
 /// <param name="self">Identifies the presences that this run of the local shard writes.</param>
 /// <param name="version">The initial version of the topic views.</param>
@@ -24,7 +24,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     // Bounds the search among the presences of a key. A key with more is shared, and does not stand for one user.
     private const int PresencesPerUserMax = 16;
 
-    private readonly ReadableState _readable = new(version);
+    private readonly ReadableState _readable = new(version); // The listed presences.
     private readonly Holds _holds = new();
     private readonly ListedAttempts _attempts = new();
     private readonly SuppressedPresences _suppressed = new();
@@ -44,10 +44,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     /// <inheritdoc cref="ListedAttempts.HasLaterThan"/>
     public bool HasLaterAttemptThan(Presence presence) => _attempts.HasLaterThan(presence);
 
-    /// <summary>
-    /// Lists a presence. It replaces held presences of the same topic, key and visibility, except those in their leave grace that are
-    /// leases or belong to the same remote process.
-    /// </summary>
+    /// <summary>Lists a presence and applies the three rules. If a later attempt of its client is listed, suppresses it instead.</summary>
     /// <param name="isNew">False if the presence was listed before, so that it cannot be a user who has reconnected.</param>
     public void Join(Presence presence, bool isNew = true)
     {
@@ -154,14 +151,14 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         }
     }
 
-    /// <summary>Like <see cref="Exchange"/>, for an update by the owner: a held presence stays held until the same deadline.</summary>
+    /// <summary>Replaces a listed presence with the version that its owner has updated. If it is held, it keeps its deadline.</summary>
     public void Update(Presence previous, Presence presence)
     {
         _holds.Move(previous, presence);
         ExchangeListed(previous, presence);
     }
 
-    /// <summary>Replaces a listed presence with its new version in one step. The new version is not held.</summary>
+    /// <summary>Replaces a presence with its new version, without a leave. This ends a hold, but a suppressed presence stays so.</summary>
     public void Exchange(Presence previous, Presence presence)
     {
         if (_suppressed.TryMove(previous, presence))
@@ -188,7 +185,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     }
 
     /// <summary>Handles a presence whose node is gone: it leaves, or is held if it has a leave grace.</summary>
-    /// <param name="hidden">Supplies the leave reason, which may change before the grace ends.</param>
+    /// <param name="hidden">Why the node's data is no longer shown. Its leave reason may change before the grace ends.</param>
     public void LeaveOrHold(Presence presence, Visibility hidden, MonotonicTime now)
     {
         if (_suppressed.Remove(presence))
@@ -198,7 +195,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         {
             _holds.Add(presence, now + presence.LeaveGrace, hidden.Reason, hidden);
             if (presence.Term == 0)
-                Arrivals.HoldOf(presence.Node)?.AddMissing();
+                Arrivals.HoldOf(presence.Node)?.AddMissing(); // One more user who is expected to reconnect elsewhere.
         }
         else
         {
@@ -221,7 +218,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     /// <summary>Returns the held presences of a process, whatever its incarnation counter.</summary>
     public ImmutableArray<Presence> HeldOf(NodeId node) => _holds.Of(node);
 
-    /// <returns>Whether it was held.</returns>
+    /// <summary>Ends the presence's hold and leaves it listed. Returns whether it was held.</summary>
     public bool Release(Presence presence) => _holds.Remove(presence) is not null;
 
     /// <summary>Unlists the presences whose leave grace, or wait for a replacement, is over.</summary>
@@ -245,6 +242,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     private bool IsArrivalOf(Presence earlier, Presence joined) =>
         earlier.Replica != self && earlier.Term == 0 && earlier.LeaveGrace > TimeSpan.Zero && !IsSameProcess(earlier, joined);
 
+    // Counts the join as an arrival from the key's other nodes. Arrivals.Add returns true if such a node has departed.
     private void Arrive(Presence joined, KeyPresences sameKey)
     {
         for (var index = 0; index < sameKey.Count && sameKey.Count <= PresencesPerUserMax; index++)
@@ -255,7 +253,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         }
     }
 
-    /// <summary>Unlists a presence of a departing node that is not hidden yet.</summary>
+    /// <summary>Suppresses a presence of a departed node that is not held, because its user has joined on another node.</summary>
     private void Replace(Presence presence)
     {
         Leave(presence, LeaveReason.Replaced);
@@ -278,7 +276,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         KeepLatestAttempt(presence);
     }
 
-    /// <summary>Runs after <paramref name="presence"/> is listed, in the same batch, so that readers never see its client twice.</summary>
+    /// <summary>Unlists the earlier of a client's two attempts, in the batch that lists the other, so readers never see both.</summary>
     private void KeepLatestAttempt(Presence presence)
     {
         if (_attempts.Add(presence) is not var (earlier, later))
@@ -295,7 +293,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         var isLive = !_holds.Contains(earlier);
         Leave(earlier, Removal.ReasonOf(cause));
         if (isLive)
-            _suppressed.Add(earlier);
+            _suppressed.Add(earlier); // Its own node has yet to end it.
     }
 
     private void JoinInPlaceOfHeld(Presence presence, bool isNew)

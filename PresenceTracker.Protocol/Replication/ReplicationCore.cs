@@ -51,7 +51,6 @@ public sealed class ReplicationCore
         _flush = new FlushWindow(Set, _reports, options, _tokens);
     }
 
-    /// <summary>The replica that this epoch writes.</summary>
     public ReplicaId Self => Set.Self;
 
     /// <summary>The token of the write in progress, or null. After an exception, it identifies the write that caused it.</summary>
@@ -66,14 +65,14 @@ public sealed class ReplicationCore
     /// <param name="now">Must not be earlier than in a previous call.</param>
     public void Handle(ReplicationInput input, MonotonicTime now, List<ReplicationEffect> effects)
     {
-        Set.Listing.Arrivals.Advance(now);
+        Set.Listing.Arrivals.Advance(now); // Sets the clock of the record of users who have reconnected to another node.
         switch (input)
         {
             case ReplicationInput.Started:
                 Start(effects);
                 break;
             case ReplicationInput.Ended:
-                _reports.Withdraw(effects);
+                _reports.Withdraw(effects); // Tells gossip (the exchange with peers) that this shard has no data any more.
                 return;
             case ReplicationInput.Writes(var writes):
                 WriteOrWait(writes, now, effects);
@@ -99,7 +98,7 @@ public sealed class ReplicationCore
                 _returning.OnMembershipChanged(effect, effects);
                 break;
             case ReplicationInput.EndedLeaseRenewed(var end):
-                _leases.ForgetEnd(end);
+                _leases.ForgetEnd(end); // Stops resending the lease's end to other nodes.
                 break;
             case ReplicationInput.TimerFired(var timer):
                 OnTimer(timer, now, effects);
@@ -151,7 +150,7 @@ public sealed class ReplicationCore
         }
 
         CurrentWrite = null;
-        _pausedGraces.ReportProgress(effects);
+        _pausedGraces.ReportProgress(effects); // Tells gossip if connections that broke during a pause are still being found.
         CompleteBatch(now, effects, answers);
     }
 
@@ -207,7 +206,7 @@ public sealed class ReplicationCore
     private TrackResult Disconnect(WriteOperation.Disconnect disconnect, MonotonicTime now)
     {
         _silentOwners.Add(disconnect.Id, now + -disconnect.Silence);
-        return _pausedGraces.Disconnect(disconnect, now);
+        return _pausedGraces.Disconnect(disconnect, now); // Starts the delay before the leave, unless a pause has used it up.
     }
 
     private TrackResult Track(WriteOperation.Track track)
@@ -221,7 +220,7 @@ public sealed class ReplicationCore
     {
         foreach (var (presence, renewedAt, _) in replayed.Presences)
         {
-            _leases.Replay(presence, renewedAt);
+            _leases.Replay(presence, renewedAt); // Tracks any presence again, not only a lease.
         }
 
         // Disconnects come last, because tracking a presence would replace a disconnected presence of the same key.
@@ -270,7 +269,7 @@ public sealed class ReplicationCore
                 effects.Add(new ReplicationEffect.TellGossip(new GossipInput.PullServed(to, token, replica, parts)));
                 break;
             case GossipEffect.ShowWhenCaughtUp target:
-                _returning.OnAnswer(target);
+                _returning.OnAnswer(target); // A node that was down has reported its latest operation.
                 CompleteBatch(now, effects);
                 break;
             case GossipEffect.EndLeaveGraces pause:
@@ -284,7 +283,7 @@ public sealed class ReplicationCore
 
     private void Apply(GossipEffect.DeliverChanges delivery, MonotonicTime now, List<ReplicationEffect> effects)
     {
-        var verdict = Set.Apply(delivery.Changes, now);
+        var verdict = Set.Apply(delivery.Changes, now); // Incomplete: applied, but other operations of the replica are missing.
         CompleteBatch(now, effects);
         if (verdict is ApplyVerdict.Applied or ApplyVerdict.Incomplete)
         {
@@ -299,7 +298,7 @@ public sealed class ReplicationCore
         }
 
         if (verdict is ApplyVerdict.Applied or ApplyVerdict.Incomplete)
-            _flush.PeerFlushed(delivery.Changes, delivery.IsBroadcast, now);
+            _flush.PeerFlushed(delivery.Changes, delivery.IsBroadcast, now); // An adaptive flush window counts the peers' traffic.
 
         // Report a gap only if operations before this message are missing. Later operations come with the sender's next message, or gossip
         // finds them when the nodes compare their state.
@@ -312,6 +311,7 @@ public sealed class ReplicationCore
             effects.Add(new ReplicationEffect.TellGossip(new GossipInput.PushHandled(delivery.From, delivery.PushNumber)));
     }
 
+    // HolderReturned resends the ends of leases that the node may have missed. A renamed node is the same process under a new id.
     private void Handle(MembershipEffect effect, MonotonicTime now, List<ReplicationEffect> effects)
     {
         switch (effect)
@@ -353,7 +353,7 @@ public sealed class ReplicationCore
                 break;
             case ReplicationTimer.VisibilityChangeDue due when due.Token == _visibilityTimer:
                 _visibilityTimer = null;
-                Set.Replicas.AdvanceVisibilityChanges(now);
+                Set.Replicas.AdvanceVisibilityChanges(now); // A node's presences are shown or hidden in steps, as it returns or goes.
                 CompleteBatch(now, effects);
                 break;
             case ReplicationTimer.QueuedWritesDue due when due.Token == _queuedWritesTimer:
@@ -377,7 +377,7 @@ public sealed class ReplicationCore
         }
     }
 
-    /// <summary>Ends a batch: publishes its changes and schedules the work that is due later.</summary>
+    /// <summary>Publishes the set's changes since the previous call (a batch) to readers, and schedules the remaining work.</summary>
     /// <param name="answers">The responses to the callers whose writes ran in this batch.</param>
     private void CompleteBatch(MonotonicTime now, List<ReplicationEffect> effects, ReadOnlySpan<ReplicationEffect> answers = default)
     {

@@ -5,8 +5,8 @@ using PresenceTracker.Protocol.Identity;
 namespace PresenceTracker.SignalR.Connections;
 
 /// <summary>
-/// Moves the clients of a stopping node to the other nodes, in batches (slices). Each client's presences are first held: they stay listed,
-/// as in the leave grace, until those of its next connection replace them. That replacement shows that the client has arrived.
+/// Moves the clients of a stopping node to the other nodes (drains it), in batches (slices). Each is asked to reconnect, or is closed. Its
+/// presences are first held: they stay listed until those of its next connection replace them, which shows that the client has arrived.
 /// </summary>
 /// <param name="listeners">Null if the node must keep listening.</param>
 internal sealed partial class Drain(
@@ -18,7 +18,7 @@ internal sealed partial class Drain(
     ILogger logger
 )
 {
-    // The nodes that are draining join this group, on the channel of the same name.
+    // The name of a node-to-node channel, and of the group on it that draining nodes join to find each other.
     private const string Draining = "presence:draining";
 
     // How long a client that was asked to move can keep its connection, and how long any client can delay the next slices.
@@ -60,7 +60,7 @@ internal sealed partial class Drain(
             if (tracker.Stopped.IsCompleted)
                 _ended.TrySetResult("the tracker has stopped");
             if (Elapsed < _pace.Notice)
-                continue;
+                continue; // Load balancers first get time to notice that this node is not ready.
 
             await StepAsync().ConfigureAwait(false);
             if (Elapsed - loggedAt >= LogInterval && !_ended.Task.IsCompleted)
@@ -76,7 +76,7 @@ internal sealed partial class Drain(
         else
             LogFinished(_connections.Count, Math.Round(Elapsed.TotalSeconds, 1), _moving.Count);
 
-        // This node's holds end with it, so the other nodes must wait for the clients that have not arrived.
+        // Clients that have not arrived must stay listed. For that, peers of old releases need a longer leave grace (ExtendAsync).
         var unmoved = _remaining.SelectMany(connection => connection.Presences()).Where(IsHoldable).ToList();
         var missing = _moving.SelectMany(move => move.Held).Concat(unmoved).ToList();
         await TryWriteAsync(LegacyLeaveGrace.ExtendAsync(tracker, missing)).ConfigureAwait(false);
@@ -96,14 +96,14 @@ internal sealed partial class Drain(
             QueueOpenConnections();
 
         if (_remaining.Count == 0 && _moving.TrueForAll(move => IsOverdue(move) && !move.Connection.IsOpen))
-            _ended.TrySetResult(null);
+            _ended.TrySetResult(null); // Only closed connections are left, whose clients may never return.
         else if (Elapsed >= timeout)
             _ended.TrySetResult("the time ran out (option: DrainTimeout)");
         else
             await StartAsync(TakeSlice()).ConfigureAwait(false);
     }
 
-    // A connection that was admitted just before can still open later.
+    // Rejects new connections, and queues the open ones. It runs repeatedly, because one that was just admitted can still open later.
     private void QueueOpenConnections()
     {
         foreach (var connection in gate.StopAdmitting().Where(_connections.Add).OrderBy(connection => connection.AskToMove is null))
@@ -120,7 +120,7 @@ internal sealed partial class Drain(
         while (slice.Count < count && (mayClose || _remaining.Peek().AskToMove is not null))
         {
             slice.Add(_remaining.Dequeue());
-            mayClose &= _hasMovedAny || slice[^1].AskToMove is null;
+            mayClose &= _hasMovedAny || slice[^1].AskToMove is null; // Also wait for a client that this slice asks.
         }
 
         return slice;
@@ -145,6 +145,7 @@ internal sealed partial class Drain(
 
     private bool IsOverdue(Move move) => Elapsed - move.StartedAt >= ArrivalTimeout;
 
+    // Forgets the presences that have been replaced or have ended. Also closes a connection that has stayed open for too long.
     private bool TryComplete(Move move)
     {
         if (Elapsed - move.StartedAt >= MoveTimeout)
@@ -156,12 +157,12 @@ internal sealed partial class Drain(
         return isComplete;
     }
 
-    /// <summary>Whether the presence is still listed, and has a leave grace.</summary>
+    /// <summary>Whether the presence is still listed, and has a leave grace: a time for which it outlives its connection.</summary>
     private bool IsHoldable(PresenceId id) =>
         tracker.GetAllByKey(id.Topic, id.Key).Exists(presence => presence.IsOwnedBy(id.Owner) && presence.LeaveGrace > TimeSpan.Zero);
 
-    // A load balancer without health checks tries another node only if it fails to connect. If this node must keep listening, the
-    // clients that it has disconnected can only get away when it stops.
+    // Runs for each rejected client. A load balancer without health checks tries another node only if it fails to connect. If this node
+    // cannot stop listening (no listeners, or none bound), the clients that it has disconnected can only get away when it stops.
     private void OnMisrouted()
     {
         if (Interlocked.Decrement(ref _misroutedLeft) > 0)

@@ -4,16 +4,16 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Actors;
 
-/// <summary>Sends callers' requests to the shards of this node. Thread-safe. Calls fail when the node stops.</summary>
+/// <summary>Sends requests to the node's shards (actors that each store some topics). Fails them if the node stops. Thread-safe.</summary>
 internal sealed class ShardCalls(NodeRuntime runtime)
 {
     // A shard applies a batch without interruption, so a larger one would delay its other callers.
     private const int BatchMax = 1_000;
 
-    /// <param name="request">Its leave grace must be filled in.</param>
+    /// <summary>Builds a track operation. The request's leave grace (how long it outlives a lost connection) must be filled in.</summary>
     public WriteOperation TrackOf(TrackRequest request, bool orUpdate)
     {
-        var login = runtime.Logins.OnTracking(request.Key, request.Owner);
+        var login = runtime.Logins.OnTracking(request.Key, request.Owner); // The owner's session, if any. Throws if it was replaced.
         return new WriteOperation.Track(
             new PresenceId(request.Topic, request.Key, request.Owner.Id),
             runtime.Refs.Next(),
@@ -107,8 +107,8 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     }
 
     /// <summary>
-    /// Sends the notice through each shard's mailbox, after earlier writes. A cancelled call is no longer awaited, but its request may
-    /// still be queued there.
+    /// Reports that an owner of presences, such as a connection, is gone. This goes through each shard's mailbox, after earlier writes,
+    /// because a cancelled write is no longer awaited but may still be queued there.
     /// </summary>
     /// <param name="silence">For a lost connection, the time since its last sign of life. Null ends the presences at once.</param>
     /// <returns>How many presences the owner had.</returns>

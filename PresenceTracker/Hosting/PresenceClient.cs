@@ -21,8 +21,8 @@ namespace PresenceTracker;
 /// <remarks>
 /// <para>If its node fails, the client fails over to another. Its presences stay listed, pending calls are retried, and subscriptions
 /// continue.</para>
-/// <para>Dispose the client to remove its presences immediately. If the program is killed, they are removed when their lease
-/// expires.</para>
+/// <para>The client's presences are leases: they expire unless it keeps renewing them, which it does in the background. Dispose the
+/// client to remove them immediately. If the program is killed, they stay until they expire.</para>
 /// <para>Calls wait indefinitely for a node to respond, so pass a cancellation token to set a timeout. A canceled track call is not
 /// retried; call the method again if you still need the presence.</para>
 /// </remarks>
@@ -35,8 +35,8 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
 
     private readonly CancellationTokenSource _stopped = new();
     private readonly ActorSystem _system;
-    private readonly IActorRef _leasing;
-    private readonly IActorRef _following;
+    private readonly IActorRef _leasing; // Sends track, untrack and count calls to a node, and renews the leases.
+    private readonly IActorRef _following; // Serves the subscriptions.
     private readonly PresenceSettings _settings;
     private readonly RequestCheck _check;
     private readonly Owner.LeaseOwner _owner;
@@ -48,7 +48,7 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
         _check = new RequestCheck(settings);
         _owner = owner;
         system.Settings.InjectTopLevelFallback(DistributedPubSub.DefaultConfig());
-        PresenceSerializer.Of((ExtendedActorSystem)system);
+        PresenceSerializer.Of((ExtendedActorSystem)system); // Registers the serializer.
         var protocol = ((ExtendedActorSystem)system).Provider.DefaultAddress.Protocol;
         var prefix = $"{protocol}://{options.SystemName}@";
         var contacts = options.ContactPoints.Select(contact =>
@@ -213,11 +213,12 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
         }
         catch (OperationCanceledException)
         {
-            _leasing.Tell(new LeasingActor.Abandon(call), ActorRefs.NoSender);
+            _leasing.Tell(new LeasingActor.Abandon(call), ActorRefs.NoSender); // Removes the presence, unless another call tracks it.
             throw;
         }
     }
 
+    // Fails a pending call when the client stops. HostClock marks the error as part of a .NET host's shutdown on a signal.
     private CancellationTokenRegistration WhenStopped(Action<Exception> callback) =>
         _stopped.Token.Register(() =>
         {

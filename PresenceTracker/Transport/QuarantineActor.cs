@@ -8,7 +8,7 @@ namespace PresenceTracker.Transport;
 
 /// <summary>
 /// Reports the nodes that Akka.Remote has quarantined, in an actor system whose connections the tracker does not own. Akka.Remote sends
-/// nothing to such a node until one of the two processes restarts, and the tracker cannot change that.
+/// them nothing until one side restarts. This actor probes their ports, and lists the live ones in <see cref="Quarantines"/>.
 /// </summary>
 internal sealed class QuarantineActor : ReceiveActor, IWithTimers
 {
@@ -47,7 +47,7 @@ internal sealed class QuarantineActor : ReceiveActor, IWithTimers
     private void OnQuarantined(Address remote)
     {
         var check = new CheckDue($"{remote.Host}:{remote.Port}");
-        _ports.Quarantined(check.Address);
+        _ports.Quarantined(check.Address); // Until it is connected again, the tracker only rarely tries to send there.
         if (!Timers.IsTimerActive(check))
             Timers.StartSingleTimer(check, check, FirstCheckDelay);
     }
@@ -58,16 +58,14 @@ internal sealed class QuarantineActor : ReceiveActor, IWithTimers
             ? _ports.DialAsync(address)
             : Task.FromResult(SocketError.Success);
 
-    /// <summary>
-    /// Reports only live processes, because only then do two nodes list different presences. Akka.Remote also quarantines a dead
-    /// process that was watched.
-    /// </summary>
+    // Reports only live processes, because only then do two nodes list different presences. Akka.Remote also quarantines a dead process
+    // that was watched. A node is "known" while the membership lists it.
     private void OnProbed(Probed probed)
     {
         var address = probed.Quarantine.Address;
         var known = _nodes.Nodes.Select(node => node.Record.Node).FirstOrDefault(node => node.Address == address);
 
-        // If a new process has taken the address, a connection to it exists by now.
+        // IsOpen means that a connection exists, which the quarantined process cannot have: a new one has taken the address.
         if (probed.Result != SocketError.Success || _ports.IsOpen(address))
         {
             _quarantines.Remove(address);
@@ -77,6 +75,7 @@ internal sealed class QuarantineActor : ReceiveActor, IWithTimers
             _log.PeerQuarantined(address);
         }
 
+        // Stop if the process has ended or been replaced, or if there is no node to report. A timeout proves nothing, so check again.
         var isOver =
             probed.Result == SocketError.ConnectionRefused
             || _ports.IsOpen(address)

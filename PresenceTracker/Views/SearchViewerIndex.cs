@@ -10,8 +10,8 @@ internal sealed class SearchViewerIndex(ViewSource source, IndexDefinition defin
     private readonly Dictionary<(PageFilter Filter, HiddenKeys Hidden), SharedSearch> _searches = [];
     private readonly Dictionary<Viewer, SharedSearch> _searchOfViewer = [];
     private readonly Dictionary<Viewer, (PageContent Page, PageTotals Totals)> _shown = [];
-    private readonly HiddenIndexes<WordIndex> _hiddenIndexes = new();
-    private WordIndex? _index;
+    private readonly HiddenIndexes<WordIndex> _hiddenIndexes = new(); // The words of each set of hidden keys, cached for the searcher.
+    private WordIndex? _index; // The words of the state that AdvanceAsync last moved to.
 
     public async ValueTask RefreshAsync(Viewer[] viewers, TopicView before, TopicView after, ViewDeliveries deliveries)
     {
@@ -19,7 +19,7 @@ internal sealed class SearchViewerIndex(ViewSource source, IndexDefinition defin
         var searcher = new WordSearcher(index, _hiddenIndexes);
         // The shared matches belong to the state that AdvanceAsync starts from, so those of a newer state must not be stored.
         var isAhead = after != (_index?.State ?? before);
-        foreach (var alike in viewers.ToLookup(Register))
+        foreach (var alike in viewers.ToLookup(Register)) // Registers each viewer, and groups them by their shared search.
         {
             var search = alike.Key;
             var matches = isAhead
@@ -45,7 +45,7 @@ internal sealed class SearchViewerIndex(ViewSource source, IndexDefinition defin
             var viewers = search.Viewers.Where(viewer => viewer.StateAhead is null);
             var known = search.Matches;
             if (known is null && search.Viewers.All(viewer => viewer.StateAhead is not null))
-                continue;
+                continue; // No matches to keep current, and no viewer to update.
 
             var matches = known is null
                 ? searcher.Search(search.Filter, search.Hidden)
@@ -85,6 +85,8 @@ internal sealed class SearchViewerIndex(ViewSource source, IndexDefinition defin
             _searches.Remove((search.Filter, search.Hidden));
     }
 
+    // Sends each viewer the change of its page. The result already omits hidden keys. A page with an AnchorRow keeps one key in place as
+    // rows above it change, so it is also sent its new offset. Intern lets viewers with equal changes share one object.
     private void Show(SearchResult result, IEnumerable<Viewer> viewers, ViewDeliveries deliveries)
     {
         var reader = new PageReader(result);

@@ -10,9 +10,10 @@ namespace PresenceTracker.Wire;
 /// Encodes and decodes <see cref="ReplicaChanges"/>, a range of one replica's operations. The enclosing message identifies the replica.
 /// </summary>
 /// <remarks>
-/// A replica is one shard of one node. It numbers its operations, and a presence's dot is the number of the one that last wrote it. A delta
-/// has the presences and removals of a range. A chunk is part of a snapshot taken at the version <c>AsOf</c>, and has no removals. The wire
-/// format calls the replica's latest version its horizon, and the difference from an earlier number a step.
+/// A replica is one shard of one node. It numbers its operations, and a presence's (entry's) dot is the number of the one that last wrote
+/// it. A removal has its own number (sequence) and the dot that it removes. A delta has the presences and removals of a range. A chunk is
+/// part of a snapshot taken at the version <c>AsOf</c>, and has no removals. On the wire, the horizon is the replica's latest version, and
+/// a step is the difference from the previous number, as in the ascending series From, To, AsOf, horizon.
 /// </remarks>
 internal static class ChangesCodec
 {
@@ -59,7 +60,7 @@ internal static class ChangesCodec
         );
         if (fields.Has(Schema.Dots.InvisibleEntriesFieldNumber))
         {
-            (dot, since) = (from, null);
+            (dot, since) = (from, null); // Invisible entries are a separate list, which old nodes ignore. Its steps start over.
             var invisible = fields.All(Schema.Dots.InvisibleEntriesFieldNumber, WireLimits.EntriesMax - entries.Length, (in entry) =>
                 DecodeEntry(entry, replica, to, ref dot, ref since, isInvisible: true)
             );
@@ -145,16 +146,16 @@ internal static class ChangesCodec
     {
         var encoded = new Schema.Entry
         {
-            DotStep = isBrief && step == 1 ? 0 : step,
+            DotStep = isBrief && step == 1 ? 0 : step, // Protobuf omits a 0, and the decoder reads a missing step as 1.
             Topic = entry.Topic,
             Key = entry.Key,
             Meta = UnsafeByteOperations.UnsafeWrap(entry.Meta.Utf8),
             LeaveGraceMs = (uint)entry.LeaveGrace.TotalMilliseconds,
-            // The term grows each time another node takes a lease over. The login stamp orders the logins of a key.
+            // Only a lease (a presence that expires unless renewed) has a term, and only a login (a user's session) has a stamp.
             Term = (uint)entry.Term,
             LoginStamp = (ulong)entry.LoginStamp,
         };
-        if (entry.Attempt is { Client: not 0 } attempt)
+        if (entry.Attempt is { Client: not 0 } attempt) // Identifies the connection of a client that has an ID.
         {
             var bytes = new byte[ClientAttempt.Bytes];
             attempt.Write(bytes);
@@ -164,7 +165,7 @@ internal static class ChangesCodec
         // The first join time is relative to the node's incarnation counter, which is about its start time in Unix seconds.
         var sinceStep = unchecked((int)(entry.SinceUnixSeconds - (sinceBefore ?? (long)entry.Node.Incarnation.Counter)));
         if (sinceBefore is null ? entry.SinceUnixSeconds > 0 : sinceStep != 0)
-            encoded.SinceStep = sinceStep;
+            encoded.SinceStep = sinceStep; // If omitted, the time is the previous entry's, or unknown (0) for the first.
 
         if (isBrief && entry.OwnerUtf8.Span.StartsWith(ConnectionPrefix))
         {
@@ -188,9 +189,7 @@ internal static class ChangesCodec
         return encoded;
     }
 
-    /// <param name="dot">
-    /// On input, the previous entry's dot; on output, this entry's. <paramref name="since"/> does the same for the join time.
-    /// </param>
+    /// <param name="dot">On input, the previous entry's dot; on output, this entry's. Likewise <c>since</c>, for the join time.</param>
     public static Presence DecodeEntry(
         in FieldIndex fields,
         ReplicaId replica,
