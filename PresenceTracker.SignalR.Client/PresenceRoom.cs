@@ -12,10 +12,11 @@ public sealed class PresenceRoom
     private readonly Reconciler _reconciler;
     private readonly ObservableStatus<PresenceSubscriptionStatus, HubException> _status;
 
-    // Null unless the room is joined or watched.
+    // The current join or watch (a request); null if there is none. The room makes no hub calls: it gives the request to the topic's
+    // Subscription, which makes them. Loop.Run and Loop.Post run code under the client's lock, and Events raises events later, in order.
     private volatile RoomRequest? _request;
 
-    // The last request, if an operator has removed it. Rendering its component again must not repeat it.
+    // The last request, if an operator removed its presence. SetDesiredState compares with it, so that a UI render does not rejoin.
     private RoomRequest? _removed;
     private volatile RoomState _state = RoomState.Empty;
     private Task _left = Task.CompletedTask;
@@ -148,10 +149,7 @@ public sealed class PresenceRoom
     /// <inheritdoc cref="JoinAsync"/>
     public Task UpdateAsync(object meta, CancellationToken cancellationToken = default) => ChangeAsync(_ => meta, cancellationToken);
 
-    /// <summary>
-    /// Updates this client's metadata by applying a function to its latest value, so that different parts of a program can each set their
-    /// own fields.
-    /// </summary>
+    /// <summary>Updates this client's meta from its latest value, so that parts of a program can each set their own fields.</summary>
     /// <param name="change">Must return quickly, because it runs under the client's lock.</param>
     /// <exception cref="JsonException">The meta cannot be deserialized as <typeparamref name="TMeta"/>.</exception>
     /// <inheritdoc cref="UpdateAsync(object, CancellationToken)"/>
@@ -160,8 +158,7 @@ public sealed class PresenceRoom
 
     /// <summary>
     /// Leaves the topic, after any joins in progress have completed. The room raises no more events, except for the change of its status.
-    /// If the client is disconnected, its presence stays listed until the server's grace period for lost connections (the leave grace)
-    /// ends.
+    /// If the client is disconnected, its presence stays listed until the server's grace period for lost connections (leave grace) ends.
     /// </summary>
     public Task LeaveAsync() => Loop.Run(() => Leave(_request));
 
@@ -185,10 +182,8 @@ public sealed class PresenceRoom
     /// <summary>Raises <see cref="Said"/> for a UI component that wants neither a presence nor the list. Errors are retried.</summary>
     internal void ListenWithoutJoining() => Loop.Post(() => AddRequest(new(_reconciler, this, Feed.None) { IsFromComponent = true }));
 
-    /// <summary>
-    /// Sets what a UI component wants from the topic, and can be called on every render. Several components can share a presence. Errors
-    /// are retried, and appear only in <see cref="Status"/> and <see cref="Error"/>.
-    /// </summary>
+    // Called on every render of a UI component. Another key, feed (list, count or neither) or watchOnly replaces the request, and another
+    // meta updates it. Several components can share a presence. Errors are retried, and appear only in Status and Error.
     internal void SetDesiredState(string? key, object? meta, bool watchOnly, Feed feed = Feed.List)
     {
         JsonElement? json = watchOnly ? null : Json.WriteMeta(meta);
@@ -314,6 +309,7 @@ public sealed class PresenceRoom
         return request.Entered;
     }
 
+    // If the request is no longer the current one, returns the task of the last leave, so that a repeated LeaveAsync waits for it too.
     private Task Leave(RoomRequest? request) => request is not null && request == _request ? _left = Subscription.Remove(request) : _left;
 
     private async Task ChangeAsync(Func<JsonElement, object?> change, CancellationToken cancellationToken)

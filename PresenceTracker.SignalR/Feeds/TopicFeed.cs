@@ -5,9 +5,10 @@ using PresenceTracker.Subscriptions;
 namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>
-/// This node's only subscription to a topic on behalf of clients. It gives each <see cref="FeedSubscriber"/> a snapshot, and then the
-/// changes in batches, about one per window: an interval that grows with the number of subscribers and the rate of change. The first
-/// change after a quiet period is delivered immediately. An enricher is application code that adds fields to keys. Thread-safe.
+/// This node's only subscription to a topic on behalf of clients. One loop gives each new <see cref="FeedSubscriber"/> a snapshot. Another
+/// delivers the changes in batches, about one per window: an interval that grows with the rate of change and the number of subscribers that
+/// accept a delay (<c>IsBatched</c>). The first change after a quiet period is delivered immediately. If a subscriber sends encoded
+/// presences (<c>NeedsPayloads</c>), the feed first calls the enricher: application code that adds fields to keys. Thread-safe.
 /// </summary>
 internal sealed class TopicFeed(string topic, TopicFeeds feeds)
 {
@@ -22,10 +23,9 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
     private readonly BatchWindow _window = new(feeds.Options);
     private readonly CancellationTokenSource _end = new();
 
-    // Snapshots and batches are delivered one at a time.
     private readonly SemaphoreSlim _deliveryLock = new(1, 1);
 
-    // The snapshots that are newer than View, because the tracker had listed changes that no batch has contained yet.
+    // Snapshots given to new subscribers that are newer than View. A batch needs them to omit the changes that those subscribers have.
     private readonly List<TopicView> _snapshotsAhead = [];
     private WeakReference<FeedMessage>? _largeState;
     private Subscription? _subscription;
@@ -219,6 +219,8 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
             _subscribers.Add(joiner);
             if (joiner.IsBatched)
                 Interlocked.Increment(ref _batchedSubscribers);
+
+            // If it ended while it was queued, its own Remove came too early and found nothing.
             if (joiner.IsEnded)
                 Remove(joiner);
         }
@@ -253,7 +255,7 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
             yield return subscriber;
     }
 
-    /// <summary>Waits until the duration has elapsed since a timestamp, if there is one.</summary>
+    /// <summary>Waits until the duration has elapsed since a timestamp. Without one (nothing was sent yet), it does not wait.</summary>
     private Task DelayAsync(long? since, TimeSpan duration) =>
         since is { } start && duration - Clock.GetElapsedTime(start) is var left && left > TimeSpan.Zero
             ? Task.Delay(left, Clock, _end.Token)

@@ -4,10 +4,10 @@ using System.Threading.Channels;
 namespace PresenceTracker.SignalR.Socket;
 
 /// <summary>
-/// Adapts a long-polling session to <see cref="WebSocket"/>, so that both transports share the protocol code. Polls and posts can be
-/// concurrent. On the server side, it supports one reader and one sender at a time.
+/// Adapts long polling to <see cref="WebSocket"/>, so that both transports share the protocol code. The client's HTTP requests, which can
+/// be concurrent, call PollAsync and PostAsync. The protocol code calls ReceiveAsync and EnqueueAsync, each one call at a time.
 /// </summary>
-/// <param name="pool">Counts buffered frames. While it is full, each sender waits until its frame has been consumed.</param>
+/// <param name="pool">A shared limit on buffered bytes. While it is full, a frame is not counted; its sender waits for it instead.</param>
 internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSocket
 {
     /// <summary>How long a poll waits for frames. The same as in Phoenix, whose clients time out after twice as long.</summary>
@@ -16,10 +16,10 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
     // The slowest download rate that the idle timeout allows for.
     private const int BytesPerSecondMin = 10_000;
 
-    // A client polls again as soon as it has its response.
+    // The idle timeout between two polls, not counting the download. It is short, because a client polls again right after a response.
     private static readonly TimeSpan PollGapMax = TimeSpan.FromSeconds(5);
 
-    // Together with the gap above, this equals the WebSocket idle timeout. By default, phoenix.js abandons a response after 20 s.
+    // The longest download. With PollGapMax, it equals the WebSocket idle timeout. By default, phoenix.js abandons a response after 20 s.
     private static readonly TimeSpan ReadTimeMax = TimeSpan.FromSeconds(55);
 
     private const int PostsMax = 4;
@@ -170,9 +170,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
         return new ValueWebSocketReceiveResult(part.Length, _reading.Type, endOfMessage: _reading.Frame.IsEmpty);
     }
 
-    /// <summary>
-    /// Once the queued frames have been fetched, the next poll reports that the connection has ended, and the client reconnects.
-    /// </summary>
+    /// <summary>After the queued frames have been fetched, the next poll reports the end, and the client reconnects.</summary>
     public override Task CloseOutputAsync(WebSocketCloseStatus closeStatus, string? statusDescription, CancellationToken cancellationToken)
     {
         Abort();

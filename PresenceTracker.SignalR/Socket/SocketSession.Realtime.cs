@@ -2,7 +2,8 @@ using PresenceTracker.SignalR.Sessions.Inspection;
 
 namespace PresenceTracker.SignalR.Socket;
 
-// Handles the events that Supabase Realtime clients send on a joined channel (a topic): presence, broadcast and access_token.
+// Handles the events that Supabase Realtime clients send on a joined channel (their name for a subscription to a topic): presence,
+// broadcast and access_token. `_frames` runs each topic's frames in order. `Session.OnRefused` only records a rejection, and sends nothing.
 internal sealed partial class SocketSession
 {
     private static readonly TimeSpan RateLimitNoticeInterval = TimeSpan.FromSeconds(1);
@@ -17,9 +18,8 @@ internal sealed partial class SocketSession
     public TimeSpan? LeaveGraceOf(string topic, string key) =>
         _channels.GetValueOrDefault(SocketJoin.TopicOf(topic))?.GeneratedKey == key ? TimeSpan.Zero : null;
 
-    /// <summary>
-    /// As in Supabase, event names are case-insensitive, and unknown events get no reply, because an error makes clients leave the channel.
-    /// </summary>
+    // As in Supabase, event names are case-insensitive, and unknown events get no reply, because an error makes clients leave the channel.
+    // A rejected broadcast gets an error reply (by throwing) only if the client asked for acknowledgements.
     private async Task HandleRealtimeAsync(SocketFrame frame, SocketChannel channel)
     {
         frame = frame.WithErrorIfPersistRequested();
@@ -81,8 +81,8 @@ internal sealed partial class SocketSession
         }
     }
 
-    /// <summary>A new token reauthorizes every channel. If it names another user, the presences of the previous user end first.</summary>
-    /// <returns>Once the token is in effect, a task that completes when the channels have been checked.</returns>
+    // Applies the frame's token, unless it is in use or was just rejected. A join counts only if it is Supabase's and has a token. The
+    // outer task completes when the token is in effect, and the inner one when every channel has been reauthorized for the new identity.
     private async Task<Task> SignInAsync(SocketFrame frame)
     {
         var token = SocketJoin.TextIn(frame.Payload, "access_token");
@@ -102,7 +102,8 @@ internal sealed partial class SocketSession
         if (before is null || before == _lastUser)
             return;
 
-        // The frames that the previous user sent must not run as the next one. A failed untrack closes the connection.
+        // The token names another user. Finish the previous user's frames, so that they do not run as the next one, and end that user's
+        // presences. WhenAny ignores a failed untrack, which closes the connection anyway.
         await _frames.WhenAll().ConfigureAwait(false);
         foreach (var channel in _channels.Values.Where(channel => channel.IsSupabase))
             await Task.WhenAny(_presences.CallAsync(channel.Room, new UntrackCall())).ConfigureAwait(false);

@@ -6,8 +6,8 @@ using static PresenceTracker.Subscriptions.PublisherMessages;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// Passes the shards' changes to the subscriptions of topics, shards and keys, so that the shards need not do it. Each subscription has a
-/// bounded queue. When the queue is full, the publisher skips the subscription until its reader asks for the current state.
+/// Passes the changes of the shards (each holds some of the topics) to subscriptions to a topic, a whole shard or a set of keys. If a
+/// subscription's queue is full (it lags), it is removed here. Its consumer later asks for the current state, which calls Begin again.
 /// </summary>
 internal sealed class DiffPublisher : ReceiveActor
 {
@@ -84,7 +84,7 @@ internal sealed class DiffPublisher : ReceiveActor
     {
         _batchCount++;
 
-        // Raise Refreshed first, so that the application invalidates its caches before a subscriber sees the diff.
+        // Refreshed tells the application to drop the data that it caches for a presence. Raise it before a subscriber sees the diff.
         _runtime.Events.RaiseRefreshed(message.Changes);
         _runtime.Events.RaiseRemovals(message.Changes);
         _runtime.Logins.OnPublished(message.Changes);

@@ -67,10 +67,8 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
             _contacts.Remove(contact.Address);
     }
 
-    /// <summary>
-    /// Like <see cref="GetOrAdd"/>, for a node that has sent a message. If there is no room, removes the member that has been down longest
-    /// ahead of time. Otherwise dead nodes would keep out their replacements.
-    /// </summary>
+    // Like GetOrAdd, for a node that has sent a message. Down members are normally kept for a while, but if there is no room, this removes
+    // the one that has been down longest. Otherwise dead nodes would keep out their replacements.
     public Contact? GetOrAddSender(string address, MembershipStep step)
     {
         if (GetOrAdd(address) is { } contact)
@@ -87,10 +85,9 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
     }
 
     /// <summary>
-    /// Returns the addresses to contact now. Recently lost addresses are always due. After
-    /// <see cref="MembershipOptions.SlowContactAfter"/>, addresses share one slow round-robin attempt. Each node starts the rotation at
-    /// its own address, so a larger cluster covers all addresses sooner. Every second slow attempt goes to a seed, because a seed knows
-    /// the other nodes.
+    /// Returns the addresses to contact now: all that were lost recently, and once per interval one of the slow ones, whose node left or
+    /// was lost over <see cref="MembershipOptions.SlowContactAfter"/> ago. Each node starts that rotation at its own address, so a larger
+    /// cluster covers all addresses sooner. Every second slow attempt goes to a seed, because a seed knows the other nodes.
     /// </summary>
     public List<Contact> TakeDue(MonotonicTime now)
     {
@@ -126,7 +123,7 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
         return next;
     }
 
-    /// <summary>Marks the address as pending if it is newly lost, and returns whether it is pending.</summary>
+    // Marks the address as pending if it is newly lost, and returns whether it is pending. IsMember is the result of the previous check.
     private bool UpdatePending(Contact contact, MonotonicTime now)
     {
         if (contact.IsSelf)

@@ -33,6 +33,8 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
         WantsMessageIds = http?.Request.Query.ContainsKey("presence_client") == true;
         WantsJoinTimes = bool.TryParse(http?.Request.Query["since"], out var wants) && wants;
         Presences = new ConnectionPresences(sessions, feeds, policy, this);
+
+        // Live is this connection's entry in the list that a stopping node uses to close connections, or to ask their clients to move.
         _activity?.Live?.Session = () => Session;
         if (bool.TryParse(http?.Request.Query["presence_move"], out var canMove) && canMove)
             _activity?.Live?.AskToMove = AskToMove;
@@ -93,7 +95,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
             .Outbox.WatchForStallAsync(Connection.WriteAsync(message.Encoded(format, Serialize)), message.Payload.Utf8.Length)
             .ConfigureAwait(false);
 
-        // A topic message holds its encoding weakly, and other clients may still need it.
+        // A SharedMessage refers only weakly to this encoded form of it, which other clients may still need.
         GC.KeepAlive(message);
     }
 
@@ -154,9 +156,10 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
             Session.Close(Outbox.TooSlow);
     }
 
+    // Reports that the server has ended a subscription. Returns false if the client cannot be notified; the session then closes.
     public async Task<bool> ReportEndedAsync(SubscriptionSpec spec, Refusal reason)
     {
-        // Clients of 0.3 and 0.4 rejoin after presence_ended, which would undo a moderator's removal.
+        // Disconnected means removed by a moderator. It has its own event, because clients of 0.3 and 0.4 rejoin after presence_ended.
         if (reason.Code == PresenceErrorCode.Disconnected)
         {
             // Those clients, recognized by having no client ID, ignore presence_removed. Clear their list, or it would stay outdated.
@@ -187,6 +190,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
         Session.Close(reason);
     }
 
+    // The place encodes when the client logged in. The client sends it back on a reconnect, so that it does not count as a newer login.
     public Task ReportLoginAsync(string place) => NotifyAsync("presence_login", place).AsTask();
 
     public Task ReportViewClosedAsync(string id, Refusal reason) =>

@@ -33,7 +33,7 @@ export class PresenceStore {
   readonly #createClient: () => PresenceClient;
   readonly #listeners = new Set<() => void>();
 
-  // What the components need, oldest first.
+  // What the components need, oldest first. A pool opens one resource for all requests with the same id, and closes it after the last.
   readonly #providers = new Set<object>();
   readonly #topics = new ResourcePool<HookRequest, SharedTopic>(({ topic, mode }) => `${mode} ${topic}`);
   readonly #keyRequests = new Set<{ keys: readonly string[]; withLastSeen: boolean }>();
@@ -121,6 +121,7 @@ export class PresenceStore {
     };
   }
 
+  /** `run` holds back hub calls until all changes are made. `hooks` are a topic's requests, which `shared` needs newest first. */
   #apply(): void {
     if (this.#providers.size === 0) {
       this.#stop();
@@ -135,6 +136,7 @@ export class PresenceStore {
     });
   }
 
+  /** `passive` marks a listener as the library's own, so that it does not count as the application handling errors. */
   #start(): PresenceClient {
     const client = this.#createClient();
     this.log = client.internalLog;

@@ -23,10 +23,10 @@ export class Topic implements Subscription {
   readonly #reconciler: Reconciler;
   readonly #onUnused: () => void;
 
-  // Separate, so that a rejected join does not affect requests that only watch or listen.
+  // The last error and backoff of each kind of call (`isDue`: it may be made now). Separate, so that a rejected join blocks no watch.
   readonly #retry: Record<"join" | "watch" | "listen" | "leave", Retry>;
 
-  // The desired state, least recently changed first. `#generation` rises when the presence must end, even if a new join follows at once.
+  // The desired state, least recently changed first. Raising `#generation` ends the current presence, even if a new join follows at once.
   #requests: readonly TopicRequest[] = [];
   #generation = 0;
   #confirmed: ConfirmedTopic;
@@ -91,7 +91,7 @@ export class Topic implements Subscription {
     return !isUncertain && this.#hasFeedFor(request) && (!request.isPresent || (membership !== undefined && !this.#hasObsoleteMembership));
   }
 
-  /** The server has ended the whole subscription, or only its messages. */
+  /** Handles the notice that the server has ended the subscription, or only its messages. "Disconnected" means by a moderator. */
   takeEnded(error: RefusedError, { onlyMessages }: { onlyMessages: boolean }): void {
     const confirmed = this.#confirmed;
     const affected = this.requests.filter(request => (onlyMessages ? !request.feed && !request.isPresent : this.serves(request)));
@@ -139,6 +139,7 @@ export class Topic implements Subscription {
     return this.#hasObsoleteMembership && ![...this.#reconciler.subscriptions].some(keepsUserOnline);
   }
 
+  /** The connection has ended or is being replaced, so everything must be set up again on the next one. */
   reset(): void {
     this.#previousMembership = this.#confirmed.membership;
     this.#confirmed = new ConfirmedTopic(this.#name);
@@ -176,6 +177,7 @@ export class Topic implements Subscription {
     const confirmed = this.#confirmed;
     const isIdle = !this.#reconciler.isBusy(this);
     if (isIdle) {
+      // With no subscription (even the feed "none" is one) and no messages, there is nothing left to be uncertain about.
       confirmed.isUncertain &&= Boolean(confirmed.feed || confirmed.isListening);
       this.#clearObsoleteErrors();
       if (confirmed.feed === "none") {
@@ -388,6 +390,8 @@ export class Topic implements Subscription {
     requests.forEach(request => request.closedBy ?? request.observer.interrupted?.(error));
   }
 
+  // Updates the request's data, callers and status. Callers stop waiting for the first list on an error, or if the hub is old or custom
+  // (not `isStandardHub`) and may send none. While a move restores subscriptions, `keepActive` hides the interruption from the status.
   #publishTo(request: TopicRequest): void {
     if (this.serves(request) && !request.isPresent) {
       // A watch needs no call of its own if another request has opened the feed.
