@@ -12,6 +12,7 @@ namespace PresenceTracker.SignalR.Client;
 /// </summary>
 public sealed class FriendsList
 {
+    // Its Keys subscription holds the watched keys, sends them to the server, and reports back through the internal methods below.
     private readonly Reconciler _reconciler;
     private readonly ObservableStatus<PresenceSubscriptionStatus, HubException> _status;
     private volatile ImmutableSortedSet<string> _online = KeysSubscription.NoKeys;
@@ -46,7 +47,7 @@ public sealed class FriendsList
     /// <summary>The server's error while <see cref="Status"/> is <c>Retrying</c> or <c>Failed</c>; otherwise null.</summary>
     public HubException? Error => Loop.Read(() => _status.Error);
 
-    private ClientLoop Loop => _reconciler.Loop;
+    private ClientLoop Loop => _reconciler.Loop; // Runs reads and changes under the client's lock.
 
     private EventQueue Events => Loop.Events;
 

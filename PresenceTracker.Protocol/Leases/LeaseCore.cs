@@ -167,13 +167,12 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
 
     /// <summary>
     /// Gives each renewal a deadline. A holder that was paused or disconnected must not apply a renewal late: the lease may have moved and
-    /// ended since, and the repeated end would then look older than the renewal. An end needs no deadline, because a late end is still
-    /// wanted.
+    /// ended since, and the repeated end would then look older than the renewal. An end gets no deadline: a late one is still wanted.
     /// </summary>
     private static ImmutableArray<LeaseCall> WithRenewalDeadlines(ImmutableArray<LeaseCall> calls, PeerClock clock, MonotonicTime until) =>
         [.. calls.Select(call => call.IsEnd ? call : call with { RenewUntil = clock.LatestAt(until) })];
 
-    /// <param name="message">Must carry the next token.</param>
+    /// <summary>Sends a message that carries <c>_nextToken</c>, and starts the timer that comes back as <c>AnswerOverdue</c>.</summary>
     private void Request(NodeId holder, LeaseMessage message, TimeSpan wait, List<LeaseEffect> effects)
     {
         effects.Add(new LeaseEffect.SendMessage(holder, message));
@@ -182,8 +181,9 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
     }
 
     /// <summary>
-    /// Takes two requests. The first ends nothing, and its answer has the holder's clock and the leases that it still has (AlreadyTracked).
-    /// The second gives each end's time on that clock. The holder keeps the leases renewed since, and this node then forgets their ends.
+    /// Asks a holder to end leases, unless they were renewed after their end. This takes two requests. The first passes time zero, so it
+    /// ends nothing; its answer has the holder's clock and the leases that it still has (AlreadyTracked). <c>OnAnswer</c> then calls this
+    /// again, to send each end's time on that clock. If a lease survives that too, it was renewed since, and this node forgets its end.
     /// </summary>
     /// <param name="clock">A current or past reading of the holder's clock; null if none is known.</param>
     private void ResendEnds(NodeId at, ImmutableArray<LeaseEnd> ends, MonotonicTime? clock, MonotonicTime now, List<LeaseEffect> effects)
@@ -282,8 +282,7 @@ public sealed class LeaseCore(LeaseOptions options, ulong firstToken)
 
     /// <summary>
     /// Converts a local time to the other node's clock. The result may be too early, but never too late. As in Cristian's algorithm
-    /// ("Probabilistic clock synchronization", 1989), the answer carries a reading of that clock, and may have been in flight ever since
-    /// the reading.
+    /// ("Probabilistic clock synchronization", 1989), the answer carries a reading of that clock, and may have been in flight ever since.
     /// </summary>
     /// <param name="clock">The time that the other clock showed at <paramref name="now"/> or before.</param>
     private static MonotonicTime ToHolderClock(MonotonicTime time, MonotonicTime now, MonotonicTime clock)

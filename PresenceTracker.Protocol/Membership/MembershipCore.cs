@@ -7,7 +7,8 @@ namespace PresenceTracker.Protocol.Membership;
 /// The state machine that tracks the cluster's members with SWIM and Lifeguard. It routes each input to the helper for handshakes, probes,
 /// suspicions, spreading updates, or refuting claims that this node is down. It does no I/O. Not thread-safe: one actor owns it.
 /// </summary>
-/// <remarks>A node's record also lists each shard's epoch: the number of its current run, which rises when the shard restarts.</remarks>
+/// <remarks>A node's record also lists each shard's epoch: the number of its current run, which rises when the shard restarts. In a large
+/// cluster, a node probes and gossips to only a few members, its neighbors. Seeds are the addresses it contacts to find members.</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class MembershipCore
 {
@@ -75,6 +76,7 @@ public sealed class MembershipCore
         if (!_hasEnded)
             _dissemination.AfterInput(step);
 
+        // Any helper may have emitted these effects, so the failure detector and this class learn of them here.
         for (var i = first; i < effects.Count; i++)
         {
             switch (effects[i])
@@ -252,7 +254,7 @@ public sealed class MembershipCore
         CompareStateHash(prober, ping.Root, step);
     }
 
-    /// <inheritdoc cref="UpdateReceiver.Receive"/>
+    /// <summary>Checks the sender, and applies its record and the membership updates in its message. False: ignore the message.</summary>
     private bool TryAccept(NodeRecord sender, ImmutableArray<MemberUpdate> updates, bool willReply, MembershipStep step) =>
         IsAcceptable(sender, step) && _receiver.Receive(sender, updates, willReply, step);
 
@@ -308,7 +310,7 @@ public sealed class MembershipCore
         }
     }
 
-    /// <summary>Reports a member whose hash of all replicated state differs from ours. A hash is null while its state changes.</summary>
+    /// <summary>Reports a member whose root (the hash of all replicated state) differs from ours. It is null while state changes.</summary>
     private void CompareStateHash(NodeId member, ulong? root, MembershipStep step)
     {
         if (root is not null && _state.Root is not null && root != _state.Root)
@@ -340,9 +342,8 @@ public sealed class MembershipCore
         return false;
     }
 
-    // A node tells all members immediately when one of its shards begins an epoch. A member that misses the message would learn the epoch
-    // only from the next probe. In a large cluster that may take minutes, and until then the member would list presences of the previous
-    // epoch.
+    // A peer has data from a shard epoch whose announcement this node may have missed, so repeat the handshake to get the member's record.
+    // The next probe would bring it too, but may take minutes in a large cluster. Meanwhile the old epoch's presences would stay listed.
     private void RequestEpoch(ReplicaId replica, MembershipStep step)
     {
         if (_state.Members.Find(replica.Node) is { } member && member.Record.EpochOf(replica.Shard).Epoch < replica.Epoch)

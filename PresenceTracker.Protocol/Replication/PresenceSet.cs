@@ -30,7 +30,7 @@ public sealed class PresenceSet
         Replicas = new ReplicaTable(_self, Listing, _budget, options);
     }
 
-    /// <summary>The replica that this set writes.</summary>
+    /// <summary>The replica that this set writes: this node's presences in the current run of the shard.</summary>
     public ReplicaId Self { get; }
 
     internal ReplicaTable Replicas { get; }
@@ -138,7 +138,7 @@ public sealed class PresenceSet
             ? Replace(existing, @ref, existing.Meta, leaveGrace ?? existing.LeaveGrace)
             : new TrackResult(TrackStatus.NotTracked, null);
 
-    /// <summary>Ends a presence of this node. <see cref="RemovalCause.Removed"/> also unlists a held one of a departed node.</summary>
+    /// <summary>Ends a presence of this node. A moderator's removal also unlists another node's presence if that is held.</summary>
     /// <param name="text">The reason text for <see cref="RemovalCause.Removed"/>; null otherwise.</param>
     public TrackResult Untrack(PresenceId id, RemovalCause cause, string? text = null)
     {
@@ -197,8 +197,8 @@ public sealed class PresenceSet
             return changes.AsOf > _self.Context ? ApplyVerdict.OwnReplica : ApplyVerdict.Stale;
         }
 
-        // The entries of a lost node's replica are unlisted in batches, from the highest dot down. Drop its data meanwhile, because a new
-        // entry with a low dot would be listed and then unlisted again.
+        // A replica is unknown until membership announces it. Treat it as unknown too while it is Hiding: a lost node's entries are being
+        // unlisted in batches, from the highest dot down, so a new entry with a low dot would be listed and then unlisted again.
         if (Replicas.Get(changes.Replica) is not { Visibility.Direction: not VisibilityDirection.Hiding } replica)
         {
             return ApplyVerdict.UnknownReplica;
@@ -214,6 +214,7 @@ public sealed class PresenceSet
             return ApplyVerdict.Stale;
         }
 
+        // Messages that arrive out of order leave separate ranges of known dots, and the number of those ranges is limited.
         if (!replica.Known.HasRoomFor(changes.From))
         {
             return ApplyVerdict.TooScattered;
@@ -250,7 +251,7 @@ public sealed class PresenceSet
 
     private TrackResult TrackAgain(Presence existing, WriteOperation.Track track)
     {
-        Listing.Release(existing);
+        Listing.Release(existing); // Cancels a running leave grace.
         var grace = track is { OrUpdate: true, IsLease: true } ? track.LeaveGrace : existing.LeaveGrace;
         if (track.IsInvisible is { } isInvisible && isInvisible != existing.IsInvisible)
             return ToggleVisibility(existing, track.Ref, track.OrUpdate ? track.Meta : existing.Meta, grace, track.Since);

@@ -24,14 +24,15 @@ internal sealed class ReporterChoice(
     public Reporter? FirstReporterSureToSee(KeyEvent seen, MonotonicTime seenAt) =>
         reporters.Choose(seen.Presence.Topic, reporter => IsSureToSee(reporter, seen, seenAt));
 
-    /// <summary>Whether another node may report the event too, given that this node does.</summary>
+    /// <summary>Whether another node may send the event too, given that this node does.</summary>
     /// <param name="before">The topic before the event.</param>
     public bool MayOthersReport(KeyEvent seen, TopicView before, Reporter? owner)
     {
+        // The owner may send it after all. So may a reporter that knows other nodes, and so picks another owner, or one that just vanished.
         if (owner is not null || !stability.IsAgreed || reporters.RecentlyVanished.Any(vanished => MayHaveSent(vanished, seen)))
             return true;
 
-        // Until all reporters have caught up with this node's start, the others still report the keys that have presences older than it.
+        // Until all have received the changes up to this node's start (IsStableThrough), the others still send keys with older presences.
         var startSecond = reporters.StartedAtUnix / 1000;
         return !stability.IsStableThrough(reporters.StartedAt + options.ReplicationLagMax)
             && reporters.Listed.Any()
@@ -70,9 +71,9 @@ internal sealed class ReporterChoice(
     }
 
     /// <summary>
-    /// A new reporter skips changes that it received before it started, which may reach this node later. So for presences older than it,
-    /// it is not relied on for a key's first join or last leave until this node has those changes (<c>CaughtUpSince</c>), nor for other
-    /// events until a tick after it was first assigned events (<c>ActiveSince</c>). Both may then send an event, under the same id.
+    /// A reporter is relied on from <c>ActiveSince</c>, when this node began to assign it events. But it skips changes that it received
+    /// before it started, which may reach this node later. So for a presence older than the reporter, wait one more tick, or, for a key's
+    /// first join or last leave (<c>ChangesKey</c>), until this node has those changes. Meanwhile both may send an event, with the same id.
     /// </summary>
     private bool IsSureToSee(Reporter reporter, KeyEvent seen, MonotonicTime seenAt)
     {
@@ -84,8 +85,8 @@ internal sealed class ReporterChoice(
 
     /// <summary>
     /// Whether the reporter can be relied on for a leave that the end of a node causes; true for other events. Each node derives those
-    /// leaves itself. The reporter may never have met the ended node, or may have sent the leaves before this node last resent every key.
-    /// Both are ruled out if all reporters had that node as a member at some time after both the reporter's join and that resend.
+    /// leaves itself. The reporter may never have met the ended node, or may have sent the leaves before this node last resent a join for
+    /// every key. Both are ruled out if all reporters saw that node alive (<c>WasAgreedSince</c>) after the reporter's join and the resend.
     /// </summary>
     private bool SeesEndOfNode(Reporter reporter, KeyEvent seen)
     {

@@ -8,7 +8,7 @@ import type { TokenRenewal } from "../connections/token-renewal.js";
 import type { Reconciler } from "./reconciler.js";
 import type { Topics } from "./topics.js";
 
-// A draining node closes the old connection 10 seconds after it has asked.
+// A draining node closes the old connection 10 seconds after it has asked the client to move.
 const STAGE_TIMEOUT_MS = { pausing: 2000, restoring: 6000, flushing: 5000 };
 
 // Limits the backoff to two seconds, because a draining node does not wait long.
@@ -18,6 +18,7 @@ const BACKOFF_STEPS_MAX = 2;
  * Moves the client to a second connection when its node is shutting down (draining) and asks for that. The stages are `pausing` (the calls
  * on the old connection complete), `restoring` (the reconciler subscribes to everything on the new one) and `flushing` (the old one
  * delivers its last messages). During the last two, the overlap, the inbox holds back the new connection's messages to keep their order.
+ * A session tracks the pending calls on one connection. The reconciler makes the calls that subscriptions need, whenever it is `run`.
  */
 export class Mover {
   readonly #connection: Connection;
@@ -55,7 +56,7 @@ export class Mover {
   async #move(old: Session): Promise<void> {
     const next = await this.#connection.openNext();
     const [reconciler, over] = [this.#reconciler, new AbortController()];
-    // The switch ends the session `old`, so later calls on its connection need a session of their own.
+    // `#switchTo` ends the session `old`, so later calls on the old connection use `previous`, a second session that lasts until `over`.
     const previous = new Session(old.hub, false, over.signal, () => {});
     old.onIdle = previous.onIdle = reconciler.checkWaiters;
     let isFlushed = false;
@@ -63,6 +64,7 @@ export class Mover {
       reconciler.moveStage = "pausing";
       const session = await this.#when(old, () => old.isIdle && reconciler.isIdle, isIdle => this.#switchTo(next, previous, isIdle));
       await this.#when(session, () => reconciler.isRestored, () => reconciler.run(() => (reconciler.moveStage = "flushing")));
+      // Asks the old node for its last messages. If that fails or times out, `endOverlap` reports that some may have been missed.
       const flush = previous.invoke("FlushPresenceMessages").then(() => true, () => false);
       isFlushed = await this.#when(session, () => previous.isIdle, isIdle => isIdle && flush);
       this.#log.debug("Moved to another node.");
@@ -94,12 +96,12 @@ export class Mover {
     return session;
   }
 
-  /** Calls `proceed` at a moment when the condition holds, or when the time is up. Rejects if the session ends first. */
+  /** Waits until the condition holds or the stage times out, then calls `proceed` with whether it holds. Rejects if the session ends. */
   async #when<T>(session: Session, condition: () => boolean, proceed: (holds: boolean) => T | Promise<T>): Promise<T> {
     const deadline = performance.now() + STAGE_TIMEOUT_MS[this.#reconciler.moveStage!];
     const isOver = () => session.ended.aborted || condition();
 
-    // `until` checks after each run of the reconciler, which includes the end of a session. It may no longer hold when we resume.
+    // `until` checks after each run of the reconciler, also when a session ends. Loop, because the condition may be false again by then.
     let isInTime = true;
     while (isInTime && !isOver()) {
       isInTime = await this.#reconciler.until(isOver, Math.max(0, deadline - performance.now()));
