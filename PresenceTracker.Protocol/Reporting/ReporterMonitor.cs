@@ -52,7 +52,7 @@ internal sealed class ReporterMonitor(
         {
             clock.Observe(status.Clock);
 
-            // These reporters see every change that this node sees from now on.
+            // They see every change that this node sees from now on, so they count as active (given topics) and caught up at once.
             var reporter = reporters.Add(presence, status, joinedAt: null);
             reporter.Update(presence, status, activeSince: Now + -options.SettleTime, Now, stability.Time);
             reporter.CaughtUpSince = reporter.ActiveSince;
@@ -103,7 +103,7 @@ internal sealed class ReporterMonitor(
             var isUp = isMember && state == MemberState.Up;
             if (isUp && reporter.State == ReporterState.Listed)
                 (reporter.SuspectedSince, reporter.HasExited) = (null, false);
-            else if (isUp && reporter.Registration is null)
+            else if (isUp && reporter.Registration is null) // Added by AddFailedMembers, but alive and not a known reporter.
                 reporters.Remove(reporter);
             else
                 Suspect(reporter, isMember, isUp ? null : probes);
@@ -143,6 +143,7 @@ internal sealed class ReporterMonitor(
             reset.Plan(ResetCause.TooManyKeys);
     }
 
+    // A node that failed before its registration could arrive may have sent events, so it is added as a Missing reporter.
     private void AddFailedMembers() => members.Update(Now).ForEach(reporters.AddUnregistered);
 
     /// <summary>Reacts to the resets and repairs that the other reporters announce, and to a missing reporter.</summary>
@@ -198,10 +199,10 @@ internal sealed class ReporterMonitor(
     private void OnAppeared(Reporter reporter, ReporterState? previous)
     {
         HasMetReporter = true;
-        keys.Dispute(reporter.StartedAt);
+        keys.Dispute(reporter.StartedAt); // It may also have reported the keys that this node has reported since then.
         if (previous is null)
             keys.PlanCorrectionOfForgotten(reporter.StartedAt);
-        var partitionedSince = reporter.SuspectedSince + -options.SettleTime;
+        var partitionedSince = reporter.SuspectedSince + -options.SettleTime; // Detecting a partition takes up to SettleTime.
 
         // One that started long ago may have reported behind a partition. But a slow clock also makes a start look old, hence isNew.
         var isNew =
@@ -215,7 +216,7 @@ internal sealed class ReporterMonitor(
         var missedReset = previous is null ? reporter.StartedAt < reset.Latest : clock.Age(reset.Latest) < Now - reporter.SuspectedSince;
         if (missedReset || previous is ReporterState.WrittenOff or ReporterState.Ended)
             reset.Plan(ResetCause.ClustersMerged);
-        else if (keys.LastEvictedAt >= partitionedSince)
+        else if (keys.LastEvictedAt >= partitionedSince) // A key that was forgotten for lack of memory cannot be corrected.
             reset.Plan(ResetCause.TooManyKeys);
 
         // The joins after a reset just before the partition lack only the keys that had not replicated yet. Those arrive now, so it is
@@ -227,7 +228,9 @@ internal sealed class ReporterMonitor(
     private void OnUnregistered(Reporter reporter, bool isGraceful)
     {
         var suspectedSince = reporter.SuspectedSince ??= Now;
-        var isHandedOver = isGraceful && reporter.Status is { IsStopping: true, BehindSeconds: 0 };
+        var isHandedOver = isGraceful && reporter.Status is { IsStopping: true, BehindSeconds: 0 }; // It had no events left to send.
+
+        // handover checks that its last reported changes reach this node. TakeOver reassigns this node's copies of its events.
         handover.Begin(reporter, deadline: Now + options.ReplicationLagMax, reporters.HasOlderReporter);
         var hasAllCopies = router.TakeOver(reporter, reporter.BacklogSince ?? suspectedSince + -options.ReplicationLagMax, isHandedOver);
         reporters.MarkVanished(reporter);

@@ -4,7 +4,8 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>Opens and closes a client's views: live queries for some keys of a topic, a page of it, or the counts of many topics.</summary>
-/// <remarks>The session holds each view's state, in a slot. It calls back to check the limits (Plan), authorize, and then open.</remarks>
+/// <remarks>The session keeps each view's state in a <c>Slot</c>. For a <c>WatchCall</c>, it calls back in this order: <c>Plan</c> checks
+/// the limits, <c>AuthorizeAsync</c> decides what to omit, and <c>OpenAsync</c> creates the sender of the view's results.</remarks>
 internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, IViewClient client)
 {
     private const int IdLengthMax = 64;
@@ -19,8 +20,8 @@ internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, I
             throw new LimitExceededException("view id", $"{id.Length} characters", $"1 to {IdLengthMax} characters", "the parameter id");
 
         query.CheckNames(feeds.Tracker.Settings);
-        query = feeds.Resolve(query);
-        session.Limits.TakeCall();
+        query = feeds.Resolve(query); // Fills in the server's defaults for sorting and grouping.
+        session.Limits.TakeCall(); // This and the next line throw if the client exceeds a rate limit.
         session.Limits.TakeCountedTopics(query.Topics.Length);
         var source = new FeedSource((attempt, token) => OpenAsync(id, query, attempt.Answer, token))
         {
@@ -36,7 +37,7 @@ internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, I
     public Task UnwatchAsync(string id) =>
         session.CallAsync(new(SlotKind.View, id ?? throw new ArgumentNullException(nameof(id))), new UnsubscribeCall());
 
-    // Returns what the view must omit: topics for a counts view (whose Topic is null), or keys if the client may only watch single keys.
+    // Returns the topics or keys that the view must omit, or throws if all of it is denied. A null Topic means counts of many topics.
     private async Task<AuthorizerAnswer> AuthorizeAsync(ViewQuery query, Attempt attempt, CancellationToken token)
     {
         if (query.Topic is null)
@@ -48,6 +49,7 @@ internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, I
         if (await session.Policy.CheckListAsync(session.Requester, query.Topic, token).ConfigureAwait(false) is not { } refusal)
             return AuthorizerAnswer.Empty;
 
+        // A client that may not list the topic may still be allowed to watch single keys. Ask the authorizer which of them to omit.
         return refusal.Scope == GrantScope.WatchedKeysOnly && query.Kind == ViewKind.Keys
             ? await session.RejectedKeys.FindAsync(query.Keys, attempt, token).ConfigureAwait(false)
             : throw refusal.ToException();
@@ -62,7 +64,7 @@ internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, I
             : query.WithKeys([.. query.Keys.Except(answer.Omitted.Keys)]);
         var sender = new ViewSender(id, allowed, session.HiddenKeys, feeds, client, session.Outbox);
         await sender.ConnectAsync(token).ConfigureAwait(false);
-        session.AddViewBytes(query.Bytes);
+        session.AddViewBytes(query.Bytes); // Counts toward the connection's memory limit until the view ends.
         feeds.Metrics.ViewOpened();
         return new OpenView(sender, session, feeds.Metrics, query.Bytes);
     }
@@ -98,7 +100,7 @@ internal sealed class ConnectionViews(ClientSession session, TopicFeeds feeds, I
                     PresenceErrorCode.LimitExceeded
                 );
 
-            long Sum(Func<ViewQuery, long> measure) =>
+            long Sum(Func<ViewQuery, long> measure) => // Over this query and the connection's other views, without the one it replaces.
                 measure(Query) + SumOfOthers(slot, other => other?.List?.Query is { } view ? measure(view) : 0);
         }
     }

@@ -47,7 +47,7 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
     public Task EndAsync()
     {
         var ending = Listener?.EndAsync() ?? Task.CompletedTask;
-        Replied();
+        Replied(); // Releases the sends that still wait for the reply to the join. They then find the listener ended.
         return ending;
     }
 
@@ -55,7 +55,7 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
     {
         await _replied.Task.ConfigureAwait(false);
         if (Listener!.IsEnded || (!channel.IsSupabase && IsReserved(message.Message.Name)))
-            return;
+            return; // A reserved name is harmless to Supabase clients, which get it inside a "broadcast" event.
 
         var format = connection.Version switch
         {
@@ -77,6 +77,7 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
         await connection.SendChannelErrorAsync(channel, Outbox.TooSlow).ConfigureAwait(false);
     }
 
+    // Some client libraries accept only JSON objects, so any other payload becomes {"value": payload}.
     private static byte[] EncodeWrapped(TopicMessage message, WireFormat format)
     {
         if (message.Payload.Span.TrimStart(" \t\r\n"u8) is [(byte)'{', ..])
@@ -86,7 +87,7 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
         return Encode(new TopicMessage(message.Topic, message.Name, wrapped, message.Sender), format);
     }
 
-    /// <summary>The part of a push that is the same for all channels.</summary>
+    /// <summary>Encodes the end of a frame, which all channels share. Each channel sends its own <c>PushPrefix</c> before it.</summary>
     private static byte[] Encode(TopicMessage message, WireFormat format)
     {
         var version = format is WireFormat.PhoenixV1 or WireFormat.SupabaseV1 ? SocketVersion.V1 : SocketVersion.V2;
@@ -102,7 +103,7 @@ internal sealed class ChannelMessages(SocketConnection connection, SocketChannel
         var payload = message.Payload.Span;
         var senderMember = message.Sender is { } sender ? $",\"sender\":\"{encoder.Encode(PrototypeNames.Escape(sender))}\"" : "";
         var end = Encoding.UTF8.GetBytes(senderMember + "}");
-        if (FlatBroadcast.IsFlat(message.Payload, message.Name))
+        if (FlatBroadcast.IsFlat(message.Payload, message.Name)) // The payload is already a whole broadcast, so only add the sender.
             return [.. payload[..payload.LastIndexOf((byte)'}')], .. end];
 
         var start = Encoding.UTF8.GetBytes($"{{\"type\":\"broadcast\",\"event\":\"{encoder.Encode(message.Name)}\",\"payload\":");

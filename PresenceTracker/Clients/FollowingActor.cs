@@ -23,12 +23,12 @@ internal sealed class FollowingActor : ReceiveActor, IWithTimers
 
     private readonly ILogger _log = Context.GetLogger().AsLogger();
     private readonly Dictionary<string, FollowedTopic> _topics = new(StringComparer.Ordinal);
-    private readonly Dictionary<ulong, FollowedTopic> _subscriptions = [];
+    private readonly Dictionary<ulong, FollowedTopic> _subscriptions = []; // By the id under which the gateway knows the topic.
     private readonly IActorRef _clusterClient;
     private readonly SharedToken? _token;
     private ulong _session;
     private ulong _lastSubscriptionId;
-    private ulong _received;
+    private ulong _received; // The number of the last message of this session; 0 until the gateway responds.
     private ulong _acknowledged;
     private TimeSpan _receivedAt;
 
@@ -71,7 +71,7 @@ internal sealed class FollowingActor : ReceiveActor, IWithTimers
         topic.Readers.Add(subscription);
         if (topic.View is { } view)
         {
-            subscription.Begin(view);
+            subscription.Begin(view); // Delivers the snapshot. If there is none yet, the topic delivers it on arrival.
         }
     }
 
@@ -105,18 +105,12 @@ internal sealed class FollowingActor : ReceiveActor, IWithTimers
 
     private void Begin(FollowedTopic topic)
     {
-        topic.Begin(++_lastSubscriptionId);
+        topic.Begin(++_lastSubscriptionId); // The topic now awaits a snapshot under this id. Nothing is sent yet.
         _subscriptions[topic.SubscriptionId] = topic;
     }
 
-    /// <summary>
-    /// Repeats the requests for all missing snapshots. A request can be lost while other topics keep flowing, and the gateway ignores
-    /// duplicates.
-    /// </summary>
-    /// <param name="isConnected">
-    /// Whether a gateway has responded. If not, only one topic is requested, because ClusterClient logs each message that it cannot
-    /// send.
-    /// </param>
+    /// <summary>Requests all missing snapshots. A request can be lost while other topics flow, and the gateway ignores repeats.</summary>
+    /// <param name="isConnected">Whether a gateway has responded. If not, request only one: ClusterClient logs each unsent message.</param>
     private void RequestSnapshots(bool isConnected)
     {
         foreach (var topic in _topics.Values.Where(topic => topic.AwaitsSnapshot).Take(isConnected ? int.MaxValue : 1))
@@ -160,6 +154,8 @@ internal sealed class FollowingActor : ReceiveActor, IWithTimers
         }
 
         _receivedAt = Now();
+
+        // Start over if a message is missing, or contradicts the topic's state. One for a topic that was unsubscribed is only counted.
         if (news.Number != _received + 1 || (_subscriptions.TryGetValue(news.SubscriptionId, out var topic) && !Apply(topic, news)))
         {
             _log.GatewayUpdateLost(_topics.Count);
@@ -174,7 +170,7 @@ internal sealed class FollowingActor : ReceiveActor, IWithTimers
         }
     }
 
-    /// <returns>Whether the message is consistent with the earlier ones.</returns>
+    /// <returns>Whether the message fits the earlier ones. A refusal does: it ends only that topic's subscriptions.</returns>
     private bool Apply(FollowedTopic topic, ClientMessage.News news)
     {
         if (news.Refusal is not { } refusal)

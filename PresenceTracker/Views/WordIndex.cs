@@ -1,7 +1,8 @@
 namespace PresenceTracker.Views;
 
 /// <summary>Finds the users (keys) of one snapshot of a topic by word prefix, in the field that its list is sorted by. Immutable.</summary>
-/// <remarks>A key has a record (its sort value, group and words as bytes) and a row per word. Rows sort by word, then list order.</remarks>
+/// <remarks>A key's <em>record</em> holds, as bytes, that field's value and words, and its <em>group</em> (its <c>GroupBy</c> field). Each
+/// word has a <em>row</em> that points into the record. Rows sort by word, then by list order, so a prefix selects a range.</remarks>
 internal sealed class WordIndex : ITopicIndex<WordIndex>
 {
     private const int BlockBytes = 4 * 1024; // Records are packed into shared arrays of up to this size.
@@ -46,14 +47,14 @@ internal sealed class WordIndex : ITopicIndex<WordIndex>
     /// <summary>Lazily returns the matching rows of a range in list order, which <c>RankedRows.Rank</c> has precomputed.</summary>
     public IEnumerable<WordRow> Read(RowRange range, WordMatcher matcher) => RankedRows.Read(_rows, range, matcher);
 
-    /// <summary>Counts the matches of a search that is limited to a group (null for all), in total and for each group.</summary>
+    /// <summary>Builds the result of a search in a group (null for all): its keys, and the number of matches in each group.</summary>
     public SearchResult ResultOf(string? group, PageMatches matches)
     {
         var rows = matches.Own.Rows;
         GroupCounts? groups = null;
         if (_definition.GroupBy is not null)
         {
-            // Both lists hold only the first matches, so the search's own group is counted from its own list, which can have more of it.
+            // OfAllGroups is the same search without the group filter. Both are cut off, so Own can have more matches of this group.
             var names = matches.OfAllGroups.Rows.Select(row => row.Group).Where(name => name != group);
             var counts = names.Concat(rows.Select(_ => group)).OfType<string>().CountBy(name => name);
             groups = new([.. counts.OrderBy(count => count.Key, StringComparer.Ordinal).Select(count => (count.Key, count.Value))]);
@@ -68,7 +69,7 @@ internal sealed class WordIndex : ITopicIndex<WordIndex>
         var (block, used) = (Array.Empty<byte>(), 0);
         foreach (var key in keys)
         {
-            if (WordRow.RecordOf(state.GetByKey(key), definition) is not { Length: > 0 } record)
+            if (WordRow.RecordOf(state.GetByKey(key), definition) is not { Length: > 0 } record) // Offline, or no words.
                 continue;
 
             // Blocks grow with the index, so that a small topic wastes little.

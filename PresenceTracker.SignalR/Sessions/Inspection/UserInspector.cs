@@ -67,25 +67,27 @@ internal sealed class UserInspector
         }
     }
 
-    // A scan, because an index of keys would cost every join memory and time for the sake of an operator.
+    // Finds the connections that use the key or were rejected for it. It scans, because an index would cost every join memory and time.
     private Findings FindHere(string key)
     {
         var rejected = _sessions.Rejections.Find(key, []).Select(entry => entry.Connection).ToHashSet();
         var found = _sessions.All.Where(session => rejected.Contains(session.Id) || session.Driver.Read(UsesKey)).ToList();
+
+        // Search again, to add what those connections were denied under other keys.
         var rejections = _sessions.Rejections.Find(key, found.Select(session => session.Id).ToHashSet());
         var first = found
             .OrderBy(session => !session.Driver.Core.UserIds.Contains(key))
             .ThenBy(session => session.Id, StringComparer.Ordinal);
         return Limit(key, found.Count, first.Take(ConnectionsMax).Select(ConnectionRow.Of), rejections);
 
-        bool UsesKey(SessionCore core) =>
+        bool UsesKey(SessionCore core) => // As a user ID, or as the key of a granted or requested subscription (slot).
             core.UserIds.Contains(key) || core.Slots.Values.Any(slot => SubscriptionRow.SpecOf(slot)?.Key == key);
     }
 
     /// <param name="Count">The number of connections, including those that are not listed.</param>
     internal sealed record Findings(int Count, IReadOnlyList<ConnectionRow> Connections, IReadOnlyList<Rejection> Rejections);
 
-    private sealed record Query(string Key, Findings? Found = null) : NodeQuery;
+    private sealed record Query(string Key, Findings? Found = null) : NodeQuery; // Asked without Found; the answer has it.
 
     // Creates the inspector, and with it the services that record sign-outs, so that a node answers before its first client arrives. It
     // waits for the host to start, because resolving them starts the tracker.

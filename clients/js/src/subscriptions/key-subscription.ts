@@ -89,12 +89,12 @@ export class KeySubscription implements Subscription {
     on<{ online: string[]; offline: string[] }>("keys_diff", ({ online, offline }) => this.#apply(online, offline));
     on<Record<string, Notice>>("presence_keys_rejected", notices => {
       this.#confirmed.rejected = new Map(Object.entries(notices).map(([key, notice]) => [key, RefusedError.fromNotice(notice)]));
-      if (!this.#reconciler.isBusy(this)) {
+      if (!this.#reconciler.isBusy(this)) { // Otherwise the call in flight handles them once it succeeds.
         this.#handleRejectedKeys();
       }
     });
     hub.on("presence_ended", (topic: string | null, notice: Notice) => {
-      if (topic === null && this.#reconciler.session) {
+      if (topic === null && this.#reconciler.session) { // A null topic means the watched keys.
         this.#reconciler.run(() => this.#ended(RefusedError.fromNotice(notice)));
       }
     });
@@ -148,7 +148,7 @@ export class KeySubscription implements Subscription {
       await this.#sendInParts(session, confirmed, keys);
     }
 
-    if (confirmed.isLegacy) {
+    if (confirmed.isLegacy) { // Not an else: `#sendInParts` may have just found that out.
       await this.#sendWhole(session, confirmed, keys);
     }
 
@@ -217,7 +217,7 @@ export class KeySubscription implements Subscription {
       return;
     }
 
-    if (!this.#isCurrent) {
+    if (!this.#isCurrent) { // The keys have changed, so the new list is sent without a backoff.
       return;
     }
 
@@ -228,7 +228,7 @@ export class KeySubscription implements Subscription {
       this.#retry.rejected(error);
     }
 
-    if (!isLegacy) {
+    if (!isLegacy) { // Otherwise `#sendWhole` has already reported each rejection.
       this.publish();
       new Map(errors.map(each => [each.message, each])).forEach(distinct => this.#observer.failed(distinct));
     }
