@@ -26,12 +26,12 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
 
     private static readonly TimeSpan RetryDelayMin = TimeSpan.FromSeconds(1);
 
-    private CancellationTokenSource _end = new();
-    private HiddenKeysSource? _hiddenKeys;
-    private (string Topic, string? Key)? _watched;
-    private string? _listRefusal;
+    private CancellationTokenSource _end = new(); // Ends the current subscription and its live updates.
+    private HiddenKeysSource? _hiddenKeys; // The users who must appear offline to this page.
+    private (string Topic, string? Key)? _watched; // What WatchAsync was last called for. Null after disposal.
+    private string? _listRefusal; // Why the user may not see the topic.
 
-    // Null while the user may not see the topic.
+    // The displayed list, without the hidden users. Null until the user is allowed to see the topic.
     private TopicView? _room;
 
     /// <summary>The topic, such as <c>room:1</c>.</summary>
@@ -68,6 +68,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     [Inject]
     private CircuitPresence Circuit { get; set; } = null!;
 
+    // The user's own join. Its callback runs when they are removed or listed again; in the latter case, a refused list is retried.
     private ComponentPresence Presence => field ??= new(Circuit, () => InvokeAsync(() => RenderAsync(Presence.RemovalReason is null)));
 
     public async ValueTask DisposeAsync()
@@ -80,7 +81,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     protected override Task OnParametersSetAsync()
     {
         var joining = WatchAndJoinAsync();
-        Circuit.Joins.Add(Topic, joining);
+        Circuit.Joins.Add(Topic, joining); // Makes the page wait for this join before it sends or listens in the topic.
         return joining;
     }
 
@@ -109,7 +110,8 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
             await Presence.MoveToAsync(WatchOnly ? null : Topic, Key, Meta, RendererInfo.IsInteractive);
     }
 
-    /// <summary>Subscribes through the page's session only for authorization, and then reads the list from the tracker.</summary>
+    /// <summary>Starts showing a topic. The list comes straight from the tracker, once the page's session has authorized it.</summary>
+    /// <remarks>The session's subscription (slot) carries no data. It stays open so that <c>ReportEnded</c> reports lost access.</remarks>
     private async Task WatchAsync((string Topic, string? Key) watched)
     {
         var (topic, key) = (_watched = watched).Value;

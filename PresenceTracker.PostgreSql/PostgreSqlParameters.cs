@@ -4,9 +4,9 @@ using Npgsql;
 
 namespace PresenceTracker.PostgreSql;
 
-/// <summary>Translates the parameters of a connection string into Npgsql's settings.</summary>
+/// <summary>Translates a connection string's parameters for Npgsql. Call <c>Set</c> for each one, and then <c>ToSettings</c>.</summary>
 /// <remarks>An invalid parameter causes a <see cref="FormatException"/> with the cause, and without the value.</remarks>
-/// <param name="isLibpq">Whether TLS follows the rules of libpq where those of Npgsql differ.</param>
+/// <param name="isLibpq">Whether TLS follows the rules of libpq (PostgreSQL's own client library) where those of Npgsql differ.</param>
 internal sealed partial class PostgreSqlParameters(bool isLibpq)
 {
     // The parameters of libpq, JDBC and Prisma whose names in Npgsql differ by more than case and underscores.
@@ -63,7 +63,7 @@ internal sealed partial class PostgreSqlParameters(bool isLibpq)
                 _fallbackName = value;
                 break;
             case ("KEEPALIVES", "0" or "1"):
-                (_forbidsKeepAlive, _settings.TcpKeepAlive) = (value == "0", true);
+                (_forbidsKeepAlive, _settings.TcpKeepAlive) = (value == "0", true); // ResolveKeepAlive turns it off if forbidden.
                 break;
             case ("SSL", "true") or ("REQUIRESSL", "1"):
                 SetKeyword("sslmode", "require");
@@ -75,7 +75,7 @@ internal sealed partial class PostgreSqlParameters(bool isLibpq)
                 SetKeyword(name, AuthMethods.Aggregate(value, (list, method) => list.Replace(method.Libpq, method.Npgsql)));
                 break;
             case ("CONNECT_TIMEOUT", ['-', ..]):
-                _settings.Timeout = 0;
+                _settings.Timeout = 0; // No timeout, which is what a negative value means in libpq.
                 break;
 
             // These values are what Npgsql does anyway. For libpq too, the first three have no effect on systems that lack them.
@@ -95,6 +95,7 @@ internal sealed partial class PostgreSqlParameters(bool isLibpq)
         if (_fallbackName is not null && Environment.GetEnvironmentVariable("PGAPPNAME") is null)
             _settings.ApplicationName ??= _fallbackName;
 
+        // For each host, whether it is a Unix socket. If all are, libpq uses no TLS, whatever sslmode says.
         var sockets = ResolveHosts().Select(host => host is ['/' or '@', ..]).ToList();
         CheckSeparators();
         ResolveSearchPath();
@@ -168,7 +169,7 @@ internal sealed partial class PostgreSqlParameters(bool isLibpq)
             : throw new FormatException("the value of 'port' is invalid");
     }
 
-    // Names and paths appear in the errors of Npgsql and of the server.
+    // A missing separator can make the password part of a name or path, which the errors of Npgsql and of the server would reveal.
     private void CheckSeparators()
     {
         if (MisplacedInName().IsMatch($"{_settings.Database} {_settings.Username}"))
@@ -181,7 +182,7 @@ internal sealed partial class PostgreSqlParameters(bool isLibpq)
         }
     }
 
-    // This is how psql selects a schema. The store sets the search path in each transaction instead, because poolers reject options.
+    // Moves "-c search_path=..." from Options, which connection poolers reject, to SearchPath, which we apply in each transaction.
     private void ResolveSearchPath()
     {
         if (SearchPathOption().Matches(_settings.Options ?? "") is not [.., var last])
@@ -200,6 +201,7 @@ internal sealed partial class PostgreSqlParameters(bool isLibpq)
             _settings.TcpKeepAliveTime = 7_200;
     }
 
+    // As in libpq, the root certificate can tighten the mode: "system" (Machine) means verify-full, and a file makes require verify-ca.
     private void ResolveTls()
     {
         var root = isLibpq ? RootCertificates.SourceOf(_settings) : _settings.RootCertificate;
@@ -227,7 +229,7 @@ internal sealed partial class PostgreSqlParameters(bool isLibpq)
     )]
     private static partial Regex Unsupported();
 
-    // A name that starts like the keyword for a password may lack only the equals sign.
+    // An unknown name that an error may quote. One that starts like "password" may contain it, if only the equals sign is missing.
     [GeneratedRegex(@"^(?!pass|pwd|psw)[\w ]{1,40}$", RegexOptions.IgnoreCase)]
     private static partial Regex HarmlessName();
 

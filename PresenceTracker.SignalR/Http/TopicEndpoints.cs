@@ -6,7 +6,7 @@ using PresenceTracker.SignalR.Phoenix;
 
 namespace PresenceTracker.SignalR.Http;
 
-/// <summary>Serves a topic's presence list, its counts and its event stream.</summary>
+/// <summary>Serves a topic's presence list, its counts and its stream of server-sent events over HTTP.</summary>
 internal static class TopicEndpoints
 {
     // Larger lists are streamed, because a stalled client would keep two copies of a buffered response in memory.
@@ -33,6 +33,7 @@ internal static class TopicEndpoints
         var (name, extras) = (NameOf(topic, request.Tracker), ExtrasOf(nodes, since));
         var parameters = new ListParameters(keys, offset, limit, prefix, search, group);
         var query = parameters.ToQuery(name, request.Feeds.Options, request.Options, request.Tracker.Settings);
+        // ReadTopicAsync only authorizes, and returns the keys that must appear offline to the caller. A null query means the whole list.
         var hidden = await request.ReadTopicAsync(name, query).ConfigureAwait(false);
         if (query is not null)
             return await ListViewAsync(request.Feeds.Resolve(query), hidden, extras, request).ConfigureAwait(false);
@@ -65,10 +66,11 @@ internal static class TopicEndpoints
             return new EventStreamRetry(rejected);
         }
 
+        // OpenAsync authorizes the stream, and then calls SubscribeAsync. The FeedSource is empty, because EventStream delivers the data.
         var client = request.OpenStream();
         return await client.OpenAsync(name, new FeedSource(), SubscribeAsync).ConfigureAwait(false);
 
-        // Subscribe before the response starts, so that a failure can be reported. On a node that is not ready, the stream waits.
+        // Get the topic's changes (feed) before the response starts, to report a failure. If the node is not ready, the stream waits.
         async Task<IResult> SubscribeAsync()
         {
             var feed = request.Tracker.Ready.IsCompleted ? await request.Feeds.AcquireAsync(name).ConfigureAwait(false) : null;

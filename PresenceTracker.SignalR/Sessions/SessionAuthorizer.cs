@@ -21,7 +21,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
     {
         var (spec, checks, _) = attempt.Change;
         var (answer, reply) = (attempt.Answer, attempt.Call?.ReplyTo as PendingReply);
-        var mayActFirst = attempt.Call is not RequestCall;
+        var mayActFirst = attempt.Call is not RequestCall; // Subscriptions need not wait for bans that come from peers.
         (await Bans.WaitUntilLoadedAsync(session.Tracker, mayActFirst, token).ConfigureAwait(false))?.Throw();
         if (attempt.Call is RequestCall request)
             return new AuthorizerAnswer { Result = await request.Authorize(attempt.Before, token).ConfigureAwait(false) };
@@ -29,7 +29,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
         if (checks.HasFlag(Checks.Rate) && !reply!.IsCounted)
         {
             session.Limits.TakeCall();
-            reply.IsCounted = true;
+            reply.IsCounted = true; // A further attempt for the same call does not count against the rate limit.
         }
 
         // No client call would report an exception from a recheck or from a Blazor page's join, so those are logged and time-limited.
@@ -67,6 +67,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
     public ValueTask<HiddenKeys> GetHiddenKeysAsync(CancellationToken token) =>
         FailClosedAsync(end => session.Policy.GetHiddenKeysAsync(session.Client.Caller, end), session.Registry.LogHiddenKeysFailed, token);
 
+    /// <summary>Runs a check that may call the authorizer many times, as for each topic of a query, with a longer timeout.</summary>
     public async Task<T> SearchAsync<T>(Func<CancellationToken, Task<T>> check, CancellationToken token)
     {
         using var timeout = new CancellationTokenSource(SearchTimeout, session.Registry.Time);
@@ -114,7 +115,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
         if (read is not null && !await MayStayWithoutReadingAsync(attempt, join, token).ConfigureAwait(false))
             (join ?? read).Throw();
 
-        // A recheck found that a publish-only socket channel may now read. It joined with a silent feed, so it has to join again.
+        // A recheck found that a publish-only Phoenix or Supabase channel may now read. It was set up to receive nothing, so must rejoin.
         if (attempt.Call is null && read is null && answer.ReadRefusal is not null && spec.Messages?.PublishOnlyKey is not null)
             throw new PresenceRefusedException("You may now read this topic. Join it again.", PresenceErrorCode.Unavailable);
         return answer with { ReadRefusal = read };
@@ -135,7 +136,7 @@ internal sealed class SessionAuthorizer(ClientSession session)
 
     private async ValueTask<Meta> CheckMetaAsync(PresenceCaller caller, Attempt attempt, CancellationToken token)
     {
-        // The metas of a Blazor page come from the application's code.
+        // The metas of a Blazor page come from the application's code, so they are trusted.
         var spec = attempt.Change.Next!;
         if (session.Kind == ClientKind.Blazor)
             return spec.Meta;

@@ -5,13 +5,14 @@ using System.Runtime.CompilerServices;
 namespace PresenceTracker.SignalR.Socket;
 
 /// <summary>
-/// Reads and writes the frames of one WebSocket. Only one caller may read; sending and closing are thread-safe. Frames that cannot be sent
-/// because the client is gone are dropped, and the reader detects the disconnect.
+/// Reads and writes the Phoenix protocol's frames on one WebSocket, which long polling emulates with a <see cref="LongPollSocket"/>. One
+/// loop (the reader) calls <see cref="ReceiveAsync"/> and handles each frame; sending and closing are thread-safe. Frames that cannot be
+/// sent because the client is gone are dropped, and the reader detects the disconnect.
 /// </summary>
 /// <param name="time">Used to detect a client that has sent or received nothing for too long.</param>
 internal sealed class SocketConnection(WebSocket socket, SocketVersion version, TimeProvider time) : IDisposable
 {
-    /// <summary>The close code that Phoenix uses to drain a server. Clients reconnect after it.</summary>
+    /// <summary>The close code that Phoenix sends when a server shuts down. Clients reconnect after it.</summary>
     public const WebSocketCloseStatus ServiceRestart = (WebSocketCloseStatus)1012;
 
     /// <summary>The size limit of an incoming frame. Metas, topics and keys have much lower limits.</summary>
@@ -27,7 +28,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
     // A long frame is written in parts, each with its own timeout. A stalled client holds a pooled copy of one part and its header.
     private const int WriteBytesMax = (16 * 1024) - 16;
 
-    // How many times a close checks whether all received frames have been handled. A slow authorizer can outlast this.
+    // How many times CloseAfterReadingAsync checks whether the reader has handled all frames. A slow authorization can outlast this.
     private const int DrainChecksMax = 80;
 
     private static readonly TimeSpan WriteTimeout = TimeSpan.FromSeconds(30);
@@ -37,7 +38,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
     private static readonly TimeSpan DrainCheckInterval = TimeSpan.FromMilliseconds(25);
 
     private readonly SemaphoreSlim _writeLock = new(1, 1);
-    private readonly TimeoutSource _end = new(Timeout.InfiniteTimeSpan, time);
+    private readonly TimeoutSource _end = new(Timeout.InfiniteTimeSpan, time); // Cancels a receive after the idle or close timeout.
     private byte[] _buffer = new byte[512];
     private long _receivedAt = time.GetTimestamp();
     private volatile bool _isClosing;
@@ -49,7 +50,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
 
     public bool IsPolling => socket is LongPollSocket;
 
-    /// <summary>Watches the writes for a stall. Null until the connection has a session.</summary>
+    /// <summary>The send queue of the client's session, which watches the writes for a stall. Null until there is a session.</summary>
     public Outbox? Outbox { get; set; }
 
     /// <summary>A client that sends nothing for this long is disconnected, as in Phoenix. Clients send a heartbeat every 30 s.</summary>
@@ -184,9 +185,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
         }
     }
 
-    /// <summary>
-    /// Like <see cref="CloseAsync"/>, but first waits up to 2 s for the reader to handle the frames that have already arrived.
-    /// </summary>
+    /// <summary>Like <see cref="CloseAsync"/>, but first waits up to 2 s for the reader to handle the frames that have arrived.</summary>
     /// <param name="finalWrites">The writes that must precede the close. If they take more than 2 s, the connection is aborted.</param>
     public async Task CloseAfterReadingAsync(Task finalWrites, WebSocketCloseStatus code, string reason, TimeProvider systemClock)
     {
@@ -227,9 +226,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
         _writeLock.Dispose();
     }
 
-    /// <returns>
-    /// The message, truncated if it is oversized, and valid until the next call; null when the connection is closed or broken.
-    /// </returns>
+    /// <returns>The message, truncated if oversized, and valid until the next call; null if the connection is closed or broken.</returns>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<(ReadOnlyMemory<byte> Message, bool IsBinary, bool IsTruncated)?> ReceiveMessageAsync()
     {
@@ -276,7 +273,7 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
                 {
                     await CloseAsync(WebSocketCloseStatus.MessageTooBig, $"The frame exceeds the limit of {FrameBytesMax} bytes.")
                         .ConfigureAwait(false);
-                    (length, skipped) = (0, 0);
+                    (length, skipped) = (0, 0); // Keep reading until the client confirms the close, or the close times out.
                 }
                 else if (received.EndOfMessage)
                 {

@@ -13,7 +13,8 @@ namespace PresenceTracker.Handlers;
 /// </summary>
 /// <remarks>
 /// Each node that sends events to the same receiver is a reporter. Reporters find each other through their presences in a reserved topic,
-/// the registry. A run lasts until it is stopped or fails.
+/// the registry, and divide the topics among them. A run subscribes to every shard (partition of the topics), registers, and reports until
+/// it fails or is stopped. A stop is announced to the other reporters; then the run stops reading and delivers (drains) its queued events.
 /// </remarks>
 internal sealed class ReporterRun(
     Tracker tracker,
@@ -28,8 +29,8 @@ internal sealed class ReporterRun(
     private readonly LogThrottle _warnings = new(tracker.SystemClock);
     private readonly Lock _gate = new();
     private readonly List<ReportingEffect> _effects = [];
-    private readonly CancellationTokenSource _reading = new();
-    private readonly CancellationTokenSource _sending = new();
+    private readonly CancellationTokenSource _reading = new(); // Stops the input: the startup, the reading of changes, and the ticks.
+    private readonly CancellationTokenSource _sending = new(); // Stops the output: deliveries, and writes to the registry.
     private readonly TaskCompletionSource _registered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _drained = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _stopAcknowledged = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -38,7 +39,7 @@ internal sealed class ReporterRun(
     // The delivery in progress for each shard. The last element is for a reset, which tells the receiver to rebuild its state.
     private readonly Task[] _deliveries = [.. Enumerable.Repeat(Task.CompletedTask, options.ShardCount + 1)];
     private Task _started = Task.CompletedTask;
-    private Task _read = Task.CompletedTask;
+    private Task _read = Task.CompletedTask; // The ReadAsync loops of all shards, and the TickAsync loop.
     private Task? _stopAnnounced;
     private Stage _stage;
 
@@ -86,9 +87,7 @@ internal sealed class ReporterRun(
         }
     }
 
-    /// <summary>
-    /// Leaves later changes to the other reporters, and delivers the backlog for at most <see cref="ReportingOptions.DrainTime"/>.
-    /// </summary>
+    /// <summary>Leaves later changes to the other reporters, and delivers the queued events for at most <c>DrainTime</c>.</summary>
     /// <returns>The number of events that were not delivered; 0 for a run that has failed, which <see cref="AbortAsync"/> ends.</returns>
     public async Task<int> StopAsync(CancellationToken cancellationToken)
     {
@@ -151,7 +150,8 @@ internal sealed class ReporterRun(
         {
             await tracker.Synced.WaitAsync(_reading.Token).ConfigureAwait(false);
 
-            // Subscribe before waiting for an older node to start reporting. If none does, this node must report the changes of that time.
+            // A reporter that finds no other sends a reset. Of nodes that start together only the oldest should, so the others wait for it
+            // to register and then take a new snapshot. Subscribe first: if none registers, this node must report the changes of that time.
             shards = await tracker.SubscribeShardsAsync(_reading.Token).ConfigureAwait(false);
             var started = SnapshotOf(shards);
             if (
@@ -171,7 +171,7 @@ internal sealed class ReporterRun(
             _registered.SetResult();
             _read = Task.WhenAll(shards.Select(ReadAsync).Append(TickAsync()).Select(GuardAsync));
 
-            // The readers now own the subscriptions.
+            // ReadAsync now disposes the subscriptions, so the finally block must not.
             shards = [];
         }
         catch (Exception error) when (error is OperationCanceledException or PresenceException)
@@ -245,7 +245,7 @@ internal sealed class ReporterRun(
         using var timer = new PeriodicTimer(ReportingOptions.TickInterval, tracker.SystemClock);
         await using var stop = _reading.Token.Register(timer.Dispose).ConfigureAwait(false);
 
-        // A node that has left has a frozen view, from which it must not report.
+        // A node that has left the cluster receives no more changes, and must not report from its outdated state.
         while (await timer.WaitForNextTickAsync().ConfigureAwait(false) && !tracker.Stopped.IsCompleted)
             Handle(new ReportingInput.Tick());
     }

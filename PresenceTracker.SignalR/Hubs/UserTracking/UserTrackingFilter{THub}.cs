@@ -9,8 +9,9 @@ using PresenceTracker.SignalR.Hubs.UserTracking;
 namespace PresenceTracker.SignalR.Hubs;
 
 /// <summary>
-/// Lists each connection of a hub under its user id, and starts its <see cref="UserEventSubscriber"/>. The hub has other jobs too, so a
-/// connection that cannot be listed stays open, unless the user is banned or this node cannot recover. Thread-safe.
+/// Lists (tracks) each connection of an application's hub in a topic, under its user id, and starts the <see cref="UserEventSubscriber"/>
+/// that runs the application's callbacks for it, such as <c>OnUserOnline</c>. The hub has other jobs too, so a connection that cannot be
+/// listed stays open, unless the user is banned from all topics or this node cannot recover. Thread-safe.
 /// </summary>
 internal sealed class UserTrackingFilter<THub>(
     Tracker tracker,
@@ -29,9 +30,9 @@ internal sealed class UserTrackingFilter<THub>(
 
     private enum Outcome
     {
-        Done,
-        Retry,
-        Reconnect,
+        Done, // Nothing more to try: tracked, no topic, rejected for good, or disconnected.
+        Retry, // A temporary failure. Track again after a delay.
+        Reconnect, // This node cannot recover. Abort the connection, so that the client can reach another node.
     }
 
     public static string OptionsName => typeof(THub).FullName!;
@@ -77,12 +78,12 @@ internal sealed class UserTrackingFilter<THub>(
         tracker.Background.Observe(nameof(UserTrackingFilter<>), Task.Run(() => RetryAndRunCallbacksAsync(client, attempt)));
     }
 
-    // A requested close aborts the connection too, but its client is expected to reconnect.
+    // Whether the hub rejected the client with Abort. A close requested of the transport aborts too, but that client should reconnect.
     private static bool IsAbortedByHub(HubCallerContext connection) =>
         ClientActivity.Current is { IsAbortedByServer: true }
         && connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested.IsCancellationRequested != true;
 
-    // With the leave grace, a rejected user who keeps retrying would stay online.
+    // Removes the presence at once. After a disconnect it would stay for a grace period, so a rejected user who retries would stay online.
     private static Task RemoveRejectedAsync(HubClient client)
     {
         var rejected = new Refusal(PresenceErrorCode.Disconnected, "The hub has rejected the connection.");
