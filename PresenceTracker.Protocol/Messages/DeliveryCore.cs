@@ -3,7 +3,7 @@ namespace PresenceTracker.Protocol.Messages;
 /// <summary>
 /// Delivers messages to other nodes, at most once and in order per sender. No message is lost as long as neither node suspects the other
 /// and the link between them works. Each peer has its own queue and limit on bytes in flight, so a slow peer delays only the callers that
-/// send to it, and no other traffic on the connection. A node that may have missed a message reports that to its readers.
+/// send to it, and no other traffic on the connection. A node that may have missed a message notifies its subscribers.
 /// </summary>
 /// <remarks>
 /// A state machine without I/O; one actor owns it. A message can be addressed to groups (such as topics). Nodes send each other a versioned
@@ -14,7 +14,7 @@ namespace PresenceTracker.Protocol.Messages;
 /// it are then dropped. Otherwise it is <em>reachable</em>, and also <em>responsive</em> (worth waiting for) unless it is suspected or has
 /// been silent for a while. It has <em>ended</em> once it is stopping and has nothing more to deliver, so losing it loses nothing.</para>
 /// </remarks>
-/// <param name="lastStream">Streams are numbered from here. A stream is the frames to one peer until this node gives up on them.</param>
+/// <param name="lastStream">Streams are numbered from here. A stream is the frames (message batches) to a peer until a reset.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
 {
@@ -31,7 +31,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
 
     // The same peers in address order, as an array, because each message iterates over all of them.
     private Peer[] _peers = [];
-    private long _backlogBytes; // Received, but not yet handled by local readers. Above the limit, acknowledgements are withheld.
+    private long _backlogBytes; // Received, but not yet handled by local subscribers. Above the limit, acknowledgements stop.
     private MonotonicTime _hadRoomAt;
     private (ulong Number, MonotonicTime Until)? _drain;
     private bool _isTickScheduled;
@@ -120,7 +120,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
                 effects.Add(new DeliveryEffect.SendBarrier(from, round, IsReply: true));
                 break;
             case DeliveryInput.CheckLink(var node) when Find(node) is { Queue.HasFramesInFlight: false } peer:
-                peer.Queue.Add(_groups.EmptyUpdate);
+                peer.Queue.Add(_groups.EmptyUpdate); // Gives an idle link something to acknowledge, so that silence is noticed.
                 Pump(peer, now, effects);
                 break;
             case DeliveryInput.MessageReceived(var from, var message) when Find(from) is { } peer:
@@ -145,14 +145,14 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
                 break;
             case DeliveryInput.PeerEnded(var node) when Find(node) is { } peer:
                 peer.Inbox.HasEnded = true;
-                OnGroupsKnown(peer, ulong.MaxValue, effects);
+                OnGroupsKnown(peer, ulong.MaxValue, effects); // It sends nothing more, so it counts as knowing all versions.
                 break;
             case DeliveryInput.PeerGone(var node, var mayReturn) when Find(node) is { } peer:
                 OnPeerGone(peer, effects);
                 if (!mayReturn)
                     Forget(peer);
                 break;
-            case DeliveryInput.SelfRenamed:
+            case DeliveryInput.SelfRenamed: // This node has a new id, for which its peers know no stream.
                 foreach (var peer in _peers)
                 {
                     peer.Queue.BeginStream(effects);
@@ -186,7 +186,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
 
     private bool NeedsTick(Peer peer) => peer.Queue.HasFramesInFlight || peer.Inbox.OwesAck || (!peer.Queue.IsGone && !KnowsGroups(peer));
 
-    // A join that did not wait for this peer may have missed its messages to the group. An ended peer counts as knowing all versions.
+    // Until now, the peer left this node out of groups that it did not know of. If such a join has completed, messages may be missing.
     private void OnGroupsKnown(Peer peer, ulong version, List<DeliveryEffect> effects)
     {
         if (_groups.CompletedBetween(peer.GroupsVersion, version) is { IsEmpty: false } late)
@@ -305,6 +305,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
             effects.Add(new DeliveryEffect.Accepted(send.Number));
     }
 
+    // Sends as many frames as the limit on bytes in flight allows, then completes the blocked sends that no longer wait for any queue.
     private void Pump(Peer peer, MonotonicTime now, List<DeliveryEffect> effects)
     {
         if (peer.Queue.IsLinkBroken != peer.IsListedAsBroken)
@@ -356,7 +357,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
                 if (peer.Inbox.IsAckDue && HasRoom)
                     peer.Inbox.Acknowledge(effects);
                 break;
-            case DeliveryMessage.Received received:
+            case DeliveryMessage.Received received: // An acknowledgement of this node's frames.
                 peer.Queue.Receive(received, now, effects);
                 Pump(peer, now, effects);
                 break;
@@ -364,7 +365,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
             case DeliveryMessage.GroupsKnown(var version) when version <= _groups.Version:
                 OnGroupsKnown(peer, version, effects);
                 break;
-            case DeliveryMessage.Ask ask:
+            case DeliveryMessage.Ask ask: // The peer asks which of its frames have arrived.
                 peer.Inbox.Answer(ask, HasRoom, effects);
                 break;
         }
@@ -384,7 +385,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
         if (HasRoom)
             SendAcknowledgements(effects);
         else if (now - _hadRoomAt >= options.ReadWaitMax)
-            effects.Add(new DeliveryEffect.SkipStalledReaders());
+            effects.Add(new DeliveryEffect.SkipStalledReaders()); // Stops a stalled local subscriber from blocking the senders.
 
         foreach (var peer in _peers)
         {
@@ -393,7 +394,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
             if (_groups.IsWaiting ? peer.GroupsVersion < _groups.Version : !KnowsGroups(peer) && !peer.Queue.HasFramesInFlight)
                 peer.Queue.Add(_groups.EmptyUpdate);
 
-            // If the peer has been silent for too long, senders stop waiting for it.
+            // Asks a silent peer for an acknowledgement. After too many unanswered requests, senders stop waiting for it.
             peer.Queue.AskIfSilent(now, effects);
             Pump(peer, now, effects);
         }

@@ -2,17 +2,15 @@ namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
 /// Hides a replica (the stored presences, or entries, that one shard of one node wrote) when its node is lost, and shows it when the node
-/// is back. Readers see only the listing. An entry is shown (listed), hidden but still listed for its leave grace (<c>LeaveOrHold</c>), or
-/// hidden and unlisted. So that a large replica does not block the shard, the work is done in slices, by dot (the sequence number of the
-/// write). Shown are the dots up to <c>ShownThrough</c>, and single dots above it that an update gave to a shown entry (<c>KeepShown</c>;
-/// <c>Forget</c> drops that mark). Each slice changes list, counts and diff together, so they always agree.
+/// is back. Showing adds an entry to the <see cref="Listing"/>, which is what applications see. Hiding (<c>LeaveOrHold</c>) removes it, at
+/// once or after its leave grace, a configured delay. So that a large replica does not block the shard, the work is done in slices, ordered
+/// by dot (the sequence number of the write). An entry is shown if its dot is at most <c>ShownThrough</c>, or is marked with
+/// <c>KeepShown</c>, as when a shown entry is updated. Each slice changes list, counts and diff together, so they always agree.
 /// </summary>
 internal static class VisibilityChanges
 {
-    /// <summary>
-    /// Unlists a presence that its owner has ended. If it is in its leave grace and its node is reachable again, it stays until
-    /// readers see the whole replica, because a user who reloaded the page meanwhile has a new connection that is not listed yet.
-    /// </summary>
+    // Unlists a presence that its owner has ended. If it is in its leave grace and its node is reachable again, it stays until the whole
+    // replica is shown, because a user who reloaded the page meanwhile has a new connection that is not listed yet.
     public static void Leave(ReplicaState replica, Listing listing, Presence presence, LeaveReason reason, string? text = null)
     {
         if (replica.Visibility.IsToBeShown && listing.IsInLeaveGrace(presence))
@@ -25,10 +23,8 @@ internal static class VisibilityChanges
         }
     }
 
-    /// <summary>
-    /// Once the whole replica is shown, completes the leaves that <see cref="Leave"/> has delayed. Showing an entry ends its leave grace,
-    /// so after a full catch-up, a presence that is still in the grace it had at its node's return has left meanwhile, and is unlisted too.
-    /// </summary>
+    // Once the whole replica is shown, completes the delayed leaves. Showing an entry ends its leave grace. So once the replica has also
+    // caught up with its node (HasAllSince), a presence still in the grace that it had when the node returned has left, and is unlisted.
     public static void EndObsoleteLeaveGraces(ReplicaState replica, Listing listing)
     {
         if (!replica.Visibility.IsAllShown)
@@ -46,7 +42,7 @@ internal static class VisibilityChanges
         replica.InLeaveGraceAtReturn = [];
     }
 
-    /// <summary>Also hides the departures: removed entries that stay listed until known to be an update or a leave.</summary>
+    /// <summary>Hides what is listed but no longer stored: delayed leaves, and removals that may yet prove to be updates.</summary>
     public static void HideDepartures(ReplicaState replica, Listing listing, MonotonicTime now)
     {
         EndLeaving(replica, listing);
@@ -84,11 +80,11 @@ internal static class VisibilityChanges
         }
 
         replica.Visibility.ShowAll();
-        listing.RelistReplaced(replica.Id.Node);
+        listing.RelistReplaced(replica.Id.Node); // Restores presences that were unlisted because their users reconnected elsewhere.
         EndObsoleteLeaveGraces(replica, listing);
     }
 
-    /// <summary>Shows at most that many entries. If no entry is left, it sets the direction to <c>None</c>.</summary>
+    /// <summary>Shows the next entries, lowest dot first. A slice that is not full is the last, and marks the replica as shown.</summary>
     /// <returns>How many entries it visited.</returns>
     public static int ShowSlice(ReplicaState replica, Listing listing, int entriesMax)
     {
@@ -98,11 +94,11 @@ internal static class VisibilityChanges
         {
             if (!visibility.IsShown(presence.Dot))
             {
-                listing.Return(presence);
+                listing.Return(presence); // Lists it again, or only ends its leave grace.
             }
 
             visibility.ShownThrough = presence.Dot;
-            visibility.Forget(presence.Dot);
+            visibility.Forget(presence.Dot); // ShownThrough now covers it, so it needs no KeepShown mark.
         }
 
         if (slice.Count < entriesMax)

@@ -8,9 +8,9 @@ namespace PresenceTracker.SignalR.Client.Subscriptions;
 
 /// <summary>
 /// Keeps the server's list of watched keys (users) equal to the one that the <see cref="FriendsList"/> wants. Any change resends the whole
-/// list. The server answers with a state (the keys that are online), then sends diffs. The reconciler asks <see cref="Plan"/> for the next
-/// call, and <see cref="Publish"/> to update the status. If single keys or the list as a whole are rejected, the list is due again
-/// (<c>_mustSend</c>), and <c>_retry</c> decides when. It is confirmed once nothing is due and its state has arrived.
+/// list. The server answers with a state (the keys that are online), then sends diffs. The reconciler (the client's control loop) calls
+/// <see cref="Plan"/> for the next hub call, <see cref="Publish"/> to update the status, and <see cref="Reset"/> when the connection ends.
+/// If any key or the whole list is rejected, the list must be resent (<c>_mustSend</c>), once <c>_retry</c> is no longer blocked.
 /// <c>WatchPresenceKeys</c> uploads the list in batches, watches the allowed keys, and reports the others to <see cref="OnKeysRejected"/>.
 /// The fallback for hubs before 0.4 and custom hubs, <c>SubscribeKeys</c>, fails as a whole for one rejected key. The client then omits the
 /// key that the error names, resends the rest, and later tries the omitted keys again, one more per retry.
@@ -23,7 +23,7 @@ internal sealed class KeysSubscription(Reconciler reconciler) : Subscription
 
     private readonly List<string> _omitted = []; // With SubscribeKeys, the keys that are left out, least recently tried first.
     private ImmutableSortedSet<string> _desired = NoKeys;
-    private ImmutableSortedSet<string>? _shownAsActive; // The list last shown as Active. It stays so while moving to another node.
+    private ImmutableSortedSet<string>? _shownAsActive; // The list last shown as Active. KeepActive is true while changing nodes.
     private string[] _sent = [];
     private bool _mustSend;
 
@@ -143,6 +143,7 @@ internal sealed class KeysSubscription(Reconciler reconciler) : Subscription
 
     private static IEnumerable<string> KeysIn(JsonElement array) => array.EnumerateArray().Select(key => key.GetString()!);
 
+    // Only access errors and reserved names concern a single key. The longest match wins, because one key can contain another.
     private static string? FindKeyNamedIn(HubException error, string[] keys) =>
         ErrorPolicy.RecoveryFrom(error) == Recovery.NewCredentials || error.GetErrorCode() == PresenceErrorCodes.ReservedName
             ? keys.Where(key => error.Message.Contains(key, StringComparison.Ordinal))
@@ -164,7 +165,7 @@ internal sealed class KeysSubscription(Reconciler reconciler) : Subscription
         {
             _upload = null;
             if (error.GetErrorCode() == PresenceErrorCodes.InvalidRequest)
-                _usesSubscribeKeys = _mustSend = true;
+                _usesSubscribeKeys = _mustSend = true; // The hub does not offer WatchPresenceKeys.
             else
                 OnListRejected(error);
         }
@@ -201,7 +202,7 @@ internal sealed class KeysSubscription(Reconciler reconciler) : Subscription
             Rejected = _desired.Intersect(Rejected.Add(key));
             Friends.SetOnline(Friends.Online.Remove(key));
             Fail(error, affectsAllKeys: keys.Length == 1);
-            _retry.SkipBackoff();
+            _retry.SkipBackoff(); // The list without this key is a different request, so it is sent at once.
         }
     }
 
@@ -218,7 +219,7 @@ internal sealed class KeysSubscription(Reconciler reconciler) : Subscription
 
     private void Fail(HubException error, bool affectsAllKeys)
     {
-        var hasUnsentChange = _mustSend && !_retry.IsBlocked;
+        var hasUnsentChange = _mustSend && !_retry.IsBlocked; // The error is about an older list, so the new one need not wait.
         _mustSend = true;
         _retry.Fail(error, mayReconnect: affectsAllKeys && _hadAccessOnEarlierConnection && !_hasAccessToAnyKey);
         if (hasUnsentChange)

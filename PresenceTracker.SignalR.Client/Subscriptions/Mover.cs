@@ -46,7 +46,7 @@ internal sealed class Mover
     private Task<Exception?>? _nextClosed;
     private IDisposable? _timer;
     private bool _isFlushed;
-    private bool _isSwitching;
+    private bool _isSwitching; // Switch itself ends the old session, which must not end the move.
     private int _failures;
 
     public Mover(Reconciler reconciler)
@@ -73,7 +73,7 @@ internal sealed class Mover
 
     private Connector Connector => _reconciler.Connector;
 
-    /// <summary>Takes the next step, if due. The reconciler calls it after each change, so an empty post causes another call.</summary>
+    /// <summary>Takes the next step, if due. It runs after each change in the loop, so it posts an empty action to run again.</summary>
     /// <param name="isRestored">Whether no join or watch is due, and no previously active subscription awaits its data.</param>
     public void Advance(bool isRestored)
     {
@@ -106,6 +106,8 @@ internal sealed class Mover
             _reconciler.Inbox.ReceiveFromPrevious(topic, arguments[1]);
         else
             _reconciler.Inbox.OnGapInPrevious(topic);
+
+        // A moderator has removed the presence, and the join on the new connection must not undo that.
         if (name == "presence_removed")
             Loop.Post(() =>
                 _reconciler.Topics.GetValueOrDefault(topic)?.OnPreviousRemoved(HubExceptionExtensions.FromNotice(arguments[1]))
@@ -144,11 +146,12 @@ internal sealed class Mover
             return;
         }
 
+        // HasSuccessor ignores the old connection's closing notices: servers before 0.5 see two logins. Check tests that the hub responds.
         (_nextClosed, Connector.HasSuccessor) = (closed, true);
         Loop.When(closed, _ => IfStillOther(next, OnOtherClosed));
         HubSession.Check(Loop, next, mayBeBusy: true, failure => IfStillOther(next, failure is null ? Pause : () => Fail(failure)));
 
-        // After Pausing, this connection can only be the old one of a later move. Its flush then fails, which ends that move.
+        // Past Pausing, _other is this connection only if a later move is leaving it. That move ends by itself, when its flush fails.
         void OnOtherClosed()
         {
             if (Stage <= MoveStage.Pausing)
@@ -176,7 +179,7 @@ internal sealed class Mover
         foreach (var topic in _reconciler.Topics.Values)
             topic.MarkGapUnlessListening();
 
-        // Success is reported by an event, because the reply can overtake the messages.
+        // Success is reported by the presence_flushed event, because the reply can overtake the messages.
         Previous!.Invoke("FlushPresenceMessages", [], accepted: _ => { }, rejected: _ => Finish(isFlushed: false));
     }
 

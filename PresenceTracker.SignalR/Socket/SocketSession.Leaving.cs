@@ -4,6 +4,7 @@ namespace PresenceTracker.SignalR.Socket;
 
 // How a Phoenix or Supabase client's channels (joined topics) and its connection end. The client rejoins a channel after phx_error
 // (SendFailedAsync) or a reconnect, and never after phx_close (SendClosedAsync). Replaced means that a newer login took its place.
+// A channel's Topic is the client's name for the topic, and its Room is the tracker's. _frames runs the handlers of the client's frames.
 internal sealed partial class SocketSession
 {
     public Task CloseAsync(Refusal reason)
@@ -11,7 +12,7 @@ internal sealed partial class SocketSession
         var isKicked = reason.Code == PresenceErrorCode.Disconnected;
         var isReplaced = reason.Code == PresenceErrorCode.Replaced;
 
-        // After a kick that left the client present in no topic, it must not come back through a join that is in progress or waiting.
+        // Only a kick can spare channels. If it left the client present in none, _mayRejoin also rejects the joins that are still pending.
         var channels = _channels.Values.ToLookup(channel => isKicked ? StatusAfterKick(channel.Room) : ChannelStatus.Ended);
         _mayRejoin = isKicked ? channels[ChannelStatus.Present].Any() : !isReplaced;
         _closeReason = reason;
@@ -35,6 +36,7 @@ internal sealed partial class SocketSession
             _connection.Drop();
     }
 
+    // Reports that the server ended a subscription. Always true: false is for protocols that can report this only by disconnecting.
     public async Task<bool> ReportEndedAsync(SubscriptionSpec spec, Refusal reason)
     {
         if (ChannelOf(spec.Topic!) is not { } channel)
@@ -75,7 +77,7 @@ internal sealed partial class SocketSession
         }
         finally
         {
-            // Remove the channel last, because its feed may still send the state until it has ended.
+            // Remove the channel last, because its subscription may still send the list of users until it has ended.
             Forget(channel);
         }
     }
@@ -86,7 +88,7 @@ internal sealed partial class SocketSession
         Interlocked.CompareExchange(ref _latest, null, channel);
     }
 
-    // phoenix.js keeps the timer of an unanswered join even after phx_close, and would then rejoin forever.
+    // Answers the join before phx_close, because phoenix.js keeps the timer of an unanswered join, and would then rejoin forever.
     private async Task RejectPermanentlyAsync(string? joinRef, string topic, Refusal reason)
     {
         await RefuseAsync(new SocketFrame(joinRef, joinRef, topic, Join, Payload: default), reason).ConfigureAwait(false);
@@ -95,7 +97,7 @@ internal sealed partial class SocketSession
 
     private async Task SendClosedAsync(SocketChannel channel, Refusal? reason = null)
     {
-        await ConfirmJoinAsync(channel).ConfigureAwait(false);
+        await ConfirmJoinAsync(channel).ConfigureAwait(false); // A delayed reply to the join must precede the channel's other frames.
         await _connection.SendCloseAsync(channel.JoinRef, channel.Topic, reason).ConfigureAwait(false);
     }
 

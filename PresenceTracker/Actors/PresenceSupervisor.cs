@@ -12,8 +12,9 @@ using PresenceTracker.Transport;
 namespace PresenceTracker.Actors;
 
 /// <summary>
-/// Starts the actors of a node, routes membership changes to them through <see cref="CoordinatorPart"/>, and restarts a crashed shard.
-/// A crash of any other actor stops the node with an error, because that actor's state cannot be rebuilt.
+/// Starts the actors of a node (each is addressed as a <c>Part</c>), and restarts a crashed shard (the actor for a subset of the topics).
+/// A crash of any other actor stops the node with an error, because that actor's state cannot be rebuilt. Messages such as membership
+/// changes go to <see cref="CoordinatorPart"/>, which forwards them to the actors, and calls <see cref="Execute"/> for everything else.
 /// </summary>
 internal sealed class PresenceSupervisor(NodeRuntime runtime, ImmutableArray<IDiscovery> discoveries) : PartActor(runtime, Part.Coordinator)
 {
@@ -82,7 +83,7 @@ internal sealed class PresenceSupervisor(NodeRuntime runtime, ImmutableArray<IDi
     {
         switch (effect)
         {
-            case CoordinatorEffect.StartParts(var self, var shards):
+            case CoordinatorEffect.StartParts(var self, var shards): // These need the node's id, which the handshake has now confirmed.
                 Runtime[Part.Heartbeat] = Start(() => new HeartbeatActor(Runtime, self), "heartbeat");
                 Runtime[Part.Overlay] = Start(() => new OverlayActor(Runtime, self), "overlay");
                 _shards = [.. shards.Select(shard => Start(ShardActor.PropsOf(Runtime, shard), $"shard-{shard.Shard}"))];
@@ -97,7 +98,7 @@ internal sealed class PresenceSupervisor(NodeRuntime runtime, ImmutableArray<IDi
                 Tell(Part.Publisher, new PublisherMessages.ShardStaysDown(shard));
                 break;
             case GossipEffect.BecameSynced synced:
-                // This is the only warning about discovered nodes that do not answer. Alone is false for a node that expects no peers.
+                // Alone means that the node expected peers and none answered. This is the only warning about that.
                 if (synced.Alone)
                     Log.NodeReadyAlone(Runtime.Directory.Self.Address);
                 else
@@ -105,7 +106,7 @@ internal sealed class PresenceSupervisor(NodeRuntime runtime, ImmutableArray<IDi
                 Tell(Part.Delivery, new DeliveryCommand.Synced());
                 _ = Runtime.BecomeReadyAsync();
                 break;
-            case CoordinatorMessage.LeaveSent:
+            case CoordinatorMessage.LeaveSent: // Every peer has been notified of the graceful shutdown.
                 Context.Stop(Self);
                 break;
             case MembershipEffect.StopNode stop:

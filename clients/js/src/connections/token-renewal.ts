@@ -28,22 +28,20 @@ export interface RenewalObserver {
 
 /**
  * Calls the application's token callback, and replaces the token of the session (the open connection) before it expires, or on demand.
- * A token reaches the server in two ways. SignalR fetches one for each connection attempt (`#attempted`), which becomes `#current` when the
- * session starts. A renewal sends one over the open session. If the server cannot accept it there, it is kept for the next connection
- * (`#prefetched`), and timed renewals stop. A shared session is a connection that the application has built, and uses for its own calls.
- * Its HTTP requests carry the token too, so a renewal must also replace SignalR's copy, and always reconnects if it cannot.
+ * SignalR fetches a token for each connection attempt, and a renewal sends a new one over the open session. A shared session is one that
+ * the application has built and also uses. Its HTTP requests carry the token too, so a renewal must replace SignalR's copy, or reconnect.
  */
 export class TokenRenewal {
   readonly #connection: Connection;
   readonly #observer: RenewalObserver;
-  readonly #passesSignal: boolean;
-  #source: TokenSource | undefined;
+  readonly #passesSignal: boolean; // Whether the callback receives an AbortSignal.
+  #source: TokenSource | undefined; // Undefined if the application has no token callback.
 
   // `#current` is the token that the server has; empty if there is none, and undefined if the application started the connection.
   #current: string | undefined;
-  #attempted: string | undefined;
+  #attempted: string | undefined; // The token of the latest connection attempt.
   #isOutdated = false;
-  #prefetched: string | undefined;
+  #prefetched: string | undefined; // One that the open session could not accept, kept for the next. Timed renewals stop meanwhile.
 
   // By performance.now(). Infinity if the token does not expire or the server cannot say; undefined until the server has responded.
   #expiresAt: number | undefined;
@@ -98,6 +96,7 @@ export class TokenRenewal {
     if (this.isAttemptOutdated) {
       void this.#enqueue(session, "ifTokenChanged");
     } else if (this.#expiresAt === undefined) {
+      // Only asks when the token expires, to schedule the first renewal.
       void this.#attempt(session, () => this.#send(session, null)).catch(() => {});
     }
   }
@@ -172,7 +171,7 @@ export class TokenRenewal {
       const queued: { reconnect: Reconnect; done: Promise<void> } = { reconnect, done };
       this.#queued = queued;
 
-      // The observer has received the error.
+      // A failure must not block later renewals. The observer has received the error.
       this.#last = done.catch(() => {});
     } else if (this.#queued.reconnect === "never") {
       this.#queued.reconnect = reconnect;
@@ -224,6 +223,7 @@ export class TokenRenewal {
       return;
     }
 
+    // If the token was accepted, SignalR's copy could not be replaced, which only a reconnect fixes.
     this.#prefetched = isChanged && token !== "" ? token : undefined;
     if (isAccepted || reconnect === "always" || (reconnect === "ifTokenChanged" && isChanged)) {
       this.#connection.reconnectForToken();
