@@ -8,7 +8,8 @@ namespace PresenceTracker.Protocol.Gossip;
 /// </summary>
 /// <remarks>
 /// A context is the sequence number up to which a node has applied all operations of a replica (one shard of one node). A peer reports its
-/// contexts in a digest, which starts with one root hash over all of them. The target is the highest contexts read from synced peers.
+/// contexts in a digest, which starts with one root hash over all of them. The target, which this node must reach, is the highest contexts
+/// in the digests of synced peers. A peer's <c>IsSynced</c> is null until it has reported it; <c>IsInTarget</c> means its digest was read.
 /// </remarks>
 internal sealed class SyncRule(GossipState state)
 {
@@ -83,8 +84,8 @@ internal sealed class SyncRule(GossipState state)
     }
 
     /// <summary>
-    /// Removes the replica from the target, the contexts that this node must reach. If its node is still a peer, a shard has restarted on
-    /// this node or on that one. This node then reads all peers again, because the target lost the context that it had to reach.
+    /// Stops waiting for the replica. If its node is still a peer, a shard has restarted on this node or on that one. This node then reads
+    /// the digests of all peers again, because the target lost the context that it had to reach.
     /// </summary>
     public void ReplicaRemoved(ReplicaId replica)
     {
@@ -109,7 +110,7 @@ internal sealed class SyncRule(GossipState state)
     public void ChangesReceived(ReplicaChanges changes, MonotonicTime now)
     {
         if (!IsSynced)
-            _target.Extend(changes, now);
+            _target.Extend(changes, now); // May raise the target: these changes omit presences that were updated after them.
     }
 
     public void TimerFired(ulong token)
@@ -129,7 +130,7 @@ internal sealed class SyncRule(GossipState state)
         }
 
         var due = state.Peers.Count == 0 ? EvaluateAlone(step) : EvaluateAmongPeers(step);
-        if (IsSynced || due is null || _timer?.At <= due)
+        if (IsSynced || due is null || _timer?.At <= due) // A timer that fires sooner causes another evaluation anyway.
         {
             return;
         }

@@ -5,7 +5,8 @@ namespace PresenceTracker.Protocol.Node;
 
 /// <summary>
 /// Runs <see cref="DeliveryCore"/>, which sends application messages to peers in numbered streams of batches (frames), and feeds it the
-/// membership changes. A leaving peer marks its last frame. Removing it before that arrives reports missed messages, so the removal waits.
+/// membership changes. It is the logic of an actor: <c>context.Tell</c> and <c>Schedule</c> send to its own mailbox, and <c>Execute</c> has
+/// the actor do I/O. A leaving peer marks its last frame. Removing it before that arrives reports missed messages, so the removal waits.
 /// </summary>
 /// <param name="self">This node's id at startup. The handshake with its peers may still change the id.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -80,7 +81,7 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
 
     private void AddPeer(NodeRecord node, IPartContext context)
     {
-        if (!node.TakesMessages)
+        if (!node.TakesMessages) // Its release predates application messages.
             return;
 
         if (!node.EndsStreams)
@@ -95,8 +96,8 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
     private void RemoveAfterLastMessages(NodeId peer, bool hasLeft, IPartContext context)
     {
         if (hasLeft && _withoutLastFrame.Contains(peer) && _reachable.Contains(peer))
-            Handle(new DeliveryInput.PeerEnded(peer), context);
-        Handle(new DeliveryInput.PeerSuspected(peer), context);
+            Handle(new DeliveryInput.PeerEnded(peer), context); // Assume that its last frame has arrived.
+        Handle(new DeliveryInput.PeerSuspected(peer), context); // So that senders stop waiting for it in the meantime.
         var removal = new RemovalDue(peer, _tokens.Next());
         _leaving[peer] = removal.Token;
 
@@ -159,7 +160,7 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
         }
     }
 
-    /// <summary>The node has left, and its last messages have been handled.</summary>
+    /// <summary>Sent to this actor when the wait for a removed peer's last messages is over. Ignored if the token is outdated.</summary>
     private sealed record RemovalDue(NodeId Peer, ulong Token);
 }
 

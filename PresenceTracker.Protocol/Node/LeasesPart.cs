@@ -8,7 +8,7 @@ namespace PresenceTracker.Protocol.Node;
 /// The logic of the actor that sends callers' requests to the holder of a presence, the node that tracks it. As a holder, it splits each
 /// request among this node's shards and merges their results. A <see cref="LeaseCall"/> renews, updates or ends a lease (a presence that
 /// expires unless renewed). A <see cref="HolderCall"/> acts on any presence, as a kick does. <see cref="LeaseCore"/> matches responses to
-/// requests and times them out, and this class executes its effects.
+/// requests and times them out. This class executes its effects, or passes them to the actor (<c>context.Execute</c>) to send or report.
 /// </summary>
 /// <param name="self">This node. Only its address and process id are used.</param>
 /// <param name="nextRef">Returns a ref (unique version id) that no presence has yet.</param>
@@ -41,7 +41,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
                 OnShardResult(served, context);
                 break;
             case MembershipEffect effect:
-                _haveShardsStarted |= effect is MembershipEffect.IdentityConfirmed;
+                _haveShardsStarted |= effect is MembershipEffect.IdentityConfirmed; // They start once the node's id is final.
                 foreach (var input in InputsOf(effect))
                 {
                     Handle(input, context);
@@ -103,7 +103,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
                 _callbacks.Remove(completed.Number, out var onCompleted);
                 onCompleted!(completed.Outcome, completed.Results);
                 break;
-            case LeaseEffect.ForgetEnds(var ends):
+            case LeaseEffect.ForgetEnds(var ends): // Shards remember ended leases for holders that missed the end. These were renewed.
                 foreach (var end in ends)
                 {
                     context.Tell(Part.Shard0 + StableHash.ShardOf(end.Id.Topic, shardCount), new ReplicationInput.EndedLeaseRenewed(end));
@@ -122,7 +122,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
     private static LeaseOutcome OutcomeOf(ImmutableArray<TrackResult> results) =>
         results.IsDefault ? LeaseOutcome.Unanswered : LeaseOutcome.Answered;
 
-    // With an action, the calls only supply the ids of the presences to apply it to.
+    // Sends one request. With an action, the calls only supply the ids to apply it to, and this node serves its own without a message.
     private void Ask(NodeId holder, ImmutableArray<LeaseCall> calls, HolderCall? action, OnCompleted onCompleted, IPartContext context)
     {
         var call = action is null ? null : action with { Ids = [.. calls.Select(lease => lease.Id)] };
@@ -137,7 +137,8 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
         Handle(call is null ? new LeaseInput.Asked(number, holder, calls) : new LeaseInput.HolderAsked(number, holder, call), context);
     }
 
-    // Asks all holders in parallel, but sends each one message at a time to avoid flooding it. One that does not answer gets no more.
+    // Sends a local caller's calls to their holders, and stores the results in step.Answers. Asks all holders in parallel, but sends each
+    // one message at a time to avoid flooding it. One that does not answer gets no more.
     private void Forward(ForwardedStep forwarded, IPartContext context)
     {
         var step = forwarded.Step;
@@ -169,7 +170,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
 
             void OnResponse(LeaseOutcome outcome, ImmutableArray<TrackResult> results)
             {
-                isRejected |= outcome == LeaseOutcome.Refused;
+                isRejected |= outcome == LeaseOutcome.Refused; // Not sent, because too many requests are waiting.
                 if (outcome != LeaseOutcome.Answered)
                 {
                     messages.Clear();
@@ -243,13 +244,12 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
         /// <summary>The action to apply regardless of owner, such as a disconnect; null if the request renews or ends leases.</summary>
         public HolderCall? Call { get; init; }
 
-        /// <summary>How many shards have yet to answer.</summary>
         public int PendingShards { get; set; }
 
         public RequestFault? Fault { get; set; }
     }
 
-    /// <summary>One shard's share of the operations of a request.</summary>
+    /// <summary>One shard's share of the operations of a request. The shard calls Complete or Fail.</summary>
     private sealed class PartialRequest(IncomingRequest request, int[] indexes)
         : ShardRequest([.. indexes.Select(index => request.Operations[index])], mayBeRejected: true)
     {

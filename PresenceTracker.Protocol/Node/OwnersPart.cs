@@ -84,7 +84,7 @@ public sealed class OwnersPart(int shardCount)
             or WriteOperation.SetInvisible when result.Result.Status == TrackStatus.Updated:
                 _owned.Update(result.Presence!);
                 break;
-            case WriteOperation.Untrack or WriteOperation.EndLease:
+            case WriteOperation.Untrack or WriteOperation.EndLease: // These always end the presence. The next three can leave it listed.
             case WriteOperation.Disconnect or WriteOperation.Expire or WriteOperation.EndLeaseAgain when result.Presence is null:
                 Remove(operation.Id, context);
                 break;
@@ -142,7 +142,7 @@ public sealed class OwnersPart(int shardCount)
 
     private void OnOwnerGone(OwnerGone notice, IPartContext context)
     {
-        // The shard answers even if there is nothing to end. After a crash, its readers may still see presences that have ended here.
+        // Reply to the shard even if there is nothing to end. After a crash, callers may still see presences there that have ended here.
         var ids = _owned.Of(notice.Owner, notice.Shard);
         foreach (var (batch, isLast) in Batches(ids))
         {
@@ -160,7 +160,7 @@ public sealed class OwnersPart(int shardCount)
     /// <summary>Asks the shards to end these presences, because their owners are gone.</summary>
     private void End(List<PresenceId> ids, Func<PresenceId, WriteOperation> end, IPartContext context)
     {
-        ids.ForEach(id => _owned.Get(id).IsEnding = true);
+        ids.ForEach(id => _owned.Get(id).IsEnding = true); // Our copies stay until the shard reports the writes.
         foreach (var ofShard in ids.GroupBy(id => StableHash.ShardOf(id.Topic, shardCount)))
         {
             foreach (var batch in ofShard.Chunk(BatchMax))

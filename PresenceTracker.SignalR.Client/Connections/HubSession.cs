@@ -10,13 +10,13 @@ internal sealed class HubSession(ClientLoop loop, IHubTransport transport, Actio
     // SignalR closes the connection for a message over 32 KiB, including its envelope, and would close the next one for the resent call.
     private const int CallBytesMax = 32_000;
 
-    // No hub has this method. SignalR rejects it as soon as none of the earlier calls is waiting for its turn.
+    // A ping. No hub has this method, so its rejection is the reply. SignalR sends that once no earlier call is waiting for its turn.
     private const string ProbeMethod = "presence.probe";
 
-    // Longer than the server waits for its authorizer, so that a check that hangs fails only its own topic.
+    // Longer than the server waits for its authorizer, so that an authorization that hangs fails only its own topic.
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(35);
 
-    // A check gets more time if it may have to wait behind earlier calls.
+    // How long Check waits for its ping. It gets more time if the ping may have to wait behind earlier calls.
     private static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan BusyCheckTimeout = TimeSpan.FromSeconds(10);
 
@@ -42,7 +42,7 @@ internal sealed class HubSession(ClientLoop loop, IHubTransport transport, Actio
     public static InvalidOperationException ConnectionLost(Exception? cause = null) =>
         new("The connection was lost before the server responded.", cause);
 
-    /// <summary>Calls a hub method. Neither callback runs if the session ends first.</summary>
+    /// <summary>Calls a hub method. Neither callback runs if the session ends first, or if the error drops the connection.</summary>
     public void Invoke(string method, object?[] arguments, Action<JsonElement> accepted, Action<HubException> rejected)
     {
         var bytes = WireValues.CountJsonBytes(arguments);
@@ -122,7 +122,8 @@ internal sealed class HubSession(ClientLoop loop, IHubTransport transport, Actio
             : loop.After(ReplyTimeout, OnTimeout);
     }
 
-    // Pauses the timeout while our calls wait behind one of the application, which a reconnect would cancel.
+    // The application can make its own calls on a shared connection, and ours may be waiting behind a slow one, which a reconnect would
+    // cancel. So the second half of the timeout starts only when the ping has returned.
     private void Probe()
     {
         var timer = _replyTimer;

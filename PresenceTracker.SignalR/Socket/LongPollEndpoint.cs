@@ -14,7 +14,8 @@ namespace PresenceTracker.SignalR.Socket;
 
 /// <summary>
 /// Phoenix's long-polling transport, for clients that cannot use a WebSocket. With <c>longPollFallbackMs</c>, phoenix.js switches to it
-/// permanently after a WebSocket failure. The HTTP status is always 200; clients read the status in the body.
+/// permanently after a WebSocket failure. A GET without a token opens a session, a <see cref="LongPollSocket"/> that acts as a WebSocket.
+/// With its token, a GET waits for frames (protocol messages) and a POST sends some. The HTTP status is always 200; see the body's status.
 /// </summary>
 /// <param name="services">The application's root provider, because a session outlives its requests.</param>
 internal sealed partial class LongPollEndpoint(IServiceProvider services)
@@ -81,7 +82,7 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
             : new Reply(frames is [] ? StatusCodes.Status204NoContent : StatusCodes.Status200OK, Token: token, Frames: frames);
         try
         {
-            // A response that the client does not read would keep its frames after the session has ended.
+            // Abort a large response when the session times out (Abandoned), or a client that does not read would keep it in memory.
             var isLarge = frames?.Sum(frame => frame.Length) > SharedPayload.LargeBytes;
             using var stalled = isLarge ? socket.Abandoned.Register(context.Abort) : default;
             await reply.WriteAsync(context.Response).ConfigureAwait(false);
@@ -91,7 +92,7 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
             // The frames of an aborted response are lost, so the client has to start a new session.
             if (context.RequestAborted.IsCancellationRequested)
                 socket.Drop();
-            socket.Written(frames ?? []);
+            socket.Written(frames ?? []); // Releases their buffer space, even if the write failed.
         }
     }
 
@@ -101,7 +102,7 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
         if (!socket.Posts.Wait(0))
             return new(PresenceErrorCode.RateLimited, "The long-polling session has too many requests in progress.");
 
-        using var upload = new Upload(context);
+        using var upload = new Upload(context); // Counts the body against the node's memory limit, which evicts the oldest upload.
         try
         {
             return await ReadFramesAsync(socket, context, upload).ConfigureAwait(false);
@@ -149,7 +150,6 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
         return null;
     }
 
-    /// <returns>Null if it is neither JSON nor Base64.</returns>
     private static (byte[] Frame, WebSocketMessageType Type)? FrameOf(ReadOnlySpan<byte> line)
     {
         if (line is [(byte)'[' or (byte)'{', ..])
@@ -213,13 +213,12 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
     [LoggerMessage(3203, LogLevel.Error, "A long-polling session failed and was closed")]
     private partial void LogFault(Exception failure);
 
-    /// <summary>The JSON body of a response.</summary>
-    /// <param name="Token">The session's token. If it is null, the body has no list of messages either.</param>
+    /// <summary>The JSON body of a response. Without a <c>Token</c>, it has no list of messages either.</summary>
     private sealed record Reply(int Status, Refusal? Refusal = null, string? Token = null, IReadOnlyList<PolledFrame>? Frames = null)
     {
         public static Reply Forbidden(Refusal reason) => new(StatusCodes.Status403Forbidden, reason);
 
-        /// <summary>Makes the client start a new session.</summary>
+        /// <summary>Makes the client start a new session, as phoenix.js does after a status of 500.</summary>
         public static Reply Reconnect(Refusal reason, string? token = null) => new(StatusCodes.Status500InternalServerError, reason, token);
 
         public async Task WriteAsync(HttpResponse response)

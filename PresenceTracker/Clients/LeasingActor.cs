@@ -96,7 +96,8 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
 
     private void Enqueue(ClientCall call)
     {
-        // Update the lease table before sending, so that a later renewal cannot restore a presence that was untracked.
+        // Update the lease table before sending, so that a later renewal cannot restore a presence that was untracked. Keep adds the lease
+        // or postpones its next renewal. Retain counts this call as wanting the lease, until it is canceled (Abandon) or rejected.
         if (call is ClientCall.WriteLease { Call: { IsEnd: true } end })
         {
             _leases.Forget(end.Id);
@@ -122,6 +123,7 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
         Task.WhenAll(ends.Select(end => end.Completion.Task)).PipeTo(Sender, success: _ => Done.Instance);
     }
 
+    // Stops renewing a lease that no call wants any more and that is not in flight, and ends it if the cluster had accepted it.
     private void EndIfUnwanted(ClientCall.WriteLease call)
     {
         if (call.Lease is { } lease && _leases.EndIfUnwanted(lease) is { } end)
@@ -149,8 +151,8 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
             && bytes + due.EncodedBytesMax <= MessageBytesMax
         )
         {
-            var lease = _leases.Keep(due.Id, due.Meta!, Now());
-            if (ids.Add(due.Id))
+            var lease = _leases.Keep(due.Id, due.Meta!, Now()); // Postpones the next renewal, so NextDue moves on.
+            if (ids.Add(due.Id)) // Otherwise a call for this presence is already in the batch.
             {
                 _inFlight.Add(new ClientCall.WriteLease(due) { Lease = lease });
                 bytes += due.EncodedBytesMax;
@@ -183,8 +185,7 @@ internal sealed class LeasingActor : ReceiveActor, IWithTimers
     {
         (_outageStart, _isOutageLogged) = (null, false);
 
-        // A duplicate response to a batch that was resent.
-        if (results.Token != _sentBatch?.Token)
+        if (results.Token != _sentBatch?.Token) // The token is the batch id. This is a duplicate response to a batch that was resent.
         {
             return;
         }

@@ -21,10 +21,7 @@ internal static class SettingsShape
     private static readonly Dictionary<(string Section, string Letters), string> Names = Keys.Append(Akka)
         .ToDictionary(key => (SectionOf(key), Spelling.Letters(NameOf(key))), NameOf);
 
-    /// <returns>
-    /// The configuration with its defaults. A section that was replaced by a plain value gets its defaults back, so that one mistake
-    /// causes only one error.
-    /// </returns>
+    /// <returns>The configuration with its defaults, which also replace a section given as a plain value, to avoid more errors.</returns>
     public static Config Check(Config config, List<ConfigurationFault> faults)
     {
         faults.AddRange(MisspelledRoots(config).Select(name => Unknown("", name)));
@@ -42,8 +39,9 @@ internal static class SettingsShape
 
             foreach (var (key, given) in merged.GetValue(section).GetObject().Items.ExceptBy(known.Keys, item => item.Key).ToList())
             {
-                // Akka.Hosting turns LeaveGrace from .NET configuration into leavegrace. Options set in code use the canonical name,
-                // and take priority.
+                // The key is unknown (name == key), or is another spelling: Akka.Hosting turns LeaveGrace into leavegrace. Its value is
+                // copied to the canonical name, unless that differs from its default (isSet), as after an option was set in code. That
+                // takes priority: a plain value is then ignored, and a whole section is reported.
                 var name = CanonicalName(section, key);
                 var isSet = name != key && $"{merged.GetValue($"{section}.{name}")}" != $"{known[name]}";
                 if (name == key || (isSet && given.IsObject()))
@@ -83,6 +81,7 @@ internal static class SettingsShape
             .Select(item => Unknown("", item.Key));
     }
 
+    // Another program's section: it holds none of our settings, is not named like one, and is not a typo of "presence" or "akka".
     private static bool IsForeignSection(string name, HoconValue value) =>
         value.IsObject()
         && !HasSettings(value)

@@ -13,8 +13,9 @@ namespace PresenceTracker.Hosting;
 /// <c>30</c> as 30 days, and silently skips a list written as text or a name with hyphens.
 /// </summary>
 /// <remarks>
-/// .NET does not reveal which section was bound. A misread duration is an error, because the options show that it was bound. A skipped key
-/// leaves no trace, so it causes a warning. Lists are checked in every section, and misspelled names only in <c>Presence</c>.
+/// .NET does not reveal which section was bound, so durations and lists are looked for in all of them, and misspelled names in
+/// <c>Presence</c>. A duration is an error if the options hold .NET's reading of it and our parser (<c>TimeText</c>) disagrees. A skipped
+/// key leaves no trace in the options and may be meant for something else, so it causes only a warning.
 /// </remarks>
 /// <param name="services">Resolved late, because the logger factory depends on options too.</param>
 internal sealed partial class BoundSectionCheck<TOptions>(IServiceProvider services) : IValidateOptions<TOptions>
@@ -27,7 +28,7 @@ internal sealed partial class BoundSectionCheck<TOptions>(IServiceProvider servi
     private static readonly bool IsNodeOptions = typeof(TOptions) == typeof(PresenceTrackerOptions);
     private static readonly PropertyInfo[] Properties = IsPresenceOptions ? typeof(TOptions).GetProperties() : [];
 
-    // The node has more settings than properties.
+    // The names to suggest for a misspelled key. The node (PresenceTrackerOptions) also has settings that are not properties.
     private static readonly OptionNames[] Names =
     [
         new(Properties.Select(property => property.Name)),
@@ -41,8 +42,8 @@ internal sealed partial class BoundSectionCheck<TOptions>(IServiceProvider servi
     public ValidateOptionsResult Validate(string? name, TOptions options)
     {
         if (
-            !IsPresenceOptions
-            || !services.GetServices<IOptionsChangeTokenSource<TOptions>>().Any(source => source.Name == name)
+            !IsPresenceOptions // This runs for the options of other libraries too.
+            || !services.GetServices<IOptionsChangeTokenSource<TOptions>>().Any(source => source.Name == name) // Not bound to any section.
             || services.GetService<IConfiguration>() is not { } configuration
         )
         {

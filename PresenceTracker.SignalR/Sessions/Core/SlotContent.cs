@@ -10,9 +10,9 @@ namespace PresenceTracker.SignalR.Sessions.Core;
 /// </summary>
 internal sealed class SlotContent(Slot slot, SessionCore core)
 {
-    private ITopicFollower[] _unstarted = [];
-    private SessionCall? _unconfirmed;
-    private SessionEffect.ReportEnded? _notice;
+    private ITopicFollower[] _unstarted = []; // Feeds that are open, but send nothing until Confirm.
+    private SessionCall? _unconfirmed; // The call that made the current grant and still waits for its reply.
+    private SessionEffect.ReportEnded? _notice; // Notifies the client of a revocation. Held back until the cleanups are done.
     private int _cleanups; // Emitted effects that have not reported back to OnCleanedUp yet.
     private bool _isKnownToClient; // Whether a grant was confirmed, so that revoking it needs a notice.
 
@@ -38,7 +38,7 @@ internal sealed class SlotContent(Slot slot, SessionCore core)
             return;
 
         if (withGrace)
-            core.Emit(new SessionEffect.StartLeaveGrace(owner));
+            core.Emit(new SessionEffect.StartLeaveGrace(owner)); // The presence ends later, after a grace period.
         else
             CleanUp(new SessionEffect.Untrack(slot, ended));
     }
@@ -98,7 +98,7 @@ internal sealed class SlotContent(Slot slot, SessionCore core)
         if (_cleanups > 0 || _notice is null)
             return;
 
-        CleanUp(_notice);
+        CleanUp(_notice); // Sends it. It counts as a cleanup until it has been sent.
         _notice = null;
     }
 

@@ -4,13 +4,13 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.SignalR.Sessions.Core;
 
 /// <summary>
-/// A call of a hub connection or a socket channel about one topic. <c>slot.Grant.Spec</c> is what the connection has there now, and has
-/// three parts: its presence (<c>Key</c>, <c>Owner</c>, <c>Meta</c>), a feed of users to the client (<c>List</c>, of the kind
-/// <c>JoinedWith</c>, which is null until a join or a watch), and a feed of <c>Messages</c>. The presence is the client's own, or was added
-/// by the application (<c>IsServerTracked</c>): the client then cannot change it, and needs its own right to read. <c>HasClientJoined</c>
-/// means that the client itself was authorized to join, and <c>IsUntracked</c> that other code has since ended the presence. <c>Plan</c>
-/// changes nothing. It returns the next spec (null for none), the <see cref="Checks"/> that the rate limit and the application's authorizer
-/// must pass first, and the write to the tracker.
+/// A request about one topic, from a SignalR hub connection or a channel (a Phoenix or Supabase socket's subscription). <c>Plan</c> changes
+/// nothing: it returns the next spec (null for none), the <see cref="Checks"/> to pass first (rate limit, authorizer) and the tracker
+/// write. The slot is the connection's state for the topic, and <c>slot.Grant.Spec</c> is what it has there now: a presence (<c>Key</c>,
+/// <c>Owner</c>, <c>Meta</c>), a feed (stream to the client) of users (<c>List</c>, of the kind <c>JoinedWith</c>, null until a join or a
+/// watch), and a feed of <c>Messages</c>. If the application added the presence (<c>IsServerTracked</c>), the client cannot change it, and
+/// needs its own right to read. <c>HasClientJoined</c> means that the client itself was authorized to join, and <c>IsUntracked</c> that
+/// other code has since ended the presence.
 /// </summary>
 internal abstract record TopicCall : SessionCall
 {
@@ -50,7 +50,7 @@ internal enum CallOrigin
     ServerTracking,
 }
 
-/// <summary>A join or a watch. Replaces what the connection has in the topic. A presence under the same key continues.</summary>
+/// <summary>A join, or a watch (no key). Replaces what the connection has in the topic. A presence under the same key continues.</summary>
 /// <param name="Key">The key to be present under; null for no presence.</param>
 /// <param name="Feed">What the client receives from the topic; null keeps its current feed.</param>
 internal sealed record JoinCall(string Topic, string? Key, Meta Meta, FeedKind? Feed) : TopicCall
@@ -60,7 +60,7 @@ internal sealed record JoinCall(string Topic, string? Key, Meta Meta, FeedKind? 
     /// <summary>For a socket, the feed of the whole channel.</summary>
     public FeedSource? Channel { get; init; }
 
-    public bool KeepsPresence { get; init; }
+    public bool KeepsPresence { get; init; } // Changes only the feeds. Set when a hub client asks for counts.
 
     public override Change Plan(Slot slot)
     {
@@ -99,7 +99,7 @@ internal sealed record JoinCall(string Topic, string? Key, Meta Meta, FeedKind? 
         var rights =
             Origin == CallOrigin.ServerTracking ? Checks.ServerJoin | Checks.Visibility
             : isServerTracked ? Checks.Join | Checks.List | Checks.Visibility
-            : next.Rights;
+            : next.Rights; // The checks that follow from the spec's key and feeds.
         return key is null ? new(next, Checks.Rate | rights) : new(next, Checks.Rate | rights | Checks.Meta, PresenceWrite.Track);
     }
 
@@ -125,7 +125,7 @@ internal sealed record TrackCall(string Key, Meta Meta, FeedSource? List) : Topi
     public override Change Plan(Slot slot)
     {
         var spec = JoinedSpec(slot) with { Meta = Meta };
-        if (slot.Core.Rules.IsListed(spec))
+        if (slot.Core.Rules.IsListed(spec)) // The tracker already has this presence.
             return new(spec, Checks.Meta, PresenceWrite.Update);
 
         var next = spec with { Key = Key, Owner = slot.Core.Owner, HasClientJoined = true, List = spec.List ?? List };
@@ -166,10 +166,10 @@ internal sealed record ListenCall(FeedSource Messages) : TopicCall
             return new(spec);
 
         CheckTopicCount(slot, static other => other?.Messages is null ? 0 : 1);
-        var hasJoined = spec.HasClientJoined && slot.Core.Rules.IsListed(spec);
+        var hasJoined = spec.HasClientJoined && slot.Core.Rules.IsListed(spec); // IsListed: the tracker still has the presence.
 
-        // Reuse the answer to the join if it allows reading, unless the server tracks the presence: that answer says nothing about the
-        // client's own rights. If no check is needed, the first listen after a join does not count against the rate limit.
+        // Reuse the authorizer's answer to the join if it allows reading, unless the server tracks the presence: it then says nothing about
+        // the client's rights. If no check is needed, the first listen after a join does not count against the rate limit.
         var rights =
             hasJoined && spec.IsServerTracked ? Checks.Join | Checks.Read
             : hasJoined && slot.Grant!.Answer.JoinGrantsRead ? Checks.None

@@ -36,8 +36,9 @@ export interface ViewObserver {
 }
 
 /**
- * Keeps a view up to date: a live query for a page of a topic, for some keys, or for the counts of topics. The reconciler runs the hub
- * calls that `nextStep` returns until the server has accepted the desired queries. It calls `reset` when the connection has ended.
+ * Keeps a view up to date: a live query for a page of a topic, for some keys, or for the counts of topics. The reconciler is the client's
+ * loop: each pass calls `publish` to update the status, then makes the hub call that `nextStep` returns. `run` applies a change and starts
+ * a pass, and `reset` follows a lost connection. A `Retry` is a call's backoff; `revoked` is `rejected` with fewer requests for new tokens.
  */
 export class ViewSubscription implements Subscription {
   readonly retries: readonly Retry[];
@@ -45,7 +46,7 @@ export class ViewSubscription implements Subscription {
   /** Whether the content matches the desired queries and is live. It stays true while the client moves to another node. */
   isActive = false;
   readonly #reconciler: Reconciler;
-  readonly #router: ViewRouter;
+  readonly #router: ViewRouter; // Assigns view ids, and delivers the server's frames by id.
   readonly #observer: ViewObserver;
   readonly #watchRetry: Retry;
   readonly #unwatchRetry: Retry;
@@ -144,7 +145,7 @@ export class ViewSubscription implements Subscription {
       this.#reconciler.subscriptions.delete(this);
     }
 
-    this.isActive = this.#isCurrent || (this.isActive && !this.error && this.#reconciler.keepActive());
+    this.isActive = this.#isCurrent || (this.isActive && !this.error && this.#reconciler.keepActive()); // keepActive: moving to a new node.
     this.#observer.statusMayHaveChanged();
   }
 
@@ -165,10 +166,10 @@ export class ViewSubscription implements Subscription {
       throw RefusedError.isMissingMethod(error) ? viewsUnsupported(error) : error;
     }
 
-    if (server === part.server) {
+    if (server === part.server) { // Otherwise the view was abandoned during the call.
       server.accepted = query;
       this.#watchRetry.accepted();
-      if (server.awaited) {
+      if (server.awaited) { // The first frame can arrive before the reply.
         server.firstFrameTimer = setTimeout(() => this.#fail(part, firstFrameTimeout()), FIRST_FRAME_TIMEOUT_MS);
       }
     }
