@@ -5,7 +5,7 @@ using PresenceTracker.Messages;
 
 namespace PresenceTracker;
 
-// Application messages: publishing to topics, and channels between nodes.
+// Application messages: topics, and channels between nodes. Calls await _runtime.Shards only to wait until the node's identity is final.
 public sealed partial class Tracker
 {
     /// <summary>Publishes a message to the topic's message subscribers on every node, regardless of who is present in the topic.</summary>
@@ -70,9 +70,9 @@ public sealed partial class Tracker
         await _runtime.Shards.WaitAsync(cancellationToken).ConfigureAwait(false);
         _runtime.ThrowIfStopped();
 
-        var id = (ulong)Random.Shared.NextInt64(1, long.MaxValue);
+        var id = (ulong)Random.Shared.NextInt64(1, long.MaxValue); // Identifies this publication on all nodes. 0 means no ID.
 
-        // Queue for the other nodes first, so that a message that is rejected there is not delivered locally either.
+        // Queue for other nodes first, so that a rejected message is not delivered locally. The hash selects the nodes with subscribers.
         var content = MessageCodec.Encode(message, id);
         var remoteSend = _runtime.Messages.SendAsync(content, to: null, [LocalGroups.HashOf("", message.Topic)], cancellationToken);
         if (remoteSend.IsFaulted)
@@ -111,7 +111,7 @@ public sealed partial class Tracker
         return await HandlePublicationsAsync(topic, (message, _) => handler(message), cancellationToken).ConfigureAwait(false);
     }
 
-    /// <param name="handler">Also receives the ID of the publication, which is the same on all nodes. It is zero before 0.5.</param>
+    /// <param name="handler">Also receives the ID of the publication, the same on all nodes; 0 if its node predates release 0.5.</param>
     internal async Task<IAsyncDisposable> HandlePublicationsAsync(
         string topic,
         Action<TopicMessage, ulong> handler,

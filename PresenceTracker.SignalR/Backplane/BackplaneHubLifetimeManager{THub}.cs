@@ -10,7 +10,8 @@ namespace PresenceTracker.SignalR.Backplane;
 
 /// <summary>
 /// Makes a hub on all nodes behave as one. A message goes to this node's recipients, and to the other nodes for theirs. A message to groups
-/// goes only to the nodes that have members.
+/// goes only to the nodes that have members. <c>_nodes</c> is the link to the other nodes. Its <c>Budget</c> limits the memory of messages
+/// queued for local clients: <c>FreeMemoryIfFull</c> disconnects stalled clients, and <c>PaceAsync</c> slows a sender down (backpressure).
 /// </summary>
 internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THub>, IDisposable
     where THub : Hub
@@ -134,7 +135,7 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
     private static Task WaitAsync(Task sent, CancellationToken cancellationToken) =>
         cancellationToken.IsCancellationRequested && !sent.IsCompleted ? Task.CompletedTask : sent.WaitAsync(cancellationToken);
 
-    // Like Microsoft's managers, this ignores the caller's cancellation token.
+    // Like Microsoft's managers, this ignores the caller's token. ChangeGroup returns null if the connection is not on this node.
     private async Task ChangeGroupAsync(string connectionId, string group, bool isRemoval)
     {
         ArgumentNullException.ThrowIfNull(connectionId);
@@ -176,12 +177,12 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
             await WaitAsync(_nodes.Budget.PaceAsync(backlogged, backlogged.Count == recipients), cancellationToken).ConfigureAwait(false);
     }
 
-    /// <returns>The recipients that have a backlog; null if there are none.</returns>
+    /// <returns>The recipients whose send queues are at least half full; null if there are none.</returns>
     private List<BackplaneClient>? DeliverLocally(Delivery delivery, out int recipients)
     {
         _nodes.Budget.FreeMemoryIfFull();
         var messages = new OutgoingMessage?[delivery.Encoded.Count];
-        var lane = delivery.Names.Count > 0 ? delivery.Names[0] : "";
+        var lane = delivery.Names.Count > 0 ? delivery.Names[0] : ""; // Messages to one addressee (lane) share a memory quota.
         List<BackplaneClient>? backlogged = null;
         recipients = 0;
         foreach (var client in _connections.RecipientsOf(delivery.Audience, delivery.Names, delivery.ExcludedConnections))
@@ -208,7 +209,7 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
                 DeliverLocally(payload.Delivery, out _);
                 break;
             case BackplaneMessage.BodyOneofCase.GroupChange:
-                _nodes.GroupChanges.Observe(payload.GroupChange);
+                _nodes.GroupChanges.Observe(payload.GroupChange); // Replaces an older change that this node is still retrying.
                 _nodes.Background.Observe(nameof(BackplaneHubLifetimeManager<>), HandleGroupChangeAsync(from, payload.GroupChange));
                 break;
             default:
@@ -217,7 +218,8 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
         }
     }
 
-    // The reply waits until the other nodes know of the group. Later messages are handled in the meantime.
+    // The reply waits until the other nodes know that this node has members of the group. Later messages are handled in the meantime. The
+    // change with the latest timestamp (stamp) wins: laterStamp is 0 if this one was applied, and otherwise the stamp that it lost to.
     private async Task HandleGroupChangeAsync(NodeId from, GroupChange change)
     {
         var changed = _connections.ChangeGroup(change.Connection, change.Group, change.IsRemoval, change.Stamp, out var laterStamp);

@@ -4,16 +4,15 @@ using PresenceTracker.SignalR.Backplane.Schema;
 
 namespace PresenceTracker.SignalR.Backplane;
 
-/// <summary>Changes the groups of connections that are not on this node, and retries unconfirmed changes. Thread-safe.</summary>
+/// <summary>Adds connections of other nodes to SignalR groups, or removes them. The latest timestamp (stamp) wins. Thread-safe.</summary>
+/// <remarks>If no node has the connection, an unreachable one may. The change then stays pending, and is resent when one returns.</remarks>
 internal sealed class RemoteGroupChanges(HubNodes nodes)
 {
-    // About 60,000 changes.
-    private const int PendingBytesMax = 16 * 1024 * 1024;
+    private const int PendingBytesMax = 16 * 1024 * 1024; // About 60,000 changes.
 
     private const int ConcurrentRetries = 64;
 
-    // The same as in the Redis backplane.
-    private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(30); // The same as in the Redis backplane.
 
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(250);
 
@@ -35,7 +34,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes)
         using var timeout = new CancellationTokenSource(ReplyTimeout, nodes.Time);
         try
         {
-            // A call in progress must win over earlier changes despite clock skew, so retry with a higher timestamp if it loses.
+            // This call must win over earlier changes despite clock skew. If it loses, LaterStamp is the winner's stamp; retry above it.
             StampedGroupChange change;
             Answer? answer = null;
             do
@@ -56,7 +55,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes)
         }
     }
 
-    /// <inheritdoc cref="PendingGroupChanges.Observe"/>
+    /// <summary>Notes another node's change. It replaces an older pending one, because nodes of release 0.2 ignore stamps.</summary>
     public void Observe(GroupChange change)
     {
         lock (_gate)
@@ -75,7 +74,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes)
             _pending.NodeReturned(Now);
     }
 
-    /// <summary>Runs for as long as changes are pending.</summary>
+    /// <summary>Runs until nothing is pending. <c>Tick</c> drops all changes once no node has been missing for five minutes.</summary>
     private async Task RetryPendingAsync()
     {
         while (!nodes.Tracker.Stopped.IsCompleted)

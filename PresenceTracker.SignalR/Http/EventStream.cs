@@ -7,17 +7,16 @@ namespace PresenceTracker.SignalR.Http;
 
 /// <summary>
 /// Streams a topic as server-sent events: its state, then every diff. A client that reconnects receives a fresh state, regardless of the
-/// last event id it sends. A slow reader is caught up with a single diff; a reader that reads nothing for 30 s is disconnected.
+/// last event id it sends. A slow client is caught up with a single diff; a client that reads nothing for 30 s is disconnected.
 /// </summary>
-/// <param name="feed">Null if the node is not ready yet. The stream then sends comments until the state is available.</param>
+/// <param name="feed">The node's shared subscription to the topic. Null if the node is not ready; keep-alives are sent until it is.</param>
 /// <param name="withMessages">Whether the topic's messages are also sent, as <c>message</c> events.</param>
 internal sealed class EventStream(string topic, TopicFeed? feed, MetaExtras extras, bool withMessages, StreamClient client) : IResult
 {
     // Some Python clients decode text without a charset as Latin-1.
     public const string ContentType = "text/event-stream; charset=utf-8";
 
-    // Six times as long as a starting node waits for its seed nodes to respond. After this timeout, the client reconnects, perhaps to
-    // another node.
+    // Six times as long as a starting node waits for its seed nodes. After this timeout, the client reconnects, perhaps to another node.
     private static readonly TimeSpan ReadyTimeout = TimeSpan.FromSeconds(60);
 
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
@@ -62,7 +61,7 @@ internal sealed class EventStream(string topic, TopicFeed? feed, MetaExtras extr
         try
         {
             using var end = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, client.Closed);
-            using var live = client.Request.Gate.Open(end.Cancel);
+            using var live = client.Request.Gate.Open(end.Cancel); // Registers the stream, so that a shutdown can close it.
             Begin(context);
             await write(writer, end).ConfigureAwait(false);
         }
@@ -105,7 +104,7 @@ internal sealed class EventStream(string topic, TopicFeed? feed, MetaExtras extr
             Task waiting = tracker.Ready.WaitAsync(EventStreamWriter.KeepAliveInterval, time, end);
             await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         } while (!tracker.Ready.IsCompleted && !end.IsCancellationRequested && time.GetElapsedTime(began) < ReadyTimeout);
-        await tracker.Ready.WaitAsync(TimeSpan.Zero, time, end).ConfigureAwait(false);
+        await tracker.Ready.WaitAsync(TimeSpan.Zero, time, end).ConfigureAwait(false); // Throws unless the node is ready now.
         return await client.Request.Feeds.AcquireAsync(topic).ConfigureAwait(false);
     }
 
@@ -126,6 +125,7 @@ internal sealed class EventStream(string topic, TopicFeed? feed, MetaExtras extr
         protected override void OnLagged() => session.Tracker.Metrics.SubscriberLagged();
     }
 
+    /// <summary>Writes the state and diffs from the subscriber, and the topic's messages from <c>Listener</c>, as events.</summary>
     private sealed class Sink(EventStreamWriter writer, ClientSession session, MetaExtras extras, CancellationToken end)
         : IFeedClient,
             IMessageSink
@@ -151,8 +151,7 @@ internal sealed class EventStream(string topic, TopicFeed? feed, MetaExtras extr
         public ValueTask SendAsync(SharedMessage message) =>
             WriteAsync(head: "", [message.Encoded(WireFormat.EventStream, static (message, _) => EventFrames.Message(message))]);
 
-        // A large diff is not encoded until the node has memory for it. Streams share the encoding, so only the first one reserves that
-        // memory.
+        // A large diff is not encoded until the node has memory for it. Streams share the encoding, so only the first one reserves memory.
         public CopyLimiter.Reservation? ReserveWriteBuffer(FeedMessage message) =>
             message is { IsState: false, Payload.Utf8.Length: > SharedPayload.LargeBytes and var bytes } && message.TryMarkMemoryReserved()
                 ? session.Budget.OnDemandEncodings.Reserve(session.Outbox, message.Topic!, bytes)
@@ -160,7 +159,7 @@ internal sealed class EventStream(string topic, TopicFeed? feed, MetaExtras extr
 
         public ValueTask ReportGapAsync(string topic)
         {
-            session.Close(Outbox.TooSlow);
+            session.Close(Outbox.TooSlow); // Messages were dropped, and the stream has no event to report that.
             return default;
         }
 

@@ -6,7 +6,8 @@ namespace PresenceTracker.SignalR.Sessions;
 
 /// <summary>
 /// Handles a connection's requests about keys (user ids) across all topics: one-off lookups, and the list of keys that it watches, such as
-/// its friends. Each runs as a call of the session, which asks the application's authorizer first and when access changes. Thread-safe.
+/// its friends. <c>session.CallAsync</c> runs each request: first its function that asks the application's authorizer, then the one that
+/// reads, or opens a feed (a stream of changes to the client). Each run is an <c>Attempt</c>, repeated when access changes. Thread-safe.
 /// </summary>
 internal sealed class ConnectionKeys(ClientSession session, IFeedClient client)
 {
@@ -75,7 +76,7 @@ internal sealed class ConnectionKeys(ClientSession session, IFeedClient client)
     private void CheckLimits(IReadOnlyCollection<string>? keys, int total)
     {
         ArgumentNullException.ThrowIfNull(keys);
-        session.Limits.TakeCall();
+        session.Limits.TakeCall(); // Throws if the client exceeds its rate limit.
         SessionLimits.CheckCount("keys of a connection", total, session.Registry.Options.KeysMax, nameof(PresenceHubOptions.KeysMax));
         if (keys.Contains(null!))
             throw Refusal.Invalid("The list of keys must not contain null.").ToException();
@@ -91,7 +92,7 @@ internal sealed class ConnectionKeys(ClientSession session, IFeedClient client)
         var source = new FeedSource((attempt, _) => OpenAsync(keys, attempt)) { Authorize = authorize };
         SessionCall call = keys.Length == 0 ? new UnsubscribeCall() : new SubscribeCall(new(Topic: null) { List = source });
         if (await session.CallAsync(new(SlotKind.Friends), call).ConfigureAwait(false) is Grant { List: Feed feed })
-            await feed.RejectedKeysSent.ConfigureAwait(false);
+            await feed.RejectedKeysSent.ConfigureAwait(false); // The client gets the report before the reply to its call.
     }
 
     private async Task<ITopicFollower> OpenAsync(string[] keys, Attempt attempt)
@@ -103,14 +104,14 @@ internal sealed class ConnectionKeys(ClientSession session, IFeedClient client)
         // On a node that is not ready, the feed subscribes later, so that the call does not wait.
         if (feed is not null && session.Tracker.Ready.IsCompleted)
             await feed.SubscribeAsync().ConfigureAwait(false);
-        // Without a call, the session is asking the authorizer again. An empty report then tells the client that no key is rejected now.
+        // Call is null when the session rechecks access by itself. Even an empty report is then sent, to clear earlier rejections.
         return new Feed(feed, source, attempt.Call is null || !rejected.IsEmpty ? rejected : null);
     }
 
     private sealed record Parts(ImmutableList<string> Keys, int Total);
 
     /// <summary>Sends the client the rejected keys, then which of the allowed keys are online, and each change.</summary>
-    /// <param name="rejected">Null to send no report of rejected keys.</param>
+    /// <remarks><c>rejected</c> is null to send no report. <c>keys</c> is null if no key is allowed; the state is then empty.</remarks>
     private sealed class Feed(KeyFeed? keys, PresenceSource source, ImmutableDictionary<string, Refusal>? rejected) : ITopicFollower
     {
         public Task RejectedKeysSent { get; private set; } = Task.CompletedTask;

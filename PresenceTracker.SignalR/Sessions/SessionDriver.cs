@@ -16,11 +16,11 @@ internal sealed class SessionDriver(ClientSession session, TimeProvider time)
     // Work that no client call started, such as a repeated access check, runs in the connection's context, not that of its trigger.
     private ExecutionContext? _context = ExecutionContext.Capture();
 
-    // Cancels the work in progress when the client's access changes. Only the thread that executes effects uses it.
+    // Cancels the work in progress when the client's access changes (a new epoch). Only the thread that executes effects uses it.
     private CancellationTokenSource? _epoch;
     private bool _isExecuting;
 
-    /// <summary>Without the lock, read only single values.</summary>
+    /// <summary>Without the lock, read only single values. <see cref="Read"/> takes the lock.</summary>
     public SessionCore Core { get; } = new(session.Registry, session.Client is IPresenceClient ? new(session.Id) : null);
 
     public Grant? GrantOf(SlotId id) => Read(core => core.Slots.GetValueOrDefault(id)?.Grant);
@@ -61,7 +61,7 @@ internal sealed class SessionDriver(ClientSession session, TimeProvider time)
     {
         lock (_gate)
         {
-            // Most connections are idle, so they do not keep a token source.
+            // Most connections are idle, so drop the token source when no effect is queued and no work that it could cancel is running.
             _isExecuting = Core.Effects.TryDequeue(out var effect);
             if (!_isExecuting && _epoch is not null && !Core.HiddenKeys.IsLoading && Core.Slots.Values.All(slot => slot.Attempt is null))
                 _epoch = null;
@@ -112,7 +112,7 @@ internal sealed class SessionDriver(ClientSession session, TimeProvider time)
                 Observe(CleanUpAsync(cleanup));
                 break;
             case SessionEffect.ReleaseAdmission(var admission):
-                admission.Dispose();
+                admission.Dispose(); // Releases the locks from PrepareAsync, which kept competing joins waiting.
                 break;
             case SessionEffect.SetHiddenKeys(var keys):
                 session.HiddenKeys.Set(keys);
@@ -140,6 +140,7 @@ internal sealed class SessionDriver(ClientSession session, TimeProvider time)
 
     private void RunOnThreadPool(SessionEffect.Work work, CancellationToken token)
     {
+        // Run in the execution context of the client call that caused the work. For a rate-limited meta update, that is an earlier call.
         var origin = work.Call is DeferredUpdateCall deferred ? deferred.Origin : work.Call?.ReplyTo;
         ThreadPool.UnsafeQueueUserWorkItem(Run, (origin as PendingReply)?.Context ?? _context, preferLocal: false);
 
@@ -153,7 +154,8 @@ internal sealed class SessionDriver(ClientSession session, TimeProvider time)
 
     private async Task RunAsync(SessionEffect.Work work, CancellationToken epoch)
     {
-        // A broken connection cancels the client's calls, but not repeated access checks, whose failure would end the subscription.
+        // A broken connection cancels the client's calls (those with a ReplyTo), but not repeated access checks, whose failure would end
+        // the subscription. waits.On only counts a step as waiting, so that a socket can go on to the client's next frame.
         var (authorizer, waits, call) = (session.Authorizer, session.Waits, work.Call);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(epoch, call?.ReplyTo is null ? default : session.Client.Aborted);
         if (work is SessionEffect.Authorize(var attempt))
@@ -184,6 +186,7 @@ internal sealed class SessionDriver(ClientSession session, TimeProvider time)
         }
     }
 
+    // Opens the feeds, runs a one-off read, and checks the presence limits (admission), each only if the attempt needs it.
     // Feeds open before the presence is tracked: a client that cannot subscribe is never listed, and its first state contains itself.
     private async ValueTask<Preparation> PrepareAsync(SessionEffect.Prepare prepare, CancellationToken token)
     {

@@ -5,7 +5,7 @@ using PresenceTracker.Subscriptions;
 namespace PresenceTracker.Handlers;
 
 /// <summary>
-/// Runs the application's handlers. Each subscribes to every shard, and gets all events or only those of this node's presences. A
+/// Runs the application's presence event handlers. Each subscribes to every shard, and gets all events or only this node's. A
 /// <c>OneNode</c> handler instead gets an <see cref="EventReporter"/>, which divides the cluster's events among the nodes.
 /// </summary>
 internal sealed class PresenceHandlerService(
@@ -18,7 +18,7 @@ internal sealed class PresenceHandlerService(
     private IReadOnlyList<EventReporter> _reporters = [];
     private Task _handling = Task.CompletedTask;
 
-    /// <summary>Runs before any service's <c>StartAsync</c>, so handlers see their changes in any order of registration.</summary>
+    /// <summary>Subscribes before any hosted service's <c>StartAsync</c>, so that handlers see the changes that those make.</summary>
     public Task StartingAsync(CancellationToken cancellationToken)
     {
         _reporters = [.. handlers.Where(handler => handler.Scope == PresenceHandlerScope.OneNode).Select(ReporterFor)];
@@ -34,7 +34,7 @@ internal sealed class PresenceHandlerService(
         );
 
         Task[] starting = [.. subscriptions.Select(each => each.Subscribed), .. _reporters.Select(reporter => reporter.StartAsync())];
-        return tracker.DelayReadyAsync(Task.WhenAll(starting), cancellationToken);
+        return tracker.DelayReadyAsync(Task.WhenAll(starting), cancellationToken); // The node is not ready until all have started.
     }
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -43,9 +43,9 @@ internal sealed class PresenceHandlerService(
 
     public async Task StoppingAsync(CancellationToken cancellationToken)
     {
-        await tracker.DrainAsync(cancellationToken).ConfigureAwait(false);
+        await tracker.DrainAsync(cancellationToken).ConfigureAwait(false); // Waits while the endpoints move their clients to other nodes.
         foreach (var reporter in _reporters)
-            reporter.AnnounceStop();
+            reporter.AnnounceStop(); // Notifies the other nodes, whose reporters take over its events.
     }
 
     public async Task StopAsync(CancellationToken cancellationToken)
@@ -75,7 +75,7 @@ internal sealed class PresenceHandlerService(
 
     private async Task<ShardSubscription> SubscribeAsync(PresenceHandlerScope scope, int shard)
     {
-        // Presences that existed before this node started are not events.
+        // Wait until this node has caught up with its peers, so that their existing presences are not reported as joins.
         if (scope == PresenceHandlerScope.EveryNode)
             await tracker.Synced.WaitAsync(_end.Token).ConfigureAwait(false);
 
@@ -100,7 +100,7 @@ internal sealed class PresenceHandlerService(
             // A handler that blocks must not delay the start of the host.
             await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
 
-            // Nodes are compared by address, because the id of a running node can change.
+            // First report this node's existing presences as joins. Compare addresses, because the id of a running node can change.
             var self = tracker.Self.Address;
             foreach (var joined in HandlerEvent.Joins(subscription.TakeSnapshot(), self))
                 await calls.HandleAsync(joined, _end.Token).ConfigureAwait(false);

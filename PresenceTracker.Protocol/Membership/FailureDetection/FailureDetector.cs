@@ -138,7 +138,7 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
                 targets[neighbor] = member;
         }
 
-        while (_schedule.NextUrgent() is { } urgent)
+        while (_schedule.NextUrgent() is { } urgent) // The members that were passed to ProbeNext.
         {
             targets[urgent.Address] = urgent;
         }
@@ -155,9 +155,9 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
         if (state.Outage.Holds(step.Now))
             return;
 
-        // Deviation from Lifeguard §IV-A, as in memberlist: a failed probe counts against this node's health only if it had no helpers,
-        // or once for each helper that stayed silent. In the paper every failed probe counts, so the failure of one node slows down all
-        // others.
+        // A helper that gets no response sends a nack, so a missing nack suggests that the problem is on this node. Deviation from
+        // Lifeguard §IV-A, as in memberlist: a failed probe counts against this node's health once per missing nack, or once if it had no
+        // helpers. In the paper every failed probe counts, so the failure of one node slows down all others.
         state.Health.Worsen(round.HasHelpers ? round.MissedNacks : 1);
         if (state.Members.Find(round.Target) is { } member)
             suspicions.Accuse(member, step);

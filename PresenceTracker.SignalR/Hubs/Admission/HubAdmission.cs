@@ -34,7 +34,7 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
 
     private bool UsesAzure => _usesAzure ??= AzureSignalRGuards.IsServiceInUse(services);
 
-    /// <summary>Adds admission and draining for hubs and all other endpoints. Can be called repeatedly.</summary>
+    /// <summary>Adds this policy, and the service that moves clients to other nodes at shutdown. Can be called repeatedly.</summary>
     public static void AddTo(IServiceCollection services)
     {
         DrainService.AddTo(services);
@@ -44,7 +44,7 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
         );
     }
 
-    /// <summary>Call it when the hub is mapped.</summary>
+    /// <summary>Registers a hub, so that its connections pass through the gate. Call it when the hub is mapped.</summary>
     public HubAdmission Add(Type hub, bool needsBans)
     {
         _hubs[hub] = needsBans;
@@ -56,6 +56,7 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
         connection.GetHttpContext()?.GetEndpoint()?.Metadata.GetMetadata<HubAdmission>() is not null
         || await gate.AdmitAsync(connection.ConnectionClosed, needsBans: _hubs[hub]).ConfigureAwait(false) is null;
 
+    /// <summary>Registers an admitted connection with the gate, which closes it at shutdown so that its client reconnects.</summary>
     /// <returns>Null under Azure SignalR Service, which chooses the server for a client, and has a graceful shutdown of its own.</returns>
     public LiveConnection? Open(ConnectionContext connection) =>
         UsesAzure ? null : gate.Open(() => HubClient.End(connection.Features, connection.Abort), isHub: true);
