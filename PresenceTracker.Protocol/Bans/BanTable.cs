@@ -4,14 +4,14 @@ using PresenceTracker.Protocol.Tables;
 namespace PresenceTracker.Protocol.Bans;
 
 /// <summary>
-/// Holds the latest decision (a ban or an unban) for each key and topic, within a memory limit. Such a row is called a register, and its
-/// stamp is the time of the decision. Active bans get <see cref="BanOptions.BytesMax"/>, or twice that if they come from other nodes,
-/// because both sides of a network partition may have filled their tables. Unbans and expired bans are kept for a while, to override older
-/// bans that other nodes may still send. They get the same limit again, and the oldest are evicted first.
+/// Holds the latest decision (a ban or an unban) for each key (user) and topic, within a memory limit. Such a row is called a register. Its
+/// <c>Stamp</c> is the time of the decision, and it is active before <c>Until</c>, in UTC ticks. Active bans get
+/// <see cref="BanOptions.BytesMax"/>, or twice that from other nodes, as both sides of a partition may have filled their tables. Unbans and
+/// expired bans are kept for a while, to override older bans that nodes may still send. They get the same limit, and the oldest go first.
 /// </summary>
 internal sealed class BanTable(BanOptions options)
 {
-    // The objects and table slots of one register, here and in the copy that readers use.
+    // The objects and table slots of one register, here and in the copy for ban checks, which BanPublished keeps up to date.
     private const int RowBytes = 280;
 
     private long _activeBytes;
@@ -33,8 +33,8 @@ internal sealed class BanTable(BanOptions options)
     /// <returns>False if there is no room for it.</returns>
     public bool Write(BanKey key, BanValue value, long now, IPartContext context) => Put(key, value, 0, options.BytesMax, now, context);
 
-    /// <summary>Merges a decision that was made elsewhere.</summary>
-    /// <param name="source">The process id of the peer that sent it; 0 if it was read from a lease or the store.</param>
+    /// <summary>Merges a decision made elsewhere. One that a sweep would remove can only update a register, and never adds one.</summary>
+    /// <param name="source">The process id of the peer that sent it; 0 if it is from the store or the topic that lists bans.</param>
     public void Merge(BanKey key, BanValue value, ulong source, long now, IPartContext context)
     {
         if (!IsRemovable(value, now) || Rows.Find(key) is not null)
@@ -74,7 +74,7 @@ internal sealed class BanTable(BanOptions options)
     private static long SizeOf(BanKey key, BanValue value) =>
         RowBytes + (sizeof(char) * (key.Key.Length + (key.Topic?.Length ?? 0) + value.Reason.Length));
 
-    // Either no ban in the register could still be in force (KeepUntil) and it is old enough, or it is inactive and has been evicted.
+    // Either it is old, and its ban and all that it replaced have expired (KeepUntil). Or it is inactive and has been evicted.
     private bool IsRemovable(BanValue value, long now) =>
         (value.KeepUntil <= now && value.Stamp <= now - options.KeptFor.Ticks) || (value.Until <= now && value.Stamp <= _evictedStamp);
 

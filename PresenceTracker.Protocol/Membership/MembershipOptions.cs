@@ -1,6 +1,9 @@
 namespace PresenceTracker.Protocol.Membership;
 
-/// <summary>The settings of the membership core. Cluster name, token and shard count must be the same on every node of a cluster.</summary>
+/// <summary>
+/// How a node finds other nodes and detects their failure with SWIM: nodes probe each other, and attach member updates to those messages.
+/// An incarnation is one version of a node's identity. Cluster name, token and shard count must be the same on every node of a cluster.
+/// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record MembershipOptions
 {
@@ -10,7 +13,7 @@ public sealed record MembershipOptions
     /// </summary>
     public const int UpdatesPerMessageMax = 16;
 
-    /// <summary>The most overlay neighbors that an acknowledgement lists. A heuristic: far more than a node ever asks to probe.</summary>
+    /// <summary>The most broadcast neighbors that the reply to a probe lists. A heuristic: far more than a node asks to probe.</summary>
     public const int NeighborsMax = 16;
 
     /// <summary>Separates clusters that can reach each other. 1 to 255 characters.</summary>
@@ -22,21 +25,13 @@ public sealed record MembershipOptions
     /// <summary>The addresses to contact first. Empty on a single node. The list may include this node's own address.</summary>
     public ImmutableArray<string> Seeds { get; init; } = [];
 
-    /// <summary>
-    /// Whether discovery is looking for more seeds. If so, the list of seeds counts as incomplete until a change of the seeds says
-    /// otherwise.
-    /// </summary>
+    /// <summary>Whether discovery is looking for more seeds. If so, they count as incomplete until a later list says otherwise.</summary>
     public bool AwaitsMoreSeeds { get; init; }
 
-    /// <summary>
-    /// Whether a surrounding Akka.Cluster decides which nodes may be peers. If so, this node admits and contacts no other nodes, and has
-    /// no seeds.
-    /// </summary>
+    /// <summary>Whether Akka.Cluster decides which nodes may be peers. If so, there are no seeds, and no others are admitted.</summary>
     public bool UsesAkkaCluster { get; init; }
 
-    /// <summary>
-    /// The secret that a node needs to join, in addition to the cluster name; null if any node that reaches this one may join.
-    /// </summary>
+    /// <summary>The secret that a node needs to join, besides the cluster name; null if any node that reaches this one may join.</summary>
     public SharedToken? Token { get; init; }
 
     /// <summary>The settings of the failure detector. Default: <see cref="SwimOptions.Lan"/>.</summary>
@@ -48,24 +43,18 @@ public sealed record MembershipOptions
     /// </summary>
     public TimeSpan RemovedAfter { get; init; } = TimeSpan.FromMinutes(20);
 
-    /// <summary>
-    /// How long this node waits for the seeds before it announces presences without their responses (our choice): enough for
-    /// three contact attempts.
-    /// </summary>
+    /// <summary>How long a node waits for its seeds before it announces presences anyway (our choice): three contact attempts.</summary>
     public static readonly TimeSpan FirstContact = TimeSpan.FromSeconds(2);
 
     /// <summary>
     /// How often this node contacts an address that has not answered or was lost less than <see cref="SlowContactAfter"/> ago, and how
-    /// often an accuser reminds a suspect of the suspicion. Default 800 ms (our choice), so that a partition heals within 2 s after the
+    /// often it reminds a suspected node of the suspicion. Default 800 ms (our choice), so that a partition heals within 2 s after the
     /// network does. This holds even if the response to the first contact attempt falls into the 200 ms in which Akka.Remote drops
     /// messages after a failed connection.
     /// </summary>
     public TimeSpan ContactInterval { get; init; } = TimeSpan.FromMilliseconds(800);
 
-    /// <summary>
-    /// How long this node contacts a lost address at <see cref="ContactInterval"/>. Default 1 h (our choice), because most nodes that
-    /// return do so by then.
-    /// </summary>
+    /// <summary>How long a lost address is contacted at the normal rate. Default 1 h (our choice): most returns come sooner.</summary>
     public TimeSpan SlowContactAfter { get; init; } = TimeSpan.FromHours(1);
 
     /// <summary>
@@ -74,20 +63,13 @@ public sealed record MembershipOptions
     /// </summary>
     public TimeSpan SlowContactInterval { get; init; } = TimeSpan.FromSeconds(10);
 
-    /// <summary>
-    /// How long this node remembers that an incarnation was removed. Default 24 h, as long as foca remembers down members.
-    /// </summary>
+    /// <summary>How long this node remembers that an incarnation was removed. Default 24 h, as foca does for down members.</summary>
     public TimeSpan RemovalRecordLifetime { get; init; } = TimeSpan.FromHours(24);
 
-    /// <summary>
-    /// How many removed incarnations this node remembers. It forgets the oldest first. Default 10,000 (our choice), which takes about 2
-    /// MB.
-    /// </summary>
+    /// <summary>How many removed incarnations are remembered. The oldest go first. Default 10,000 (our choice), about 2 MB.</summary>
     public int RemovalRecordsMax { get; init; } = 10_000;
 
-    /// <summary>
-    /// The most addresses that this node knows, live and lost together. Default 1,000 (our choice), the largest cluster that we aim for.
-    /// </summary>
+    /// <summary>The most known addresses, live or lost. Default 1,000 (our choice), the largest cluster that we aim for.</summary>
     public int AddressesMax { get; init; } = 1_000;
 
     /// <exception cref="ArgumentException">Names every value that is outside its limits.</exception>

@@ -9,6 +9,8 @@ namespace PresenceTracker.Protocol.Node;
 /// <summary>
 /// Starts the parts (actors) of a node once the handshake with the cluster has confirmed its id. Forwards to them the membership changes
 /// that <c>Part.Monitor</c> decides, and lets crashed shards restart. A shard handles a subset of the topics; each run of it is an epoch.
+/// <c>Tell</c> sends to a part, and <c>Execute</c> passes an effect to the actor or simulator that runs this class. <c>Heartbeat</c>
+/// replicates presences by gossip, <c>Overlay</c> broadcasts in a large cluster, and <c>Delivery</c> carries application messages.
 /// </summary>
 /// <param name="directory">The known nodes and their states. Only this part writes to it.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -87,8 +89,8 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         if (effect is MembershipEffect.IdentityConfirmed confirmed)
             Start(confirmed.Self, context);
 
-        // Order matters. LeasesPart needs running shards to serve other nodes, so it is notified after they start. It is notified before
-        // the shards are, because they may react by asking it to resend a lease end to the node.
+        // LeasesPart answers other nodes about leases (presences that expire unless renewed). It needs running shards, so notify it after
+        // Start. Notify it before the shards, because they may react by asking it to tell that node again that a lease has ended.
         context.Tell(Part.Leases, effect);
         if (_shards.IsEmpty)
         {
@@ -146,7 +148,7 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
         };
     }
 
-    /// <summary>Restarts every shard in a new epoch, because this node has raised its incarnation and so has a new id.</summary>
+    /// <summary>Restarts every shard in a new epoch, because this node has a new id: it has raised the id's incarnation number.</summary>
     private void Reincarnate(MembershipEffect.IncarnationRaised raised, IPartContext context)
     {
         context.Tell(Part.Heartbeat, raised);

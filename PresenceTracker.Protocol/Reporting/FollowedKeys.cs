@@ -41,6 +41,7 @@ internal sealed class FollowedKeys(long bytesMax, ReportingClock clock, EventDis
 
     public bool IsDisputed(Presence presence) => Find(presence) is { IsDisputed: true };
 
+    /// <summary>Whether this node only presumed the key's last leave, as when its node went down, so the key may return.</summary>
     public bool WasInferredGone(Presence presence) => Find(presence) is { Last.IsInferredLeave: true };
 
     /// <summary>Whether the event is a key change that still holds: a join of a listed key, or a leave of an unlisted one.</summary>
@@ -52,6 +53,7 @@ internal sealed class FollowedKeys(long bytesMax, ReportingClock clock, EventDis
     {
         var isKnown = Contains(report.Presence);
         var key = Touch(report);
+        // An event with a unique id always takes effect, so it also serves as the correction.
         (key.WasReportedWithUniqueId, key.MayBeSkipped) = (usesUniqueId, isKnown && !usesUniqueId);
         key.IsDisputed |= usesUniqueId || mayOthersReport;
         key.NeedsCorrection &= !usesUniqueId;
@@ -132,8 +134,8 @@ internal sealed class FollowedKeys(long bytesMax, ReportingClock clock, EventDis
     }
 
     /// <summary>
-    /// A reset makes the receiver discard its state, but an older batch can arrive after it. Plans a correction of the keys that the batch
-    /// put online and that have left since, as the reset took the place of their leave. A report with a unique id was such a correction.
+    /// A reset event makes the receiver discard its state, but an older batch can arrive after it. Plans a correction of the keys that the
+    /// batch put online and that have left since, as the reset replaced their leave. A later report with a unique id has corrected a key.
     /// </summary>
     public void PlanCorrectionOfOvertaken(IEnumerable<KeyEvent> batch, long? resetAt)
     {
@@ -225,6 +227,7 @@ internal sealed class FollowedKeys(long bytesMax, ReportingClock clock, EventDis
         key.NeedsCorrection = true;
     }
 
+    /// <summary>Records the event, and makes its key the newest followed one. Evicts forgotten keys, then the oldest, for room.</summary>
     private Key Touch(KeyEvent seen)
     {
         var key = Find(seen.Presence);

@@ -2,14 +2,18 @@ using Microsoft.AspNetCore.SignalR;
 
 namespace PresenceTracker.SignalR.Client.Connections;
 
-/// <summary>Keeps a connection (a session) open, and reconnects with backoff. Used only within the <see cref="ClientLoop"/>.</summary>
+/// <summary>
+/// Keeps a connection (a session) open, and reconnects with backoff. In a move, which a stopping node requests, <c>Mover</c> opens a second
+/// connection and calls <see cref="SwitchTo"/>. Used only within the <see cref="ClientLoop"/>, whose <c>When</c> runs a callback there
+/// once a task ends or times out. A closing notice (<c>presence_closing</c>) is the server's reason for closing the connection.
+/// </summary>
 internal sealed class Connector
 {
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
 
     // A connection that lasts this long resets the backoff. With a longer time, a rolling restart would increase the delays until they
-    // exceed the server's leave grace.
+    // exceed the time for which the server keeps a disconnected user listed.
     private static readonly TimeSpan StableAfter = TimeSpan.FromSeconds(1);
 
     // The close of a connection can overtake the notice that explains it.
@@ -29,7 +33,7 @@ internal sealed class Connector
     // sends it back on a reconnect, so that it does not count as a new login. A server that limits logins closes the oldest.
     private IHubTransport? _loginTransport;
 
-    // Explains failures after a sign-out until the server accepts a connection, because a rejected WebSocket carries no code.
+    // The last closing notice, if it was Unauthenticated (a sign-out). It explains later failures, as a rejected WebSocket carries no code.
     private HubException? _signedOut;
 
     // Cancelled when the client stops. Each start has its own, so that an earlier connection cannot cause a reconnect after a restart.
@@ -51,7 +55,7 @@ internal sealed class Connector
 
     public event Action? AttemptStarting;
 
-    /// <summary>Raised for each new connection, including a move: a switch to another node that a stopping node has requested.</summary>
+    /// <summary>Raised for each new connection. Unless that is a move, <see cref="Connected"/> follows.</summary>
     public event Action? SessionStarted;
 
     public event Action? Connected;
@@ -67,7 +71,7 @@ internal sealed class Connector
     /// <summary>Changes with each move.</summary>
     public IHubTransport Transport { get; private set; }
 
-    /// <summary>Whether a move has opened its connection. Closing notices are then ignored: servers before 0.5 see two logins.</summary>
+    /// <summary>Whether a move has opened its connection. Ignore notices then: before 0.5, servers take it for a rival login.</summary>
     public bool HasSuccessor { get; set; }
 
     public HubSession? Session { get; private set; }
@@ -200,7 +204,7 @@ internal sealed class Connector
         if (!ErrorPolicy.StopsClient(notice) || Status == PresenceConnectionStatus.Stopped)
             return;
 
-        // Disconnecting also cancels SignalR's automatic reconnect.
+        // Another login has replaced this one, and a reconnect would replace that in turn. Disconnect also cancels SignalR's own reconnect.
         Error = StoppedBy = notice;
         StopConnecting(notice);
         _identity.BeginLogin();
@@ -235,6 +239,7 @@ internal sealed class Connector
             }
             else if (ErrorPolicy.IsNotAdmitted(error) && _loop.Now - _startedAt < ConnectTimeout)
             {
+                // HTTP 503 is temporary, so even a start without retries tries again for a while.
                 _loop.After(_loop.Backoff(Math.Min(_failures++, RetryDelay.QuickAttemptMax)), () => Connect(result, cancellationToken));
             }
             else
@@ -283,6 +288,7 @@ internal sealed class Connector
         if (wasStable)
             _failures = 0;
 
+        // A HubException means that the server closed the connection, so its notice may still be on the way.
         var notice = _closingNotice.Task;
         _loop.When(error is HubException ? notice : Task.CompletedTask, ClosingNoticeWait, "The server", _ =>
         {
@@ -296,6 +302,7 @@ internal sealed class Connector
                 _signedOut = code == PresenceErrorCodes.Unauthenticated ? notice.Result : null;
             }
 
+            // Each attempt asks for a token again, so an expired or rejected one needs no backoff, unless the connection was short.
             ScheduleReconnect(error, wasStable && ErrorPolicy.NeedsToken(code) ? TimeSpan.Zero : _loop.Backoff(_failures++));
         });
     }

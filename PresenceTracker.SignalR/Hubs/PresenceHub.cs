@@ -13,13 +13,14 @@ namespace PresenceTracker.SignalR.Hubs;
 /// <see cref="HubPresence"/> in any other hub.
 /// </summary>
 /// <remarks>
-/// SignalR identifies methods by name. A derived hub's own method takes precedence over one that has a <see cref="HubMethodNameAttribute"/>
-/// here. A hub that hides or overloads any other fails at startup.
+/// Clients call each method by its plain name. If it has a <see cref="HubMethodNameAttribute"/> here, a derived hub's own method of that
+/// name takes precedence. A hub that hides or overloads any other method fails at startup.
 /// </remarks>
 // A new method needs that attribute, so that it cannot clash with a method of an existing derived hub, and a row in PresenceMethods.
+// CallAsync records a failed call under the given topic and key, and throws a rejection as a HubException, whose text reaches the client.
 public class PresenceHub(HubPresence presence) : Hub
 {
-    // For the calls that send none of our payloads, and so work with any hub protocol.
+    // The caller's state. Unlike Of(Context), it accepts any hub protocol, so it is only for calls that send the client no presence data.
     private HubClient Client => presence.Connections.OfAnyProtocol(Context);
 
     /// <inheritdoc cref="HubPresence.JoinAsync(HubCallerContext, string, string?, Meta?)"/>
@@ -140,5 +141,6 @@ public class PresenceHub(HubPresence presence) : Hub
     internal static Meta MetaOf(JsonElement? meta) =>
         meta is { ValueKind: not JsonValueKind.Null } given ? Metas.Parse(JsonMarshal.GetRawUtf8Value(given)) : Meta.Empty;
 
+    // An override may hold the application's access checks, which must not be bypassed by a newer method or query that they do not know.
     private static bool IsOverridden(Delegate method) => method.Method.DeclaringType != typeof(PresenceHub);
 }

@@ -15,6 +15,7 @@ using PresenceTracker.SignalR.Hubs.Tokens;
 namespace PresenceTracker.SignalR.Hubs;
 
 /// <summary>Checks a hub connection's new token with the authentication schemes and the authorization policy of its endpoint.</summary>
+/// <param name="connect">The request that opened the connection. Each token is checked in a copy of it, as its only credential.</param>
 internal sealed partial class HubTokenValidator(HttpContext connect)
 {
     private static readonly Refusal Rejected = new(PresenceErrorCode.Unauthenticated, "The token was rejected.");
@@ -26,7 +27,7 @@ internal sealed partial class HubTokenValidator(HttpContext connect)
     private readonly ConnectRequest _connect = new(connect);
     private readonly ILogger _logger = connect.RequestServices.GetRequiredService<ILogger<HubTokenValidator>>();
 
-    /// <summary>The metadata of an endpoint on which SignalR does not close connections at the expiry of their first token.</summary>
+    /// <summary>Marks an endpoint that allows renewals: SignalR does not close its connections when their first token expires.</summary>
     public static object RenewableEndpoint { get; } = new();
 
     public static Refusal NotRenewable { get; } = Refusal.Invalid("This connection cannot renew its token. Reconnect with the new token.");
@@ -54,7 +55,7 @@ internal sealed partial class HubTokenValidator(HttpContext connect)
         if (policy is not { AuthenticationSchemes.Count: > 0 })
             return await BearerAuthenticator.UseDefaultSchemeAsync(request).ConfigureAwait(false);
 
-        // The evaluator merges the identities of all schemes, but drops their failures. Each scheme caches its result.
+        // The evaluator merges all schemes' identities, but drops their failures. Without a result, ask each scheme for its cached one.
         var evaluator = request.RequestServices.GetRequiredService<IPolicyEvaluator>();
         var result = await evaluator.AuthenticateAsync(policy, request).ConfigureAwait(false);
         foreach (var scheme in policy.AuthenticationSchemes)
@@ -75,6 +76,7 @@ internal sealed partial class HubTokenValidator(HttpContext connect)
     private async Task<ValidatedToken> ValidateRequestAsync(HttpContext request)
     {
         var services = request.RequestServices;
+        // The request's only header is still the new token, so this rejects a token that is the API key.
         if (Credentials.OfApiKey(request.Request, services.GetRequiredService<IOptions<PresenceApiOptions>>().Value).HasApiKey)
             throw NotRenewable.ToException();
 

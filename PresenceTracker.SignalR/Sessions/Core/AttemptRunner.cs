@@ -39,7 +39,8 @@ internal sealed class AttemptRunner(Slot slot, SessionCore core, Queue<SessionCa
             return true;
         }
 
-        // After a rejected meta, the next one is checked at once instead of deferred, and counts against the connection's rate limit.
+        // The authorizer was asked too often, so defer the update unchecked. But after a rejected meta, check it at once, so that the
+        // client gets the error in its reply. That check counts against the connection's rate limit.
         if (IsClientUpdate(call, change) && !(Updates ??= new(core.Rules.Options.UpdateInterval)).TryTakeCheck(core.Now))
         {
             if (!Updates.WasRejected)
@@ -49,6 +50,7 @@ internal sealed class AttemptRunner(Slot slot, SessionCore core, Queue<SessionCa
         }
 
         Begin(AttemptKind.Call, change, call);
+        // If the authorizer saw the deferred meta before it was deferred, start from the meta that it returned.
         if (call is DeferredUpdateCall && Updates?.Deferred?.Answer is { } authorized)
             Attempt!.Answer = Attempt.Answer with { Meta = authorized.Meta };
         return true;
@@ -78,6 +80,7 @@ internal sealed class AttemptRunner(Slot slot, SessionCore core, Queue<SessionCa
         var next = attempt.Change.Next;
         var newList = Grant?.List is null || next?.List != Grant.Spec.List ? next?.List : null;
         var newMessages = next?.Messages != Grant?.Spec.Messages ? next?.Messages : null;
+        // Reading needs the list of users to hide from this client. Require starts to load it, and returns false until it is loaded.
         var reads = newList is not null || newMessages is not null || attempt.Call is RequestCall { Reads: true };
         if (reads && !core.HiddenKeys.Require(attempt.Call))
             return false;
@@ -113,7 +116,7 @@ internal sealed class AttemptRunner(Slot slot, SessionCore core, Queue<SessionCa
         }
         else if (attempt.Call is RequestCall request)
         {
-            // A single read or message leaves the grant as it is.
+            // A RequestCall reads once or sends one message, without subscribing, so the grant stays as it is.
             Attempt = null;
             core.Reply(calls.Dequeue(), request.Reads ? attempt.Preparation!.Result : attempt.Answer.Result);
         }
@@ -130,7 +133,8 @@ internal sealed class AttemptRunner(Slot slot, SessionCore core, Queue<SessionCa
         return true;
     }
 
-    /// <summary>Step 4: makes the attempt's result the grant, which ends the feeds and the presence that it replaces.</summary>
+    /// <summary>Step 4: installs the new grant. <c>Replace</c> ends the feeds and the presence that it no longer has.</summary>
+    /// <param name="ref">The id of the presence's current version; null if there is no presence.</param>
     public void Commit(Attempt attempt, string? @ref)
     {
         var (spec, checks, write) = attempt.Change;

@@ -37,7 +37,8 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
   readonly #messageListeners: Listeners<Record<string, MessageCallback>>;
   readonly #noEntries = Object.create(null) as Entries<TMeta>;
 
-  // The latest join or watch. It stays after it has ended, for its status.
+  // The latest join or watch. `request` holds what this object wants, and `topic` merges the client's requests for it into hub calls.
+  // It stays after it has ended, for its status.
   #latest: { topic: Topic; request: TopicRequest } | undefined;
   #left = Promise.resolve();
 
@@ -200,7 +201,7 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
     return this.#latest?.request.closedBy ? undefined : this.#latest;
   }
 
-  /** @param member Omitted for a watch. */
+  /** Starts a join, or a watch if `member` is omitted. Only React hooks (`isDeclarative`) may share the topic's presence with a join. */
   #enter(feed: Feed | undefined, member?: { key: string | undefined; metaJson: string }): Promise<string> {
     if (this.#open) {
       throw new Error(`The topic ${this.topic} was joined before. Call update() or leave().`);
@@ -233,7 +234,8 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
   }
 
   #statusChanged({ status, error, wasAccepted, closedBy }: TopicRequest): void {
-    // The error of a first join goes to its caller, and that of a rejected message listener only to the status.
+    // Log a warning only if the application does not see the error. A first join's goes to its caller. `onError` gets it only if the
+    // join or watch itself is not in effect (`serves`); if only the messages were rejected, just the status shows it.
     const isInterrupted = closedBy !== undefined || !this.#latest?.topic.serves(this.#latest.request);
     const isObserved = !wasAccepted || this.#listeners.observes("status") || (isInterrupted && this.#listeners.observes("error"));
     this.#client.internalLog.failure(`The subscription to ${JSON.stringify(this.topic)}`, error, { isObserved });
