@@ -76,7 +76,7 @@ internal sealed partial class Drain(
         else
             LogFinished(_connections.Count, Math.Round(Elapsed.TotalSeconds, 1), _moving.Count);
 
-        // Clients that have not arrived must stay listed. For that, peers of old releases need a longer leave grace (ExtendAsync).
+        // This node's holds end with it, so peers must keep missing clients listed. Old releases need a longer leave grace for that.
         var unmoved = _remaining.SelectMany(connection => connection.Presences()).Where(IsHoldable).ToList();
         var missing = _moving.SelectMany(move => move.Held).Concat(unmoved).ToList();
         await TryWriteAsync(LegacyLeaveGrace.ExtendAsync(tracker, missing)).ConfigureAwait(false);

@@ -7,7 +7,7 @@ namespace PresenceTracker.SignalR.Socket;
 /// Adapts long polling to <see cref="WebSocket"/>, so that both transports share the protocol code. The client's HTTP requests, which can
 /// be concurrent, call PollAsync and PostAsync. The protocol code calls ReceiveAsync and EnqueueAsync, each one call at a time.
 /// </summary>
-/// <param name="pool">A shared limit on buffered bytes. While it is full, a frame is not counted; its sender waits for it instead.</param>
+/// <param name="pool">A shared limit on buffered bytes. While it is full, each sender waits until its frame has been consumed.</param>
 internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSocket
 {
     /// <summary>How long a poll waits for frames. The same as in Phoenix, whose clients time out after twice as long.</summary>

@@ -257,7 +257,7 @@ export class Connection {
     return withDeadline(timeoutMs, this.phase, isAnswered);
   }
 
-  /** Disconnects when the user leaves the page. When the page or the network is back, reconnects at once or checks the connection. */
+  /** Disconnects on leaving the page. Reconnects or checks when it or the network is back. An arrow function, so it can be removed. */
   readonly #pageChanged = ({ type }: Event): void => {
     if (type === "pagehide") {
       this.#isPageLeft = true;
