@@ -5,7 +5,7 @@ using PresenceTracker.Messages;
 
 namespace PresenceTracker;
 
-// Application messages: topics, and channels between nodes. Calls await _runtime.Shards only to wait until the node's identity is final.
+// Application messages: topics, and channels between nodes. Calls await _runtime.Shards only so that the node's id is confirmed.
 public sealed partial class Tracker
 {
     /// <summary>Publishes a message to the topic's message subscribers on every node, regardless of who is present in the topic.</summary>

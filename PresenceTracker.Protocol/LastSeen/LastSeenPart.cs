@@ -17,7 +17,7 @@ namespace PresenceTracker.Protocol.LastSeen;
 /// <para>A row (a departure) has two times. <c>At</c> is the last sign of life, which readers get; 0 if it was erased. <c>Rank</c> is when
 /// the writer is certain that the key was still listed as online. The higher rank wins a merge, so an estimate takes a low rank if a report
 /// may still arrive. <c>LeftAt</c> is the later of the two. A leave can be seen late by the presence's <c>LeaveGrace</c> plus
-/// <c>SilenceMax</c>, the longest time to detect a failed node. In a merge, <c>source: 0</c> means that this node wrote the row.</para>
+/// <c>SilenceMax</c>, the longest time to detect a failed node. In a merge, <c>source: 0</c> means that no peer sent the row.</para>
 /// <para>Not thread-safe: shards and readers call it directly, under a lock. Such a call cannot start a timer, so the methods that add rows
 /// return true if the caller must send <see cref="LeavesRecorded"/> to <see cref="Receive"/>, which then schedules replication.</para>
 /// </remarks>

@@ -192,7 +192,7 @@ public abstract record CoordinatorEffect
 {
     private CoordinatorEffect() { }
 
-    /// <summary>The node's identity is final: start heartbeat, overlay and shards.</summary>
+    /// <summary>The node's identity is confirmed: start heartbeat, overlay and shards.</summary>
     public sealed record StartParts(NodeId Self, ImmutableArray<ShardIdentity> Shards) : CoordinatorEffect;
 
     /// <summary>End the shard's epoch as a crash would. The next epoch begins before the shard handles any queued message.</summary>

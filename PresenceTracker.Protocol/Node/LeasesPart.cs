@@ -41,7 +41,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
                 OnShardResult(served, context);
                 break;
             case MembershipEffect effect:
-                _haveShardsStarted |= effect is MembershipEffect.IdentityConfirmed; // They start once the node's id is final.
+                _haveShardsStarted |= effect is MembershipEffect.IdentityConfirmed; // They start once the node's id is confirmed.
                 foreach (var input in InputsOf(effect))
                 {
                     Handle(input, context);

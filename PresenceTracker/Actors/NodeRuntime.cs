@@ -132,7 +132,7 @@ internal sealed class NodeRuntime : INodeContext
     /// <summary>Completes when the actors that start before the shards can receive messages.</summary>
     public TaskCompletionSource ActorsStarted { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    /// <summary>Completes with the shards once this node's identity is final.</summary>
+    /// <summary>Completes with the shards once this node's identity is confirmed.</summary>
     public Task<IReadOnlyList<IActorRef>> Shards => _started.Task;
 
     /// <summary>Completes once the node has caught up with its peers. Fails if the node stops first.</summary>

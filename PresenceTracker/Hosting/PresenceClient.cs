@@ -213,7 +213,7 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
         }
         catch (OperationCanceledException)
         {
-            _leasing.Tell(new LeasingActor.Abandon(call), ActorRefs.NoSender); // Removes the presence, unless another call tracks it.
+            _leasing.Tell(new LeasingActor.Abandon(call), ActorRefs.NoSender); // Undoes a track call, unless another wants its presence.
             throw;
         }
     }
