@@ -5,6 +5,8 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.Tests.Clients.Connections;
 
 /// <summary>Both clients move between real nodes behind a round-robin balancer, while one node publishes numbers.</summary>
+/// <remarks>A node that waits over 1 s for its peer to acknowledge a new listener rightly reports missed messages.</remarks>
+[Collection(TimeoutCollection.Name)]
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class TwoNodeMoveTests() : HubTest(count: 2, usesSockets: true)
 {
