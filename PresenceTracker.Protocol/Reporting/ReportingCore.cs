@@ -15,9 +15,9 @@ namespace PresenceTracker.Protocol.Reporting;
 /// discard all earlier events, and a join for every presence follows.</para>
 /// <para>The receiver skips event ids that it knows. All nodes derive the same id for a change, so that repeating it is harmless. An event
 /// that must not be skipped gets a <em>unique id</em> instead.</para>
-/// <para>Only a key's sender knows what the receiver has of it. So it <em>follows</em> the key: it also sends the key's next first join or
-/// last leave, until all reporters have seen the last change. If the topic's reporter is another node, both send it, and the id decides
-/// whether the receiver skips one. <c>FollowAllKeys</c> follows every key for a time, always with unique ids.</para>
+/// <para>A node that has sent an event <em>follows</em> its key until all reporters have seen that change: it sends the key's next join or
+/// leave too, whoever is assigned the topic by then. For example, a node that sent "Ann left" during a partition sends "Ann joined" when it
+/// sees her again, because the nodes that never lost her see no change. <c>FollowAllKeys</c> follows every key, with unique ids.</para>
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReportingCore
@@ -140,8 +140,8 @@ public sealed class ReportingCore
     {
         _monitor.Start(started.Registry); // The internal topic in which each reporter publishes its status.
 
-        // The first reporter sends every presence. A later one sends the joins that are dated from its start on, because the others skip
-        // those. The dates are whole seconds, so that includes joins that happened earlier in this second.
+        // The first reporter sends every presence. The others leave a join to a later reporter if it is dated at or after that one's start.
+        // Dates are whole seconds, so a later reporter must also send the joins from earlier in this second. A repeat is harmless.
         var isFirst = !_reporters.Listed.Any();
         foreach (var topic in started.Topics)
         {
@@ -158,8 +158,8 @@ public sealed class ReportingCore
         if (!isFirst)
             return;
 
-        // In an older cluster, this node's copy may still have a presence whose leave an earlier reporter has sent. The join above puts it
-        // online again, and the receiver would skip the repeated leave. Following gives that leave a unique id.
+        // If the cluster was already running, this node may still list a presence whose leave an earlier reporter sent. The join above puts
+        // it online again, and the receiver, which remembers ids across a reset, would skip the leave. Following gives that a unique id.
         if (started.Topics.SelectMany(topic => topic).Any(presence => presence.Node.Address != _reporters.Self.Address))
             _recovery.FollowAllKeys(_options.StabilityWait);
 
@@ -196,7 +196,7 @@ public sealed class ReportingCore
 
     private void SendWhatIsDue(List<ReportingEffect> effects)
     {
-        // A stopped reporter may have sent changes that never reached this node. Plan corrections, or reset if a key is unknown here.
+        // A stopped reporter may have sent changes that never reached this node. Correct those keys, if any. Reset if one is unknown.
         var hasWaitedForChanges = _clock.Now >= _handover.Deadline || _reporters.IsStopping;
         if (hasWaitedForChanges && !_handover.TryCorrect())
             _reset.Plan(ResetCause.ReporterLost);

@@ -28,6 +28,7 @@ internal abstract record TopicCall : SessionCall
     protected static SubscriptionSpec JoinedSpec(Slot slot) =>
         slot.Grant?.Spec is { JoinedWith: not null } spec ? spec : throw NotJoined(slot.Id.Name);
 
+    // Joins and listens each get TopicsMax topics: measure returns 1 for a topic of the kind that is counted.
     protected static void CheckTopicCount(Slot slot, Func<SubscriptionSpec?, long> measure)
     {
         var max = slot.Core.Rules.Options.TopicsMax;
@@ -57,7 +58,7 @@ internal sealed record JoinCall(string Topic, string? Key, Meta Meta, FeedKind? 
 {
     public FeedSource? List { get; init; }
 
-    /// <summary>For a socket, the feed of the whole channel.</summary>
+    /// <summary>For a socket, the channel's one feed for presences and messages. It is stored as the spec's <c>Messages</c>.</summary>
     public FeedSource? Channel { get; init; }
 
     public bool KeepsPresence { get; init; } // Changes only the feeds. Set when a hub client asks for counts.
@@ -68,6 +69,8 @@ internal sealed record JoinCall(string Topic, string? Key, Meta Meta, FeedKind? 
         var before = slot.Grant?.Spec ?? new SubscriptionSpec(topic);
         CheckKey(before);
         CheckTopicCount(slot, static spec => spec?.JoinedWith is null ? 0 : 1);
+
+        // Where the server tracks the presence, a client's join only opens the feeds. It cannot set a meta or revive an ended presence.
         if (IsReadOnly(before) && key is not null && (before.IsUntracked || !meta.StructurallyEquals(Meta.Empty)))
             throw TrackedByServer(slot);
 
