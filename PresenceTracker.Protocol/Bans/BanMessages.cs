@@ -7,7 +7,7 @@ namespace PresenceTracker.Protocol.Bans;
 /// <param name="until">When the ban ends, in UTC ticks; 0 for an unban.</param>
 /// <param name="listed">The key's entries in the topic that lists bans as presences. They may be newer than the ban table.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public abstract class BanRequest(BanKey key, long until, string reason, KeyPresences listed)
+public abstract class BanRequest(BanKey key, long until, string reason, KeyPresences listed) : IPartMessage
 {
     public BanKey Key { get; } = key;
 
@@ -37,7 +37,7 @@ public sealed record BanRejected;
 
 /// <summary>An input from the node's store, the database in which bans survive a restart.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record BanStoreInput
+public abstract record BanStoreInput : IPartMessage
 {
     private BanStoreInput() { }
 

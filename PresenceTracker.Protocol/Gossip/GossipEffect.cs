@@ -9,7 +9,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// sends new changes to a peer, and a pull requests missing ones.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record GossipEffect
+public abstract record GossipEffect : IPartMessage
 {
     private GossipEffect() { }
 

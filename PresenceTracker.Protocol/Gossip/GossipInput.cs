@@ -10,7 +10,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// contexts) in periodic rounds, and pull the changes that they lack.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record GossipInput
+public abstract record GossipInput : IPartMessage
 {
     private GossipInput() { }
 

@@ -350,7 +350,7 @@ public sealed class LastSeenPart
 
 /// <summary>The input that follows <see cref="LastSeenPart.Record"/>, so that the part sends the changes.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LeavesRecorded;
+public sealed record LeavesRecorded : IPartMessage;
 
 /// <summary>The effect that lets a new node become ready.</summary>
 /// <param name="IsComplete">Whether it has the tables of its neighbours. If not, it has stopped waiting for them.</param>

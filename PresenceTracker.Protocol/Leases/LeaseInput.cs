@@ -7,7 +7,7 @@ namespace PresenceTracker.Protocol.Leases;
 /// nodes. Most renew or end a lease: a presence that expires unless it is renewed. The set of subtypes is closed.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record LeaseInput
+public abstract record LeaseInput : IPartMessage
 {
     private LeaseInput() { }
 

@@ -25,7 +25,7 @@ public readonly record struct ActiveLogin(
 
 /// <summary>An input of <see cref="LoginsPart"/>, the state machine that limits the concurrent logins of each key.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record LoginInput
+public abstract record LoginInput : IPartMessage
 {
     private LoginInput() { }
 

@@ -7,7 +7,7 @@ namespace PresenceTracker.Protocol.Membership;
 /// addresses to contact at startup. An epoch is one run of a shard, which restarts in the next epoch after a crash.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record MembershipEffect
+public abstract record MembershipEffect : IPartMessage
 {
     private MembershipEffect() { }
 

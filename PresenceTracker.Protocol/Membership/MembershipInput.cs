@@ -2,7 +2,7 @@ namespace PresenceTracker.Protocol.Membership;
 
 /// <summary>An input of the membership core.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record MembershipInput
+public abstract record MembershipInput : IPartMessage
 {
     private MembershipInput() { }
 

@@ -6,7 +6,7 @@ namespace PresenceTracker.Protocol.Messages;
 /// and its members are its subscribers. The caller gives each request a <c>Number</c>, which the effect that answers it repeats.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record DeliveryInput
+public abstract record DeliveryInput : IPartMessage
 {
     private DeliveryInput() { }
 

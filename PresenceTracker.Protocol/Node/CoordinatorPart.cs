@@ -172,7 +172,7 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
 
 /// <summary>A message to the coordinator. The coordinator also accepts effects of the protocol state machines.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record CoordinatorMessage
+public abstract record CoordinatorMessage : IPartMessage
 {
     private CoordinatorMessage() { }
 

@@ -272,7 +272,7 @@ public sealed class LeasesPart(LeaseOptions options, NodeId self, int shardCount
 /// <param name="IsAwaited">Whether the caller is still waiting. If not, the remaining calls are not sent.</param>
 /// <param name="Reject">Gets the limit on requests that wait for other nodes, if some calls were not sent because of it.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ForwardedStep(WriteStep.AtHolders Step, Func<bool> IsAwaited, Action Complete, Action<int> Reject);
+public sealed record ForwardedStep(WriteStep.AtHolders Step, Func<bool> IsAwaited, Action Complete, Action<int> Reject) : IPartMessage;
 
 /// <summary>A request for <paramref name="Count"/> local presences gets no response, because a shard has failed.</summary>
 /// <param name="From">The node that made the request; this node if the caller is local.</param>

@@ -5,7 +5,7 @@ namespace PresenceTracker.Protocol.Node;
 /// <summary>A message to <see cref="OwnersPart"/>, which ends presences when their owner (an actor, lease or connection) is gone.</summary>
 /// <remarks>Shards store the presences. OwnersPart copies this node's, to restore a crashed shard in its next run (epoch).</remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record OwnerMessage
+public abstract record OwnerMessage : IPartMessage
 {
     private OwnerMessage() { }
 

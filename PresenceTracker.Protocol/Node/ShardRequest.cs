@@ -10,7 +10,7 @@ namespace PresenceTracker.Protocol.Node;
 /// <param name="operations">May be empty. The response then confirms that the shard has executed all earlier requests.</param>
 /// <param name="mayBeRejected">See <see cref="ReplicationInput.Write"/>.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public class ShardRequest(ImmutableArray<WriteOperation> operations, bool mayBeRejected = false)
+public class ShardRequest(ImmutableArray<WriteOperation> operations, bool mayBeRejected = false) : IPartMessage
 {
     public ImmutableArray<WriteOperation> Operations { get; } = operations;
 

@@ -10,7 +10,7 @@ namespace PresenceTracker.Protocol.Replication;
 /// restarts. A replica is the data that one epoch on one node writes. A lease is a presence that expires unless it is renewed.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record ReplicationEffect
+public abstract record ReplicationEffect : IPartMessage
 {
     private ReplicationEffect() { }
 

@@ -28,7 +28,7 @@ public sealed record TablePage<TKey, TValue>(ulong To, ulong Number, ImmutableAr
 
 /// <summary>The input for a message that has arrived from another node.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record TableMessageReceived(NodeId From, TableMessage Message);
+public sealed record TableMessageReceived(NodeId From, TableMessage Message) : IPartMessage;
 
 /// <summary>The effect that sends a message to another node's copy of the table. The message may be lost.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]

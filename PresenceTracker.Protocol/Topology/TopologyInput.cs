@@ -9,7 +9,7 @@ namespace PresenceTracker.Protocol.Topology;
 /// a few neighbors. It runs two more: the overlay core chooses the neighbors, and the broadcast core spreads payloads through them.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public abstract record TopologyInput
+public abstract record TopologyInput : IPartMessage
 {
     private TopologyInput() { }
 

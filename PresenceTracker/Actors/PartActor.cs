@@ -3,17 +3,8 @@ using Akka.Event;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Protocol;
-using PresenceTracker.Protocol.Bans;
-using PresenceTracker.Protocol.Gossip;
-using PresenceTracker.Protocol.LastSeen;
-using PresenceTracker.Protocol.Leases;
-using PresenceTracker.Protocol.Logins;
-using PresenceTracker.Protocol.Messages;
 using PresenceTracker.Protocol.Node;
-using PresenceTracker.Protocol.Replication;
-using PresenceTracker.Protocol.Tables;
 using PresenceTracker.Protocol.Time;
-using PresenceTracker.Protocol.Topology;
 
 namespace PresenceTracker.Actors;
 
@@ -23,29 +14,7 @@ namespace PresenceTracker.Actors;
 /// </summary>
 internal abstract class PartActor(NodeRuntime runtime, Part part) : UntypedActor, IWithTimers, IPartContext
 {
-    // The public types that parts accept as messages. They are public only because they cross from the protocol's assembly into this one.
-    private static readonly Type[] PublicMessageTypes =
-    [
-        typeof(BanRequest),
-        typeof(BanStoreInput),
-        typeof(CoordinatorMessage),
-        typeof(DeliveryInput),
-        typeof(ForwardedStep),
-        typeof(GossipEffect),
-        typeof(GossipInput),
-        typeof(LeaseInput),
-        typeof(LeavesRecorded),
-        typeof(LoginInput),
-        typeof(MembershipEffect),
-        typeof(MembershipInput),
-        typeof(OwnerMessage),
-        typeof(ReplicationEffect),
-        typeof(ReplicationInput),
-        typeof(TableMessageReceived),
-        typeof(TopologyInput),
-    ];
-
-    private static readonly ConcurrentDictionary<Type, bool> MessageTypes = new();
+    private static readonly ConcurrentDictionary<Type, bool> InternalTypes = new();
 
     private long _handledCount;
 
@@ -94,23 +63,18 @@ internal abstract class PartActor(NodeRuntime runtime, Part part) : UntypedActor
     }
 
     private static bool IsPartMessage(object message) =>
-        message is ShardRequest || MessageTypes.GetOrAdd(message.GetType(), IsPartMessageType);
+        message is IPartMessage || InternalTypes.GetOrAdd(message.GetType(), IsInternalMessageType);
 
     // A non-public type of our assemblies is trusted, as only our code can create it. An envelope is not: it comes from a peer.
-    private static bool IsPartMessageType(Type type) =>
-        PublicMessageTypes.Any(type.IsAssignableTo)
-        || (
-            !type.IsVisible
-            && (type.Assembly == typeof(Part).Assembly || type.Assembly == typeof(PartActor).Assembly)
-            && !type.IsAssignableTo(typeof(Wire.Envelope))
-        );
+    private static bool IsInternalMessageType(Type type) =>
+        !type.IsVisible
+        && (type.Assembly == typeof(Part).Assembly || type.Assembly == typeof(PartActor).Assembly)
+        && !type.IsAssignableTo(typeof(Wire.Envelope));
 
     // Without this check, the receiver would silently drop a new type of message. The overlay also passes envelopes, which it unpacks from
     // broadcasts, to the membership actor.
     private static object Checked(object message) =>
         IsPartMessage(message) || message is Wire.MembershipEnvelope
             ? message
-            : throw new InvariantViolationException(
-                $"{message.GetType()} is missing from {nameof(PartActor)}.{nameof(PublicMessageTypes)}."
-            );
+            : throw new InvariantViolationException($"{message.GetType()} does not implement {nameof(IPartMessage)}.");
 }
