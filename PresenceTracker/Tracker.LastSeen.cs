@@ -48,8 +48,7 @@ public sealed partial class Tracker
     {
         const string NotStored = "The nodes have forgotten the last-seen time, but the store has not. Repeat the call later.";
         Settings.CheckKey(key);
-        cancellationToken.ThrowIfCancellationRequested();
-        await _runtime.Shards.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await _shards.GetShardsAsync(cancellationToken).ConfigureAwait(false);
         _runtime.ThrowIfStopped();
         if (!_runtime.LastSeen.Erase(key))
             throw new NotStoredException(NotStored);

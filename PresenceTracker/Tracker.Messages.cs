@@ -66,8 +66,7 @@ public sealed partial class Tracker
     {
         ArgumentNullException.ThrowIfNull(message);
         MessageCheck.Check(message, Settings);
-        cancellationToken.ThrowIfCancellationRequested();
-        await _runtime.Shards.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await _shards.GetShardsAsync(cancellationToken).ConfigureAwait(false);
         _runtime.ThrowIfStopped();
 
         var id = (ulong)Random.Shared.NextInt64(1, long.MaxValue); // Identifies this publication on all nodes. 0 means no ID.

@@ -213,6 +213,12 @@ internal sealed class NodeRuntime : INodeContext
         return Volatile.Read(ref _shardsDown).Contains(shard) ? new ShardUnavailableException(shard, cause: null) : null;
     }
 
+    public void TellUnlessStopped(Part part, object message)
+    {
+        if (!Stopped.IsCompleted)
+            this[part].Tell(message, ActorRefs.NoSender);
+    }
+
     public CancellationTokenRegistration WhenStopped(Action<Exception> callback) => _stopping.Token.UnsafeRegister(_reportStop, callback);
 
     /// <exception cref="TrackerStoppedException">The node has stopped.</exception>

@@ -28,6 +28,9 @@ internal interface INodeContext
     /// </summary>
     IActorRef this[Part part] { get; }
 
+    /// <summary>Sends the message to a component's actor. Drops it if the node has stopped, when it would become a dead letter.</summary>
+    void TellUnlessStopped(Part part, object message);
+
     /// <summary>
     /// Calls back when the node stops, or at once if it has, so that no caller waits for a dead actor. Dispose the result to unregister.
     /// </summary>

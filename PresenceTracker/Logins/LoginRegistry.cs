@@ -210,11 +210,7 @@ internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<
 
     private void NotifyChanged(string key) => Tell(new LoginInput.KeyChanged(key));
 
-    private void Tell(LoginInput input)
-    {
-        if (!node.Stopped.IsCompleted)
-            node[Part.Logins].Tell(input, ActorRefs.NoSender);
-    }
+    private void Tell(LoginInput input) => node.TellUnlessStopped(Part.Logins, input);
 
     private sealed class OwnerLogins
     {

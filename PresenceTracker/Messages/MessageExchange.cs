@@ -85,12 +85,7 @@ internal sealed class MessageExchange
         return _isDraining ? Task.FromException(Stopping()) : Task.CompletedTask;
     }
 
-    public void Tell(object command)
-    {
-        // Readers can be disposed after the node has stopped. Their commands would become dead letters.
-        if (!_node.Stopped.IsCompleted)
-            _node[Part.Delivery].Tell(command, ActorRefs.NoSender);
-    }
+    public void Tell(object command) => _node.TellUnlessStopped(Part.Delivery, command);
 
     /// <summary>Sends a command to the delivery actor and awaits its answer. Fails when the node stops, so that no caller hangs.</summary>
     /// <returns>For <c>Find</c>, the peers in the group. For <c>Barrier</c> (a flush), those that did not confirm it. Else empty.</returns>

@@ -37,7 +37,6 @@ internal sealed class BanLeaseFeed(Tracker tracker, NodeRuntime runtime)
     private void Pass(TopicDiff diff)
     {
         _view = diff.After;
-        if (!runtime.Stopped.IsCompleted)
-            runtime[Part.Bans].Tell(diff, ActorRefs.NoSender);
+        runtime.TellUnlessStopped(Part.Bans, diff);
     }
 }

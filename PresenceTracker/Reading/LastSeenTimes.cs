@@ -180,9 +180,5 @@ internal sealed class LastSeenTimes
     }
 
     // Asks the actor to send new times to the other nodes. The part's write methods return true if no such flush is scheduled yet.
-    private void RequestFlush()
-    {
-        if (!_runtime.Stopped.IsCompleted)
-            _runtime[Part.LastSeen].Tell(new LeavesRecorded(), ActorRefs.NoSender);
-    }
+    private void RequestFlush() => _runtime.TellUnlessStopped(Part.LastSeen, new LeavesRecorded());
 }
