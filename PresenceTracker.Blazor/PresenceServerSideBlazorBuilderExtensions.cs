@@ -1,5 +1,4 @@
 using Microsoft.AspNetCore.Components.Server.Circuits;
-using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
@@ -24,18 +23,12 @@ public static class PresenceServerSideBlazorBuilderExtensions
     /// </summary>
     public static IServerSideBlazorBuilder AddPresence(this IServerSideBlazorBuilder builder)
     {
-        if (builder.Services.All(service => service.ServiceType != typeof(Tracker)))
-        {
-            builder.Services.AddPresenceTracker();
-        }
-
+        builder.Services.AddPresenceTrackerIfMissing();
         PresenceUserIdProvider.AddTo(builder.Services);
         builder.Services.Configure<UserIdNotice.Endpoints>(endpoints => endpoints.HasOtherThanHubs = true);
 
-        // Our handler records each circuit's last sign of life. The last registration wins, so replace only SignalR's default.
-        var handler = typeof(HubConnectionHandler<>);
-        if (builder.Services.LastOrDefault(service => service.ServiceType == handler)?.ImplementationType == handler)
-            builder.Services.AddSingleton(handler, typeof(GatedConnectionHandler<>));
+        // Our handler records each circuit's last sign of life.
+        HubAdmission.ReplaceDefaultHandler(builder.Services);
 
         SessionRegistry.AddTo(builder.Services);
         HubAdmission.AddTo(builder.Services);

@@ -1,6 +1,5 @@
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection.Extensions;
-using PresenceTracker;
 using PresenceTracker.SignalR.Backplane;
 using PresenceTracker.SignalR.Configuration;
 using PresenceTracker.SignalR.Hubs.Admission;
@@ -20,23 +19,12 @@ public static class PresenceBackplaneExtensions
     /// </remarks>
     public static ISignalRServerBuilder AddPresenceBackplane(this ISignalRServerBuilder builder)
     {
-        if (builder.Services.All(service => service.ServiceType != typeof(Tracker)))
-        {
-            builder.Services.AddPresenceTracker();
-        }
-
+        builder.Services.AddPresenceTrackerIfMissing();
         PresenceHubOptionsSetup.AddTo(builder.Services);
         HubAdmission.AddTo(builder.Services);
         builder.Services.TryAddSingleton<BackplaneBudget>();
         builder.Services.AddSingleton(typeof(HubLifetimeManager<>), typeof(BackplaneHubLifetimeManager<>));
-
-        // The last registration wins, so replace only SignalR's default handler, not that of AddPresence or the application.
-        var handler = builder.Services.LastOrDefault(service => service.ServiceType == typeof(HubConnectionHandler<>));
-        if (handler?.ImplementationType == typeof(HubConnectionHandler<>))
-        {
-            builder.Services.AddSingleton(typeof(HubConnectionHandler<>), typeof(GatedConnectionHandler<>));
-        }
-
+        HubAdmission.ReplaceDefaultHandler(builder.Services);
         return builder;
     }
 }

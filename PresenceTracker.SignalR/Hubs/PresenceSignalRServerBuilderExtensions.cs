@@ -21,11 +21,7 @@ public static class PresenceSignalRServerBuilderExtensions
     public static ISignalRServerBuilder AddPresence(this ISignalRServerBuilder builder, Action<PresenceHubOptions>? configure = null)
     {
         builder.Services.AddOptions<PresenceHubOptions>().Configure(options => configure?.Invoke(options)).ValidateOnStart();
-        if (builder.Services.All(service => service.ServiceType != typeof(Tracker)))
-        {
-            builder.Services.AddPresenceTracker();
-        }
-
+        builder.Services.AddPresenceTrackerIfMissing();
         AzureSignalRGuards.AddTo(builder.Services);
         PresenceCallFilter.AddTo(builder.Services);
         SessionRegistry.AddTo(builder.Services);

@@ -64,4 +64,10 @@ public static class PresenceTrackerServiceCollectionExtensions
         services.AddHostedService<PresenceHandlerService>();
         return services;
     }
+
+    internal static void AddPresenceTrackerIfMissing(this IServiceCollection services)
+    {
+        if (services.All(service => service.ServiceType != typeof(Tracker)))
+            services.AddPresenceTracker();
+    }
 }

@@ -44,6 +44,14 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
         );
     }
 
+    /// <summary>The last registration wins, so this replaces only SignalR's handler, not that of AddPresence or the application.</summary>
+    public static void ReplaceDefaultHandler(IServiceCollection services)
+    {
+        var handler = typeof(HubConnectionHandler<>);
+        if (services.LastOrDefault(service => service.ServiceType == handler)?.ImplementationType == handler)
+            services.AddSingleton(handler, typeof(GatedConnectionHandler<>));
+    }
+
     /// <summary>Registers a hub, so that its connections pass through the gate. Call it when the hub is mapped.</summary>
     public HubAdmission Add(Type hub, bool needsBans)
     {
