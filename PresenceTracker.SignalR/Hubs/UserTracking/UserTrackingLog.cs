@@ -1,5 +1,5 @@
-using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
+using PresenceTracker.Diagnostics;
 
 namespace PresenceTracker.SignalR.Hubs.UserTracking;
 
@@ -9,9 +9,7 @@ namespace PresenceTracker.SignalR.Hubs.UserTracking;
 /// </summary>
 internal sealed partial class UserTrackingLog(ILogger logger, string hub, TimeProvider time)
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromMinutes(1);
-
-    private readonly ConcurrentDictionary<string, long> _loggedAt = new(StringComparer.Ordinal);
+    private readonly LogThrottle _throttle = new(time) { Interval = TimeSpan.FromMinutes(1) };
 
     /// <param name="kind">One of a fixed set of names.</param>
     public void NotListed(string kind, string topic, string reason) =>
@@ -24,14 +22,7 @@ internal sealed partial class UserTrackingLog(ILogger logger, string hub, TimePr
 
     public void AuthorizerFailed(Exception failure) => LogAuthorizerFailed(LevelOf(nameof(AuthorizerFailed), LogLevel.Error), failure, hub);
 
-    private LogLevel LevelOf(string kind, LogLevel level)
-    {
-        var now = time.GetTimestamp();
-        var isDue = _loggedAt.TryGetValue(kind, out var last)
-            ? time.GetElapsedTime(last, now) >= Interval && _loggedAt.TryUpdate(kind, now, last)
-            : _loggedAt.TryAdd(kind, now);
-        return isDue ? level : LogLevel.Debug;
-    }
+    private LogLevel LevelOf(string kind, LogLevel level) => _throttle.ShouldLog(kind) ? level : LogLevel.Debug;
 
     [LoggerMessage(EventId = 3021, Message = "A connection of hub {Hub} is not listed in topic {Topic}: {Reason}")]
     private partial void LogNotListed(LogLevel level, string hub, string topic, string reason);
