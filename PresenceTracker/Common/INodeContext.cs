@@ -23,12 +23,7 @@ internal interface INodeContext
     /// <summary>Completes with the reason when the node has stopped.</summary>
     Task<string> Stopped { get; }
 
-    /// <summary>
-    /// The actor that runs a component of the node, or <see cref="ActorRefs.Nobody"/> until the supervisor has started it.
-    /// </summary>
-    IActorRef this[Part part] { get; }
-
-    /// <summary>Sends the message to a component's actor. Drops it if the node has stopped, when it would become a dead letter.</summary>
+    /// <summary>Sends the message to a component's actor. After the node has stopped, drops it to avoid a dead letter.</summary>
     void TellUnlessStopped(Part part, object message);
 
     /// <summary>
