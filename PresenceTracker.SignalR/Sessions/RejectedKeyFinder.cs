@@ -5,10 +5,11 @@ namespace PresenceTracker.SignalR.Sessions;
 /// Thread-safe.
 /// </summary>
 /// <remarks>
-/// The application's authorizer only accepts or rejects a list as a whole, so <see cref="KeySearch"/> asks it about halves of the list and
-/// about single keys. A client could overload the authorizer that way. This class therefore makes the calls for the search, and allows each
-/// only within the search's time limit and the connection's rate limit. Keys that are left unchecked stay hidden as undecided, and a later
-/// search continues with them.
+/// <para>The application's authorizer only accepts or rejects a list as a whole, so <see cref="KeySearch"/> asks it many times. It bisects
+/// the list (<c>Bisection</c>). It checks, one by one, the keys that have no answer yet (<c>Undecided</c>), and then those that an earlier
+/// search rejected, in case they are allowed now (<c>Retry</c>). A final check confirms all allowed keys together.</para>
+/// <para>A client could overload the authorizer that way. This class therefore makes the calls, and limits their time and rate. Each of the
+/// three kinds has its own rate limit (budget), so that none starves another. Unchecked keys stay hidden until a later search.</para>
 /// </remarks>
 internal sealed class RejectedKeyFinder(ClientSession session)
 {
@@ -52,7 +53,7 @@ internal sealed class RejectedKeyFinder(ClientSession session)
     private static bool DeniesAccess(Refusal refusal) =>
         refusal.Status is StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden or StatusCodes.Status404NotFound;
 
-    /// <summary>Counts one authorizer call against its rate limit, and returns false at the limit. The last case is Retry.</summary>
+    /// <summary>Counts one authorizer call against its rate limit, and returns false at the limit.</summary>
     private bool TryTakeCall(KeyBudget budget)
     {
         var (limits, options) = (session.Limits, session.Registry.Options);
@@ -61,11 +62,11 @@ internal sealed class RejectedKeyFinder(ClientSession session)
         {
             KeyBudget.Bisection => limits.TryTake(ref _bisectionCalls, bisectionBurst, options.CallsPerSecond),
             KeyBudget.Undecided => limits.TryTake(ref _undecidedCalls, options.KeysMax, UndecidedRateFactor * options.CallsPerSecond),
-            _ => limits.TryTake(ref _retryCalls, options.CallsBurst, options.CallsPerSecond),
+            _ => limits.TryTake(ref _retryCalls, options.CallsBurst, options.CallsPerSecond), // Retry: at the rate of a client's calls.
         };
     }
 
-    /// <summary>The time limits of one search. It has two stages: it bisects the list, and then checks single keys.</summary>
+    /// <summary>The time limits of one search: one for bisection, and one that the single keys of Undecided and Retry share.</summary>
     private sealed class TimeLimits(TimeProvider time, AttemptKind kind)
     {
         // These leave a slow authorizer time for the search's final check, before the access check as a whole times out.

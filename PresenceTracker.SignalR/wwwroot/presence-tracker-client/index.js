@@ -317,6 +317,7 @@ var Session = class {
   ended;
   /** Whether the hub has accepted `EnablePresenceNotices`. Servers before 0.3 and hubs that only offer some of our methods do not. */
   isStandardHub = false;
+  /** Whether any call has succeeded. If none has, a connection that ends early may have been rejected by the server. */
   hasAcceptedCall = false;
   hub;
   /** Whether the application can use the connection for its own calls. */
@@ -657,7 +658,8 @@ var Presence = class extends Unproxied {
   #listeners;
   #messageListeners;
   #noEntries = /* @__PURE__ */ Object.create(null);
-  // The latest join or watch. It stays after it has ended, for its status.
+  // The latest join or watch. `request` holds what this object wants, and `topic` merges the client's requests for it into hub calls.
+  // It stays after it has ended, for its status.
   #latest;
   #left = Promise.resolve();
   // Calls the callbacks for the first list, if that has been deferred.
@@ -792,7 +794,7 @@ var Presence = class extends Unproxied {
   get #open() {
     return this.#latest?.request.closedBy ? void 0 : this.#latest;
   }
-  /** @param member Omitted for a watch. */
+  /** Starts a join, or a watch if `member` is omitted. Only React hooks (`isDeclarative`) may share the topic's presence with a join. */
   #enter(feed, member) {
     if (this.#open) {
       throw new Error(`The topic ${this.topic} was joined before. Call update() or leave().`);
@@ -922,7 +924,7 @@ var Connection = class {
   #log;
   #askedToMove = /* @__PURE__ */ new WeakSet();
   #hub;
-  // The open connection that has sent `presence_login` with our "place" among the user's logins, of which a server may close the oldest.
+  // The open connection that reported our "place": this login's position among the user's logins, of which a server may close the oldest.
   #loginHub;
   // The second connection of a move: first the next one, and then the previous one.
   #otherHub;
@@ -946,7 +948,7 @@ var Connection = class {
     this.#log = log;
     this.#observer = observer;
   }
-  /** Whether the client is connected to a node that is draining, and can open a second connection. */
+  /** Whether the current node is stopping and has asked the client to move, and the client can open a second connection. */
   get isAskedToMove() {
     return this.session !== void 0 && this.#buildHub !== void 0 && this.#askedToMove.has(this.session.hub);
   }
@@ -1082,11 +1084,12 @@ var Connection = class {
     this.#identity.addTo(hub, { canMove: this.#buildHub !== void 0 });
     return hub.start();
   }
+  /** Calls a method that no hub has, so the server's rejection proves that the connection is alive. */
   #responds(hub, timeoutMs) {
     const isAnswered = hub.invoke(PROBE_METHOD).then(() => true, (error) => RefusedError.isAnswer(error, PROBE_METHOD));
     return withDeadline(timeoutMs, this.phase, isAnswered);
   }
-  /** An arrow function, so that the same listener can be removed. */
+  /** Disconnects on leaving the page. Reconnects or checks when it or the network is back. An arrow function, so it can be removed. */
   #pageChanged = ({ type }) => {
     if (type === "pagehide") {
       this.#isPageLeft = true;
@@ -1106,6 +1109,7 @@ var Connection = class {
     this.#attempt = 0;
     this.#endWait();
   }
+  /** Whether a call of the application may be running on a hub that it shares with us. Our check would wait behind that call. */
   get #mayRunApplicationCall() {
     return this.session?.isShared === true && hasPendingCalls(this.session.hub);
   }
@@ -1240,14 +1244,16 @@ var TokenRenewal = class {
   #connection;
   #observer;
   #passesSignal;
+  // Whether the callback receives an AbortSignal.
   #source;
-  // The token that the server has; empty if there is none, and undefined if the application started the connection.
+  // Undefined if the application has no token callback.
+  // `#current` is the token that the server has; empty if there is none, and undefined if the application started the connection.
   #current;
-  // The token of the latest connection attempt.
   #attempted;
+  // The token of the latest connection attempt.
   #isOutdated = false;
-  // A token for the next connection, because the open one could not accept it.
   #prefetched;
+  // One that the open session could not accept, kept for the next. Timed renewals stop meanwhile.
   // By performance.now(). Infinity if the token does not expire or the server cannot say; undefined until the server has responded.
   #expiresAt;
   #canRenew = true;
@@ -1264,7 +1270,7 @@ var TokenRenewal = class {
     this.#connection = connection;
     this.#observer = observer;
   }
-  /** Whether the token of the latest connection attempt is older than one that was requested or accepted since. */
+  /** Whether a newer token than `#attempted` was requested or accepted. A session that starts with the older one renews it at once. */
   get isAttemptOutdated() {
     return this.#isOutdated && this.#source !== void 0;
   }
@@ -1362,7 +1368,7 @@ var TokenRenewal = class {
     }
     return this.#queued.done;
   }
-  /** Reports a failure of the action, and schedules the next renewal. If the session ends, the next connection gets a new token anyway. */
+  /** Runs the action, reports its outcome and schedules the next renewal. An ended session needs neither: the next one gets a token. */
   async #attempt(session, action) {
     clearTimeout(this.#timer);
     const error = await action().then(() => void 0, asError);
@@ -1490,7 +1496,7 @@ var Mover = class {
     });
     return session;
   }
-  /** Calls `proceed` at a moment when the condition holds, or when the time is up. Rejects if the session ends first. */
+  /** Waits until the condition holds or the stage times out, then calls `proceed` with whether it holds. Rejects if the session ends. */
   async #when(session, condition, proceed) {
     const deadline = performance.now() + STAGE_TIMEOUT_MS[this.#reconciler.moveStage];
     const isOver = () => session.ended.aborted || condition();
@@ -1801,7 +1807,6 @@ var ConfirmedTopic = class {
       await this.watch(session, feed);
     }
   }
-  /** Returns the ref of the presence. */
   async update(session, metaJson) {
     const wasUncertain = this.isMetaUncertain;
     this.isMetaUncertain = false;
@@ -1814,7 +1819,6 @@ var ConfirmedTopic = class {
       throw error;
     }
   }
-  /** Watching the list ends the connection's presence. Watching the count keeps it. */
   async watch(session, feed) {
     await session.invoke(feed === "list" ? "Watch" : "WatchCount", this.#name);
     this.feed = feed;
@@ -2072,9 +2076,9 @@ var Topic = class Topic {
   #name;
   #reconciler;
   #onUnused;
-  // Separate, so that a rejected join does not affect requests that only watch or listen.
+  // The last error and backoff of each kind of call (`isDue`: it may be made now). Separate, so that a rejected join blocks no watch.
   #retry;
-  // The desired state, least recently changed first. `#generation` rises when the presence must end, even if a new join follows at once.
+  // The desired state, least recently changed first. Raising `#generation` ends the current presence, even if a new join follows at once.
   #requests = [];
   #generation = 0;
   #confirmed;
@@ -2129,7 +2133,7 @@ var Topic = class Topic {
     const { membership, isUncertain } = this.#confirmed;
     return !isUncertain && this.#hasFeedFor(request) && (!request.isPresent || membership !== void 0 && !this.#hasObsoleteMembership);
   }
-  /** The server has ended the whole subscription, or only its messages. */
+  /** Handles the notice that the server has ended the subscription, or only its messages. "Disconnected" means by a moderator. */
   takeEnded(error, { onlyMessages }) {
     const confirmed = this.#confirmed;
     const affected = this.requests.filter((request) => onlyMessages ? !request.feed && !request.isPresent : this.serves(request));
@@ -2166,6 +2170,7 @@ var Topic = class Topic {
     const keepsUserOnline = (other) => other instanceof Topic && other.#confirmed.membership?.key === this.#confirmed.membership?.key && !other.#mustLeave;
     return this.#hasObsoleteMembership && ![...this.#reconciler.subscriptions].some(keepsUserOnline);
   }
+  /** The connection has ended or is being replaced, so everything must be set up again on the next one. */
   reset() {
     this.#previousMembership = this.#confirmed.membership;
     this.#confirmed = new ConfirmedTopic(this.#name);
@@ -2371,6 +2376,8 @@ var Topic = class Topic {
     this.publish();
     requests.forEach((request) => request.closedBy ?? request.observer.interrupted?.(error));
   }
+  // Updates the request's data, callers and status. Callers stop waiting for the first list on an error, or if the hub is old or custom
+  // (not `isStandardHub`) and may send none. While a move restores subscriptions, `keepActive` hides the interruption from the status.
   #publishTo(request) {
     if (this.serves(request) && !request.isPresent) {
       request.acceptWithoutCall();
@@ -2859,6 +2866,7 @@ var ViewSubscription = class {
   isActive = false;
   #reconciler;
   #router;
+  // Assigns view ids, and delivers the server's frames by id.
   #observer;
   #watchRetry;
   #unwatchRetry;
@@ -3260,20 +3268,22 @@ var RENEWAL_WAIT_MAX_MS = 3e4;
 var PresenceClient = class PresenceClient extends Unproxied {
   #listeners;
   #connection;
+  // Connects and reconnects. Its `session` is the open connection, if there is one.
   #tokens;
   #log;
   #mover;
+  // Moves the client to a second connection when its server node is shutting down and asks for that.
   #hasConnected = false;
   #failuresSinceRenewal = 0;
   #status = "stopped";
   #error;
   /** Not named `log`, which a subclass may use. @internal */
   internalLog;
-  /** @internal */
+  /** Makes the hub calls that bring the server in line with what the application has joined and watched. @internal */
   reconciler;
-  /** @internal */
+  /** Routes the server's events to the topics that the application uses. @internal */
   topics;
-  /** @internal */
+  /** Routes the server's events to the live queries (views) of the `watch` methods. @internal */
   viewRouter = new ViewRouter();
   /** Tracks which of a list of keys are online, in any topic. */
   friends;
@@ -3502,6 +3512,7 @@ var ScrollFollower = class {
   #wasHidden = false;
   #isReloading = false;
   #requestId;
+  // Identifies the last requested range, so that it is not requested again.
   #focused = null;
   constructor(element, rowHeight, onRange) {
     this.#element = element;
@@ -3576,7 +3587,7 @@ var ScrollFollower = class {
     }
     this.#wasHidden = isHidden;
   }
-  /** Uses the median, so that the list does not follow one user who was renamed. */
+  /** By how many rows the visible users have moved. It is the median, so that the list does not follow one user who was renamed. */
   #shiftOfVisibleRows(topRow, next) {
     const positions = new Map(next.users.map(({ key }, row) => [key, next.offset + row]));
     const shifts = this.#drawn.users.flatMap(({ key }, row) => {

@@ -280,6 +280,7 @@ var SharedTopic = class {
     this.#notify = notify;
     this.#request = new TopicRequest(
       { ...MODES[mode], isDeclarative: true },
+      // Retry after a rejection, because a hook has no promise to reject.
       {
         synced: () => this.#synced(),
         statusChanged: () => {
@@ -293,7 +294,7 @@ var SharedTopic = class {
     );
     this.#request.wantsMessages = mode === "listen";
   }
-  /** @param hooks Newest first. The newest key and the newest meta win. */
+  /** Subscribes, or sends a changed key or meta, unless the request has ended (`closedBy`). `hooks` is newest first; the newest wins. */
   apply(hooks) {
     const key = hooks.find((hook) => hook.key !== void 0)?.key;
     const metaJson = hooks.find((hook) => hook.metaJson !== void 0)?.metaJson;
@@ -333,15 +334,15 @@ var PresenceStore = class {
   client;
   lastSeen;
   views = new ResourcePool(viewIdOf);
-  /** When the components were last notified, by performance.now(). `usePresence` attributes a render soon after to that change. */
+  /** When the components were last notified, by performance.now(). `usePresence` takes a render soon after as caused by the store. */
   notifiedAt = -Infinity;
-  /** Counts the extra renders (probes) that `requestProbe` has caused, so that `usePresence` can recognize them. */
+  /** Counts the extra renders that `requestProbe` has caused, so that `usePresence` can recognize them. */
   probes = 0;
   /** The log of the latest client. */
   log = new Log();
   #createClient;
   #listeners = /* @__PURE__ */ new Set();
-  // What the components need, oldest first.
+  // What the components need, oldest first. A pool opens one resource for all requests with the same id, and closes it after the last.
   #providers = /* @__PURE__ */ new Set();
   #topics = new ResourcePool(({ topic, mode }) => `${mode} ${topic}`);
   #keyRequests = /* @__PURE__ */ new Set();
@@ -386,7 +387,8 @@ var PresenceStore = class {
     }
     await this.client.topics.send(topic, name, payload ?? null);
   }
-  /** Renders every `usePresence` again shortly. A meta that really changed keeps its value, while one like `Date.now()` does not. */
+  // Publishing a meta causes a render, so a meta like `{ at: Date.now() }` would be published forever. If a meta changes in such a render,
+  // `usePresence` first asks here for an extra render (a probe). A real change keeps its value in that one, while a timestamp does not.
   requestProbe = coalesce(() => {
     this.probes++;
     this.#notify();
@@ -410,6 +412,7 @@ var PresenceStore = class {
       this.#schedule();
     };
   }
+  /** `run` holds back hub calls until all changes are made. `hooks` are a topic's requests, which `shared` needs newest first. */
   #apply() {
     if (this.#providers.size === 0) {
       this.#stop();
@@ -422,6 +425,7 @@ var PresenceStore = class {
       this.views.apply((request) => this.#observe(openView(client, request)), updateView);
     });
   }
+  /** `passive` marks a listener as the library's own, so that it does not count as the application handling errors. */
   #start() {
     const client = this.#createClient();
     this.log = client.internalLog;
