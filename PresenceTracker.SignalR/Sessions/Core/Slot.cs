@@ -15,8 +15,8 @@ namespace PresenceTracker.SignalR.Sessions.Core;
 /// Calls run in order. Most come from the client, but the session queues its own to publish a deferred update, to restore the presence
 /// after a reconnect, and to note that other code has untracked it. For each call the <see cref="AttemptRunner"/> makes an
 /// <see cref="Attempt"/>, whose phases are <c>Queued</c>, <c>Asking</c> (the authorizer), <c>Allowed</c>, <c>Preparing</c> (opens feeds,
-/// and reserves a place within the limits: its admission) and <c>Writing</c> (the presence). The slot then confirms the new grant: it
-/// starts the feeds, and replies. A rejected call changes nothing.
+/// and reserves a place within the limits: its admission) and <c>Writing</c> (the presence). Then the call is <em>committed</em>: it
+/// leaves the queue, and its grant applies. Last, the slot confirms it: it starts the feeds, and replies. A rejected call changes nothing.
 /// </para>
 /// <para>
 /// Two kinds of attempt have no call. A <em>recheck</em> follows a new token, a ban or a reauthorization, each of which raises the
@@ -57,6 +57,10 @@ internal sealed class Slot(SlotId id, SessionCore core)
 
     public SessionCore Core => core;
 
+    /// <summary>
+    /// Holds the grant, and the committed call until its reply. <c>Replace</c> changes the grant. <c>Revoke</c> ends it, and fails that
+    /// call as <c>Reject</c> does. Each feed or presence that ends, and each notice, is a <c>CleanUp</c> that the slot waits for.
+    /// </summary>
     public SlotContent Content => field ??= new(this, core);
 
     /// <summary>What the client has now, with the authorizer's answer; null if it has nothing.</summary>
@@ -82,6 +86,7 @@ internal sealed class Slot(SlotId id, SessionCore core)
 
     public bool IsEmpty => Grant is null && Attempt is null && _calls.Count == 0 && !Content.IsCleaningUp;
 
+    /// <summary>One timer publishes a deferred update, polls for ended bans, and makes a continuation due if users are unchecked.</summary>
     public SlotTimer Timer => field ??= new(this);
 
     private AttemptRunner Runner => field ??= new(this, core, _calls);
@@ -291,7 +296,9 @@ internal sealed class Slot(SlotId id, SessionCore core)
         if (Content.HasUnstartedFeed && !core.HiddenKeys.Require(call: null))
             return false;
 
-        if (!Content.HasUnstartedFeed || !TryEnforceBans())
+        // A ban either revokes the grant, which fails the call, or removes one topic. The call is then confirmed after the recheck.
+        var isBanned = Content.HasUnstartedFeed && TryEnforceBans();
+        if (!isBanned)
             Content.Confirm();
         return true;
     }
@@ -362,7 +369,7 @@ internal sealed class Slot(SlotId id, SessionCore core)
             return true;
         }
 
-        // A call that left none was a leave. It succeeds as soon as its presence and feeds have ended.
+        // Revoke would have failed the call, so one that still waits is a leave. It succeeds once its presence and feeds have ended.
         if (!Content.IsCleaningUp)
             Content.Confirm();
         return !Content.NeedsConfirmation;
