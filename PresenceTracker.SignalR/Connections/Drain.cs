@@ -59,13 +59,14 @@ internal sealed partial class Drain(
         {
             if (tracker.Stopped.IsCompleted)
                 _ended.TrySetResult("the tracker has stopped");
-            if (Elapsed < _pace.Notice)
+            var now = Elapsed;
+            if (now < _pace.Notice)
                 continue; // Load balancers first get time to notice that this node is not ready.
 
             await StepAsync().ConfigureAwait(false);
-            if (Elapsed - loggedAt >= LogInterval && !_ended.Task.IsCompleted)
+            if (now - loggedAt >= LogInterval && !_ended.Task.IsCompleted)
             {
-                loggedAt = Elapsed;
+                loggedAt = now;
                 LogProgress(_connections.Count - _remaining.Count - _moving.Count, _connections.Count, _moving.Count);
             }
         }
