@@ -107,12 +107,7 @@ internal sealed class EventRouter(
     {
         var followsAll = recovery.FollowsAllKeys; // For a while, when the other reporters cannot be relied on.
         var isFollowed = seen.ChangesKey && (followsAll || keys.Contains(seen.Presence));
-        var usesUniqueId =
-            _returning.MayRepeat(seen) // The same presence may have been reported before.
-            || recovery.MayViewsDiffer // Another reporter may send the same topics but see different presences, as in a partition.
-            || MayHaveBeenReset(seen)
-            || members.IsAtUnannouncedStop(seen) // A reporter that has stopped may have used this id for a leave that was not the last.
-            || (isFollowed && (followsAll || keys.IsDisputed(seen.Presence))); // Another node may have reported the key too.
+        var usesUniqueId = NeedsUniqueId(seen);
         var report = usesUniqueId ? dispatch.WithUniqueId(seen) : seen;
         if (!seen.ChangesKey && seen.MayChangeKey)
             RecordPossibleKeyChange(seen, before, owner);
@@ -147,6 +142,21 @@ internal sealed class EventRouter(
         if (mayOthersReport && owner is not null && !seen.IsLeave)
             keys.PlanCorrection(seen);
     }
+
+    /// <summary>Whether the receiver may know the event's shared id from a different report. Call this once for every event.</summary>
+    private bool NeedsUniqueId(KeyEvent seen) =>
+        _returning.MayRepeat(seen) // The same presence may have been reported before.
+        || recovery.MayViewsDiffer // Another reporter may send the same topics but see different presences, as in a partition.
+        || MayHaveBeenReset(seen)
+        || IsLeaveWithoutStopNotice(seen)
+        || (seen.ChangesKey && (recovery.FollowsAllKeys || keys.IsDisputed(seen.Presence))); // Another node may have reported the key too.
+
+    /// <summary>
+    /// Whether the event is a key's last leave, caused by the stop of a reporter whose stop notice has not arrived. That reporter may have
+    /// seen another presence of the key, and sent this leave as not the last.
+    /// </summary>
+    private bool IsLeaveWithoutStopNotice(KeyEvent seen) =>
+        seen is { ChangesKey: true, Change.LeaveReason: LeaveReason.NodeLeft } && members.OwesStopNotice(seen.Presence.Node);
 
     /// <summary>Whether another node may have reported this join before a reset (an order to the receiver to discard its state).</summary>
     private bool MayHaveBeenReset(KeyEvent seen) =>

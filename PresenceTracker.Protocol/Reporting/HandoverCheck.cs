@@ -3,26 +3,34 @@ namespace PresenceTracker.Protocol.Reporting;
 /// <summary>
 /// A node that sends joins and leaves to a webhook or event handler (the receiver) is a reporter. It can stop after sending a change that
 /// never reached the other nodes, which would leave the receiver wrong forever. So it publishes hashes of its last reports, one per key
-/// (user), and <see cref="Begin"/> and <see cref="Observe"/> match them with this node's events. After the <see cref="Deadline"/>, the
+/// (user), and <see cref="Begin"/> and <see cref="Observe"/> match them with this node's events. After a wait for late ones, the
 /// current state of each unmatched key is resent. That needs the names behind the hashes, which only another event of the key supplies.
 /// </summary>
 /// <param name="keys">The keys that this node has recently reported.</param>
 /// <param name="standby">This node's copies of the events that other nodes send.</param>
-internal sealed class HandoverCheck(FollowedKeys keys, StandbyLog standby, IReadOnlyDictionary<string, TopicView> topics)
+internal sealed class HandoverCheck(
+    ReportingOptions options,
+    ReportingClock clock,
+    ReporterTable reporters,
+    FollowedKeys keys,
+    StandbyLog standby,
+    IReadOnlyDictionary<string, TopicView> topics
+)
 {
     // Unmatched reports, by hash of topic and key. MustBeKnown: the receiver may list the key, so TryCorrect fails without an OtherEvent.
     private readonly SortedDictionary<ulong, (ReportFingerprint Report, bool MustBeKnown, KeyEvent? OtherEvent)> _unseen = [];
-
-    public MonotonicTime Deadline { get; private set; }
+    private MonotonicTime _deadline;
 
     /// <summary>
     /// Starts looking for the last joins and leaves that the stopped node listed in its status. Call this before its events are resent,
     /// because resending removes the copies that the check reads.
     /// </summary>
-    /// <param name="hasOlderReporter">Whether an older node runs this check too, and covers reports from before this node joined.</param>
-    public void Begin(Reporter reporter, MonotonicTime deadline, bool hasOlderReporter)
+    public void Begin(Reporter reporter)
     {
-        Deadline = deadline;
+        _deadline = clock.Now + options.ReplicationLagMax;
+
+        // An older reporter that stays runs this check too, and covers the reports from before this node joined.
+        var hasOlderReporter = reporters.Listed.Any(other => other is { IsOlder: true, Status.IsStopping: false });
 
         // A report is unstable if its change may not have been replicated to the other reporting nodes.
         foreach (var report in ReportFingerprint.Decode(reporter.Status.Unstable))
@@ -60,6 +68,10 @@ internal sealed class HandoverCheck(FollowedKeys keys, StandbyLog standby, IRead
     /// <returns>False if the receiver may have a key online that this node does not know, so that it must rebuild its state.</returns>
     public bool TryCorrect()
     {
+        // The changes may still arrive, but a stopping node cannot wait for them.
+        if (clock.Now < _deadline && !reporters.IsStopping)
+            return true;
+
         var areAllKnown = true;
         foreach (var (_, mustBeKnown, otherEvent) in _unseen.Values)
         {

@@ -8,7 +8,7 @@ namespace PresenceTracker.Protocol.Reporting;
 /// sees only the presences of members that it has met, and decides for itself when one has ended (is down or gone). So reporters see the
 /// same changes only while they agree on the members: they compare hashes that include <see cref="Checksum"/>, and a match is recorded by
 /// <see cref="Agreed"/>. The history also flags two kinds of member whose reports are uncertain: one that failed before a registration
-/// could arrive (<see cref="Update"/>), and a reporter that stopped without its final status arriving (<see cref="IsAtUnannouncedStop"/>).
+/// could arrive (<see cref="Update"/>), and a reporter that stopped without its stop notice arriving (<see cref="OwesStopNotice"/>).
 /// </summary>
 internal sealed class MemberHistory(NodeDirectory directory)
 {
@@ -69,15 +69,11 @@ internal sealed class MemberHistory(NodeDirectory directory)
     {
         var member = MemberOf(node, now);
         member.MayBeUnregistered = false;
-        member.OwesStopNotice = status is { StartedAt: not null, IsStopping: false };
+        member.OwesStopNotice = !status.IsStopping;
     }
 
-    /// <summary>
-    /// Whether the event is a user's last leave, caused by such a stop. That reporter may have seen another presence of the user, and sent
-    /// this leave as not the last. This node must then use a new event id for it, or the webhook or handler would skip it as a duplicate.
-    /// </summary>
-    public bool IsAtUnannouncedStop(KeyEvent seen) =>
-        seen is { ChangesKey: true, Change.LeaveReason: LeaveReason.NodeLeft } && Find(seen.Presence.Node) is { OwesStopNotice: true };
+    /// <summary>Whether the member is or was a reporter, and its last status did not announce a graceful stop.</summary>
+    public bool OwesStopNotice(NodeId node) => Find(node) is { OwesStopNotice: true };
 
     public void Agreed(MonotonicTime now) => _alive.ForEach(member => member.AgreedAt = now);
 
@@ -119,7 +115,6 @@ internal sealed class MemberHistory(NodeDirectory directory)
         /// <summary>Whether it may be a reporter whose registration has not arrived yet.</summary>
         public bool MayBeUnregistered { get; set; } = true;
 
-        /// <summary>Whether it is a reporter that announces its graceful stop, and has not done so. Release 0.2.0 never does.</summary>
         public bool OwesStopNotice { get; set; }
     }
 }

@@ -17,7 +17,7 @@ internal sealed class RecoveryWindows(ReportingOptions options, ReportingClock c
     public MonotonicTime? RepairEndsAt { get; private set; }
 
     /// <summary>The last <c>FollowAllKeys</c> call. <c>ReporterChoice</c> does not rely on leaves that others sent before it.</summary>
-    public MonotonicTime ReportedAllKeysAt { get; private set; }
+    public MonotonicTime FollowedAllKeysAt { get; private set; }
 
     public bool MayViewsDiffer => clock.Now < _viewsMayDifferUntil;
 
@@ -46,7 +46,7 @@ internal sealed class RecoveryWindows(ReportingOptions options, ReportingClock c
     public void FollowAllKeys(TimeSpan duration)
     {
         KeepFollowingAllKeys(duration);
-        ReportedAllKeysAt = clock.Now;
+        FollowedAllKeysAt = clock.Now;
     }
 
     public void KeepFollowingAllKeys(TimeSpan duration)

@@ -42,13 +42,12 @@ internal sealed class ReporterChoice(
     /// <summary>
     /// The last changes on a stopping node may never reach the other reporters, which then could not report the matching leaves. So a
     /// stopping node reports no changes of its own presences, nor the leaves of replaced presences, which its own may have replaced. After
-    /// it has stopped, the others report the changes that did reach them. This rule is off while a reporter runs release 0.2.0.
+    /// it has stopped, the others report the changes that did reach them.
     /// </summary>
     /// <returns>A reporter that stays; null if this node must decide as usual.</returns>
     public Reporter? SuccessorFor(KeyEvent seen) =>
         reporters.IsStopping
         && (ProcessOf(seen.Presence.Node) == ProcessOf(reporters.Self) || seen.Change.LeaveReason == LeaveReason.Replaced)
-        && !reporters.HasLegacyReporter
             ? reporters.Listed.FirstOrDefault(reporter => !reporter.Status.IsStopping)
             : null;
 
@@ -70,18 +69,8 @@ internal sealed class ReporterChoice(
             select new KeyEvent(PresenceEvent.Left(left.Item, LeaveReason.NodeLeft), ChangesKey: left.Index == presences.Count - 1, at);
     }
 
-    /// <summary>
-    /// A reporter is relied on from <c>ActiveSince</c>, when this node began to assign it events. But it skips changes that it received
-    /// before it started, which may reach this node later. So for a presence older than the reporter, wait one more tick, or, for a key's
-    /// first join or last leave (<c>ChangesKey</c>), until this node has those changes. Meanwhile both may send an event, with the same id.
-    /// </summary>
-    private bool IsSureToSee(Reporter reporter, KeyEvent seen, MonotonicTime seenAt)
-    {
-        var isNewPresence = seen.Presence.SinceUnixSeconds >= reporter.StartedAt / 1000;
-        var seesOlderSince = seen.ChangesKey ? reporter.CaughtUpSince : reporter.ActiveSince + ReportingOptions.TickInterval;
-        var since = isNewPresence ? reporter.ActiveSince : seesOlderSince;
-        return since <= seenAt && Lists(reporter, seen.Presence) && SeesEndOfNode(reporter, seen);
-    }
+    private bool IsSureToSee(Reporter reporter, KeyEvent seen, MonotonicTime seenAt) =>
+        reporter.ReliableSince(seen) <= seenAt && Lists(reporter, seen.Presence) && SeesEndOfNode(reporter, seen);
 
     /// <summary>
     /// Whether the reporter can be relied on for a leave that the end of a node causes; true for other events. Each node derives those
@@ -90,7 +79,7 @@ internal sealed class ReporterChoice(
     /// </summary>
     private bool SeesEndOfNode(Reporter reporter, KeyEvent seen)
     {
-        var since = reporter.JoinedAt > recovery.ReportedAllKeysAt ? reporter.JoinedAt.Value : recovery.ReportedAllKeysAt;
+        var since = reporter.JoinedAt > recovery.FollowedAllKeysAt ? reporter.JoinedAt.Value : recovery.FollowedAllKeysAt;
         var isEndOfNode = seen.Change.LeaveReason is LeaveReason.NodeDown or LeaveReason.NodeLeft;
         return !isEndOfNode || members.WasAgreedSince(seen.Presence.Node, since);
     }

@@ -1,4 +1,4 @@
-#pragma warning disable RS0030 // Release 0.2.0 writes these times as ISO 8601. They are only converted here; no clock is read.
+#pragma warning disable RS0030 // The meta has these times as ISO 8601. They are only converted here; no clock is read.
 using System.Buffers;
 using System.Text.Json;
 
@@ -8,60 +8,79 @@ namespace PresenceTracker.Protocol.Reporting;
 /// What a reporter (a node that sends presence events to a shared webhook or handler, the receiver) publishes about itself, as the meta of
 /// a presence. Reporters divide the topics among themselves and keep copies of each other's events. When one crashes or stops, the others
 /// read its last status to decide what to resend, or whether a reset is needed: the receiver discards its state, and gets a join for every
-/// presence. Times are Unix milliseconds.
+/// presence. Times are Unix milliseconds. The JSON is part of the wire contract.
 /// </summary>
-/// <param name="BehindSeconds">An upper bound of the age of its oldest undelivered event; 0 if it keeps up, null while it is new.</param>
-/// <param name="StartedAt">When it began to report. Null for release 0.2.0.</param>
-/// <param name="ResetBefore">When it planned a reset. Null if there is none, or the joins that follow it have been delivered.</param>
-/// <param name="IsRepairing">Whether the receiver may need corrections that only this reporter knows, as after a partition.</param>
-internal sealed record ReporterStatus(long? BehindSeconds, long? StartedAt, long? ResetBefore, bool IsRepairing)
+internal sealed record ReporterStatus
 {
-    /// <summary>A counter that reporters raise in lockstep, to learn that the others have received their changes. Null for 0.2.0.</summary>
-    public long? Round { get; init; }
+    /// <summary>When it began to report.</summary>
+    public long StartedAt { get; init; }
+
+    /// <summary>Its clock when it wrote this status. Reporters with slower clocks catch up to it.</summary>
+    public long Clock { get; init; }
+
+    /// <summary>A counter that reporters raise in lockstep, to learn that the others have received their changes.</summary>
+    public long Round { get; init; }
 
     /// <summary>A checksum of the reporters and cluster members that it knows. If all are equal, they assign topics alike.</summary>
-    public ulong? View { get; init; }
+    public ulong View { get; init; }
 
-    /// <summary>Whether it is about to stop, so that <see cref="BehindSeconds"/> is precise to a second.</summary>
-    public bool IsStopping { get; init; }
+    /// <summary>An upper bound of the age of its oldest undelivered event; 0 if it keeps up.</summary>
+    public long BehindSeconds { get; init; }
+
+    /// <summary>Whether it has just started, so it is not returning from a partition. The JSON then omits <c>behindSeconds</c>.</summary>
+    public bool IsNew { get; init; }
+
+    /// <summary>When it planned a reset. Null if there is none, or the joins that follow it have been delivered.</summary>
+    public long? ResetPendingSince { get; init; }
+
+    /// <summary>Whether the receiver may need corrections that only this reporter knows, as after a partition.</summary>
+    public bool IsRepairing { get; init; }
 
     /// <summary>Whether its queue is full, so that it sends only net changes, which omit users who came and went in between.</summary>
     public bool IsCoalescing { get; init; }
 
-    /// <summary>Only while stopping, since 0.4.0: hashes of changes that it reported, but that other nodes may not have received.</summary>
+    /// <summary>Its stop notice: whether it is about to stop. <see cref="BehindSeconds"/> is then precise to a second.</summary>
+    public bool IsStopping { get; init; }
+
+    /// <summary>Only while stopping: hashes of changes that it reported, but that other nodes may not have received.</summary>
     public string? Unstable { get; init; }
 
-    /// <summary>Its clock when it wrote this status. Reporters with slower clocks catch up to it. Null before release 0.4.0.</summary>
-    public long? Clock { get; init; }
-
-    /// <returns>Null for a node of release 0.2.0 that has not started reporting yet.</returns>
+    /// <returns>Null if the meta lacks a field that every status has.</returns>
     public static ReporterStatus? Read(Meta meta)
     {
         using var document = JsonDocument.Parse(meta.Utf8);
         var root = document.RootElement;
-        if (TimeOf("beginsAt") is not null)
-            return null;
-
-        var behind =
-            Field("behindSeconds") is { ValueKind: JsonValueKind.Number } number && number.TryGetInt32(out var seconds)
-                ? seconds
-                : (long?)null;
-        return new ReporterStatus(behind, TimeOf("startedAt"), TimeOf("resetBefore"), Field("repairing").ValueKind == JsonValueKind.True)
+        if (
+            TimeOf("startedAt") is not { } startedAt
+            || TimeOf("clock") is not { } clock
+            || Field("round", JsonValueKind.Number)?.TryGetInt64(out var round) is not true
+            || Field("view", JsonValueKind.Number)?.TryGetUInt64(out var view) is not true
+        )
         {
-            Round = Field("round") is { ValueKind: JsonValueKind.Number } count && count.TryGetInt64(out var round) ? round : null,
-            View = Field("view") is { ValueKind: JsonValueKind.Number } sum && sum.TryGetUInt64(out var view) ? view : null,
-            Clock = TimeOf("clock"),
-            Unstable = Field("unstable") is { ValueKind: JsonValueKind.String } unstable ? unstable.GetString() : null,
-            IsCoalescing = Field("coalescing").ValueKind == JsonValueKind.True,
-            IsStopping = Field("stopping").ValueKind == JsonValueKind.True,
+            return null;
+        }
+
+        int? behind = Field("behindSeconds", JsonValueKind.Number)?.TryGetInt32(out var seconds) is true ? seconds : null;
+        return new ReporterStatus
+        {
+            StartedAt = startedAt,
+            Clock = clock,
+            Round = round,
+            View = view,
+            BehindSeconds = behind ?? 0,
+            IsNew = behind is null,
+            ResetPendingSince = TimeOf("resetBefore"),
+            IsRepairing = Field("repairing", JsonValueKind.True) is not null,
+            IsCoalescing = Field("coalescing", JsonValueKind.True) is not null,
+            IsStopping = Field("stopping", JsonValueKind.True) is not null,
+            Unstable = Field("unstable", JsonValueKind.String)?.GetString(),
         };
 
-        JsonElement Field(string name) => root.TryGetProperty(name, out var value) ? value : default;
+        JsonElement? Field(string name, JsonValueKind kind) =>
+            root.TryGetProperty(name, out var value) && value.ValueKind == kind ? value : null;
 
         long? TimeOf(string name) =>
-            Field(name) is { ValueKind: JsonValueKind.String } text && text.TryGetDateTimeOffset(out var time)
-                ? time.ToUnixTimeMilliseconds()
-                : null;
+            Field(name, JsonValueKind.String)?.TryGetDateTimeOffset(out var time) is true ? time.ToUnixTimeMilliseconds() : null;
     }
 
     public Meta ToMeta()
@@ -70,11 +89,10 @@ internal sealed record ReporterStatus(long? BehindSeconds, long? StartedAt, long
         using (var json = new Utf8JsonWriter(text))
         {
             json.WriteStartObject();
-            if (BehindSeconds is { } behind)
-                json.WriteNumber("behindSeconds", behind);
-            if (StartedAt is { } started)
-                json.WriteString("startedAt", DateTimeOffset.FromUnixTimeMilliseconds(started));
-            if (ResetBefore is { } reset)
+            if (!IsNew)
+                json.WriteNumber("behindSeconds", BehindSeconds);
+            json.WriteString("startedAt", DateTimeOffset.FromUnixTimeMilliseconds(StartedAt));
+            if (ResetPendingSince is { } reset)
                 json.WriteString("resetBefore", DateTimeOffset.FromUnixTimeMilliseconds(reset));
             if (IsRepairing)
                 json.WriteBoolean("repairing", true);
@@ -84,12 +102,9 @@ internal sealed record ReporterStatus(long? BehindSeconds, long? StartedAt, long
                 json.WriteBoolean("stopping", true);
             if (Unstable is not null)
                 json.WriteString("unstable", Unstable);
-            if (Clock is { } clock)
-                json.WriteString("clock", DateTimeOffset.FromUnixTimeMilliseconds(clock));
-            if (Round is { } round)
-                json.WriteNumber("round", round);
-            if (View is { } view)
-                json.WriteNumber("view", view);
+            json.WriteString("clock", DateTimeOffset.FromUnixTimeMilliseconds(Clock));
+            json.WriteNumber("round", Round);
+            json.WriteNumber("view", View);
             json.WriteEndObject();
         }
 

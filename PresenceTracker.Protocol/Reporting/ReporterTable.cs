@@ -39,20 +39,8 @@ internal sealed class ReporterTable(NodeDirectory directory, ReportingClock cloc
 
     public bool IsAnyMissing => All.Any(reporter => reporter.State == ReporterState.Missing);
 
-    /// <summary>Whether a reporter is so new that it may miss events of its topics, so that this node still sends them too.</summary>
-    public bool IsHandingOver => Listed.Any(reporter => reporter.CaughtUpSince is null);
-
     /// <summary>Whether a reporter's queue is full. It then merges each topic's events, omitting those that cancel each other.</summary>
     public bool IsAnyCoalescing => Listed.Any(reporter => reporter.Status.IsCoalescing);
-
-    /// <summary>Whether a reporter runs release 0.2.0, which publishes no start time.</summary>
-    public bool HasLegacyReporter => Listed.Any(reporter => reporter.Status.StartedAt is null);
-
-    /// <summary>
-    /// Whether a reporter started before this node (so it has no <c>JoinedAt</c>), is not stopping, and runs release 0.4.0 or later (so its
-    /// status has a <c>Clock</c>). Such a reporter can verify events from before this node started, when their sender stops.
-    /// </summary>
-    public bool HasOlderReporter => Listed.Any(reporter => reporter is { JoinedAt: null, Status: { Clock: not null, IsStopping: false } });
 
     /// <summary>Identifies a reporter. The rest of a node id can change while its process runs.</summary>
     public static ulong ProcessOf(NodeId node) => node.Incarnation.ProcessId;
@@ -62,27 +50,19 @@ internal sealed class ReporterTable(NodeDirectory directory, ReportingClock cloc
     public Reporter? Find(NodeId node) => _byProcess.GetValueOrDefault(ProcessOf(node));
 
     /// <param name="joinedAt">When this node first saw the registration; null if the reporter started before this node.</param>
-    public Reporter Add(Presence registration, ReporterStatus status, MonotonicTime? joinedAt)
-    {
-        // Release 0.2.0 publishes no start time, and the registration has only whole seconds. Round up, so that this node does not rely on
-        // that reporter for users who joined in the same second.
-        var startedAt = status.StartedAt ?? (registration.SinceUnixSeconds + 1) * 1000;
-        return _byProcess[ProcessOf(registration.Node)] = new Reporter(registration.Node, startedAt, status) { JoinedAt = joinedAt };
-    }
+    public Reporter Add(NodeId node, ReporterStatus status, MonotonicTime? joinedAt) =>
+        _byProcess[ProcessOf(node)] = new Reporter(node, status) { JoinedAt = joinedAt };
 
     /// <summary>Adds a node that failed before a registration could arrive. It may have sent events, so it counts as missing.</summary>
-    public void AddUnregistered(NodeId node)
-    {
-        var unknown = new ReporterStatus(BehindSeconds: null, StartedAt: null, ResetBefore: null, IsRepairing: false);
-        _byProcess.TryAdd(ProcessOf(node), new Reporter(node, startedAt: 0, unknown) { State = ReporterState.Missing });
-    }
+    public void AddUnregistered(NodeId node) =>
+        _byProcess.TryAdd(ProcessOf(node), new Reporter(node, new ReporterStatus()) { State = ReporterState.Missing });
 
     public void Remove(Reporter reporter) => _byProcess.Remove(ProcessOf(reporter.Node));
 
     public void MarkVanished(Reporter reporter) => _vanished.Add((reporter, clock.Now));
 
-    /// <param name="seenByAll">The time up to which all reporters have seen every change; null if there is none yet.</param>
-    public void ForgetVanished(MonotonicTime? seenByAll) => _vanished.RemoveAll(vanished => vanished.At <= seenByAll);
+    /// <param name="stableTime">The time up to which all reporters have seen every change; null if there is none yet.</param>
+    public void ForgetVanished(MonotonicTime? stableTime) => _vanished.RemoveAll(vanished => vanished.At <= stableTime);
 
     /// <returns>Null if this node owns the topic.</returns>
     public Reporter? OwnerOf(string topic) => Choose(topic, _ => true);
@@ -93,10 +73,10 @@ internal sealed class ReporterTable(NodeDirectory directory, ReportingClock cloc
     /// <summary>Returns the reporter with the highest hash for the topic, among this node and the candidates; null for this node.</summary>
     public Reporter? Choose(string topic, Func<Reporter, bool> isCandidate)
     {
-        // Only listed reporters that are ready for events have an ActiveSince. The hash is of the address, so an ended process at this
-        // node's address is left out: it would tie with this node, and ties go to the older one.
+        // The hash is of the address, so an ended process at this node's address is left out: it would tie with this node, and ties go to
+        // the older one.
         var self = Self;
-        var others = All.Where(other => other.ActiveSince is not null && other.Node.Address != self.Address && isCandidate(other));
+        var others = Listed.Where(other => other.Node.Address != self.Address && isCandidate(other));
         return Find(ActingNode.Choose(others.Select(other => other.Node).Append(self), topic)!);
     }
 }

@@ -44,11 +44,11 @@ internal sealed class ReportingClock
         (_lastInputAt, _systemTime, UnixNow) = (now, systemTime, systemTime + _lead);
     }
 
-    /// <param name="reading">Another reporter's <see cref="UnixNow"/>; null before release 0.4.0.</param>
+    /// <param name="time">Another reporter's <see cref="UnixNow"/>.</param>
     /// <returns>By how many milliseconds the clock was set forward.</returns>
-    public long Observe(long? reading)
+    public long Observe(long time)
     {
-        if (reading is not { } time || time <= UnixNow || time - _systemTime > LeadMaxMilliseconds)
+        if (time <= UnixNow || time - _systemTime > LeadMaxMilliseconds)
             return 0;
 
         var jump = time - UnixNow;

@@ -27,7 +27,7 @@ public sealed class ReportingCore
     private readonly SortedDictionary<string, TopicView> _topics = new(StringComparer.Ordinal); // This node's copy of the presences.
 
     private readonly ReporterTable _reporters;
-    private readonly ReporterMonitor _monitor; // Notices when other reporters come and go, and plans corrections or a reset.
+    private readonly ReporterMonitor _monitor; // Notices when other reporters come and go.
     private readonly StatusPublisher _status; // Tells them how far behind this node is, and whether it is stopping.
     private readonly Stability _stability; // Exchanges acknowledgements with them, to learn which changes all have seen.
 
@@ -39,6 +39,7 @@ public sealed class ReportingCore
     private readonly FollowedKeys _keys; // The keys that this node has reported recently, and their corrections.
     private readonly HandoverCheck _handover; // Verifies that the last changes that a stopped reporter sent have reached this node.
     private readonly RecoveryWindows _recovery; // The periods after a failure or a reset, in which this node sends extra events.
+    private readonly ResetRules _resets; // Decides when a reset is needed.
     private readonly ResetPlan _reset;
 
     // Set when the caller has stopped passing changes. _topics is then out of date, so no correction or join may be built from it.
@@ -55,14 +56,30 @@ public sealed class ReportingCore
         _standby = new(options);
         _dispatch = new(options, directory.Self.Incarnation.ProcessId, unstable);
         _keys = new(options.BytesMax, _clock, _dispatch, _topics);
-        _handover = new(_keys, _standby, _topics);
+        _handover = new(options, _clock, _reporters, _keys, _standby, _topics);
         _recovery = new(options, _clock, _stability, _keys);
         _reset = new(_clock);
+        var views = new ViewComparison(_clock, members, _stability, _reporters);
+        _resets = new(options, _clock, _reporters, views, _keys, _recovery, _reset);
         _choice = new(options, members, _stability, _reporters, _recovery);
         _router = new(options, _clock, members, _stability, _reporters, _choice, _keys, _recovery, _reset, _standby, _dispatch);
-        _monitor = new(options, directory, _clock, members, _stability, _reporters, _keys, _recovery, _reset, _handover, _router);
-        _status = new(options, _clock, members, _stability, _reporters, _keys, _recovery, _reset, _dispatch, unstable);
-        _keys.Evicted += _monitor.OnKeyEvicted;
+        _monitor = new(
+            options,
+            directory,
+            _clock,
+            members,
+            _stability,
+            _reporters,
+            views,
+            _keys,
+            _recovery,
+            _reset,
+            _resets,
+            _handover,
+            _router
+        );
+        _status = new(_clock, members, _stability, _reporters, _keys, _recovery, _reset, _dispatch, unstable);
+        _keys.Evicted += _resets.OnFollowedKeyEvicted;
     }
 
     /// <summary>The estimated memory of the queued events.</summary>
@@ -81,7 +98,8 @@ public sealed class ReportingCore
     internal bool OwesReports => !IsDrained || _reset.PendingSince is not null || _keys.HasCorrections || _dispatch.HasDroppedKeys;
 
     /// <summary>Whether the node owes nothing, has recovered from all failures, and has told the other reporters so.</summary>
-    internal bool IsSettled => !OwesReports && !_recovery.MayViewsDiffer && _status.Last is { BehindSeconds: 0, IsRepairing: false };
+    internal bool IsSettled =>
+        !OwesReports && !_recovery.MayViewsDiffer && _status.Last is { IsNew: false, BehindSeconds: 0, IsRepairing: false };
 
     /// <summary>Whether the node has also stopped exchanging acknowledgements.</summary>
     internal bool IsIdle => IsSettled && _stability.IsIdle;
@@ -152,9 +170,7 @@ public sealed class ReportingCore
                 _router.RouteJoinsOfThisSecond(topic);
         }
 
-        // An earlier instance in this process has crashed, and its queued events are lost.
-        if (_options.Restarts > 0)
-            _reset.Plan(ResetCause.BacklogLost);
+        _resets.OnStarted();
         if (!isFirst)
             return;
 
@@ -196,10 +212,9 @@ public sealed class ReportingCore
 
     private void SendWhatIsDue(List<ReportingEffect> effects)
     {
-        // A stopped reporter may have sent changes that never reached this node. Correct those keys, if any. Reset if one is unknown.
-        var hasWaitedForChanges = _clock.Now >= _handover.Deadline || _reporters.IsStopping;
-        if (hasWaitedForChanges && !_handover.TryCorrect())
-            _reset.Plan(ResetCause.ReporterLost);
+        // A stopped reporter may have sent changes that never reached this node.
+        if (!_handover.TryCorrect())
+            _resets.OnHandoverFailed();
         if (!_hasReadingEnded)
             _keys.Correct();
 
@@ -224,9 +239,8 @@ public sealed class ReportingCore
         // leaves the reset has replaced. Correct those keys, even if the delivery seemed to fail.
         _keys.PlanCorrectionOfOvertaken(_dispatch.InFlightOf(shard), resetAt: _reset.Latest);
 
-        // False means that the keys of failed batches exceeded the memory limit, and will not be retried.
         if (!_dispatch.Complete(shard, isDelivered, _clock.Now, effects))
-            _reset.Plan(ResetCause.TooManyKeys);
+            _resets.OnDroppedKeysEvicted();
     }
 
     private void CompleteReset(bool isDelivered)

@@ -4,7 +4,7 @@ namespace PresenceTracker.Protocol.Reporting;
 /// Tracks this node's reset: an order to a webhook or handler to discard earlier events, followed by a join for every current presence.
 /// A reset is planned (waits for a delay), then in flight (<see cref="TakeDue"/>), then complete, while its joins are delivered. It is
 /// pending in all three stages, and the next one can be planned during the last two. Each reporter (a node that sends to the same receiver)
-/// announces <see cref="PendingSince"/> as <c>ResetBefore</c>. One reset serves all reporters, so a later plan cancels an earlier one.
+/// announces <see cref="PendingSince"/> in its status. One reset serves all reporters, so a later plan cancels an earlier one.
 /// </summary>
 internal sealed class ResetPlan(ReportingClock clock)
 {
@@ -36,7 +36,7 @@ internal sealed class ResetPlan(ReportingClock clock)
     /// <summary>Cancels our plan if another node plans a later reset. If that node stops before sending it, we plan again.</summary>
     public void Observe(Reporter other, NodeId self)
     {
-        if (other.Status.ResetBefore is not { } theirs)
+        if (other.Status.ResetPendingSince is not { } theirs)
             return;
 
         if (Latest is null || theirs > Latest)

@@ -53,7 +53,7 @@ internal sealed class Stability(ReportingOptions options)
     public void KeepAdvancing(MonotonicTime now) => _neededUntil = now + options.StabilityWait;
 
     /// <summary>Enters the rounds that the other reporters' statuses allow, and updates the stable time.</summary>
-    public void Advance(ulong view, IReadOnlyList<ReporterStatus> listed, MonotonicTime now)
+    public void Advance(ulong view, IReadOnlyList<ReporterStatus> peers, MonotonicTime now)
     {
         if (view != View)
         {
@@ -61,21 +61,18 @@ internal sealed class Stability(ReportingOptions options)
             KeepAdvancing(now);
         }
 
-        // Nodes of release 0.2.0 count no rounds, so a longer margin replaces their part in the barrier. A node that lags by more than one
-        // round, such as a new one, skips ahead and gives up its barrier.
-        var peers = listed.Where(other => other.Round is not null).ToList();
-        var margin = peers.Count < listed.Count ? options.SettleTime : options.ReplicationLagMax;
-        var (lowest, highest) = (peers.Min(other => other.Round) ?? long.MaxValue, peers.Max(other => other.Round) ?? 0);
+        // A node that lags by more than one round, such as a new one, skips ahead and gives up its barrier.
+        var (lowest, highest) = peers.Count == 0 ? (long.MaxValue, 0) : (peers.Min(other => other.Round), peers.Max(other => other.Round));
         if (highest > Round + 1)
             (Round, _barrier) = (highest, null);
 
         IsAcknowledged |= lowest >= _acknowledgingRound;
-        IsAgreed = peers.TrueForAll(other => other.View == view);
+        IsAgreed = peers.All(other => other.View == view);
         while (IsAgreed && lowest >= Round)
         {
             if (_barrier is var (begunAt, lastRound) && Round == lastRound)
             {
-                _passed.Enqueue((begunAt, now + margin));
+                _passed.Enqueue((begunAt, now + options.ReplicationLagMax));
                 (_barrier, _lastPassed) = (null, begunAt);
             }
 

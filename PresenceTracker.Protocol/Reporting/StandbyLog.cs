@@ -36,7 +36,7 @@ internal sealed class StandbyLog(ReportingOptions options)
     {
         foreach (var copies in _byReporter.Values.Where(copies => copies.Reporter.Stopping is null))
         {
-            var behind = TimeSpan.FromSeconds(copies.Reporter.Status.BehindSeconds ?? 0);
+            var behind = TimeSpan.FromSeconds(copies.Reporter.Status.BehindSeconds);
             var lastTrusted = copies.Reporter.SuspectedSince ?? now;
             while (
                 copies.Queue.TryPeek(out var oldest)

@@ -7,7 +7,6 @@ namespace PresenceTracker.Protocol.Reporting;
 /// to the same webhook or handler) what they must resend if this node disappears.
 /// </summary>
 internal sealed class StatusPublisher(
-    ReportingOptions options,
     ReportingClock clock,
     MemberHistory members,
     Stability stability,
@@ -37,29 +36,26 @@ internal sealed class StatusPublisher(
         var age = (ulong)(clock.Now - oldest ?? TimeSpan.Zero).TotalSeconds;
         var behind = age < (reporters.IsStopping ? 1UL : 5UL) ? 0 : (long)BitOperations.RoundUpToPowerOf2(2 * age);
 
-        // A new node publishes null instead of `behind`, so that the others do not take it for one that returns from a partition. Legacy
-        // reporters (release 0.2.0) assign it no topics meanwhile, so with them it stays new for SettleTime (the clock starts at zero).
-        // That lets them report the leaves that only they see.
-        var isNew = !HasTicked || (clock.Now < default(MonotonicTime) + options.SettleTime && reporters.HasLegacyReporter);
-
         // A repair corrects what this node sent while another reporter was unreachable. It lasts until the corrections are delivered.
         var isDeliveringRepair = Last is { IsRepairing: true } && oldest <= recovery.RepairEndsAt;
-        var status = new ReporterStatus(
-            isNew && behind == 0 && !reporters.IsStopping ? null : behind,
-            reporters.StartedAtUnix,
-            reset.PendingSince,
-            recovery.IsRepairing || isDeliveringRepair || keys.HasCorrections || dispatch.HasDroppedKeys
-        )
+        var status = new ReporterStatus
         {
-            IsStopping = reporters.IsStopping,
-            IsCoalescing = dispatch.IsCoalescing,
-            // Hashes of reported changes that may not have replicated yet, an acknowledgement counter, and a checksum of the known nodes.
-            Unstable = reporters.IsStopping ? unstable.Encode(stability, members, reporters) : null,
+            StartedAt = reporters.StartedAtUnix,
+            Clock = clock.UnixNow,
             Round = stability.Round,
             View = stability.View,
+            BehindSeconds = behind,
+            IsNew = !HasTicked && behind == 0 && !reporters.IsStopping,
+            ResetPendingSince = reset.PendingSince,
+            IsRepairing = recovery.IsRepairing || isDeliveringRepair || keys.HasCorrections || dispatch.HasDroppedKeys,
+            IsStopping = reporters.IsStopping,
+            IsCoalescing = dispatch.IsCoalescing,
+            Unstable = reporters.IsStopping ? unstable.Encode(stability, members, reporters) : null,
         };
-        if (status != Last)
-            effects.Add(new ReportingEffect.Register((status with { Clock = clock.UnixNow }).ToMeta()));
+
+        // The clock alone is no reason to publish, or an idle cluster would cause traffic.
+        if (Last is null || status != Last with { Clock = status.Clock })
+            effects.Add(new ReportingEffect.Register(status.ToMeta()));
         Last = status;
     }
 }

@@ -6,7 +6,7 @@ namespace PresenceTracker.Protocol.Reporting;
 /// Checks whether the reporters (the nodes that send events to one webhook or handler) see the same cluster. Each publishes its
 /// <em>view</em>: a checksum of the reporters and cluster members that it knows. While the views agree, <see cref="Stability"/> advances
 /// the <em>stable time</em>: every reporter has received all that any had received by then. An <em>older</em> reporter started before this
-/// node, and has no <c>JoinedAt</c>. Until one has had our view, they may know of a failed node that this node has never met.
+/// node. Until one has had our view, they may know of a failed node that this node has never met.
 /// </summary>
 internal sealed class ViewComparison(ReportingClock clock, MemberHistory members, Stability stability, ReporterTable reporters)
 {
@@ -24,12 +24,8 @@ internal sealed class ViewComparison(ReportingClock clock, MemberHistory members
         foreach (var reporter in listed)
         {
             members.Registered(reporter.Node, reporter.Status, clock.Now);
-            HasAgreedWithOlder |= reporter.JoinedAt is null && HasOurView(reporter.Status, listed);
-
-            // A new reporter skips the changes that it received before it started, so it cannot be relied on to send those. This node has
-            // them all (CaughtUpSince) once the stable time reaches the moment when it began to assign it events (ActiveSince).
-            if (reporter.ActiveSince <= stability.Time)
-                reporter.CaughtUpSince ??= clock.Now;
+            HasAgreedWithOlder |= reporter.IsOlder && HasOurView(reporter.Status, listed);
+            reporter.CatchUp(stability.Time, clock.Now);
         }
     }
 
@@ -47,10 +43,8 @@ internal sealed class ViewComparison(ReportingClock clock, MemberHistory members
         if (older.View == ViewOf(listed, selfAsReporter: true, selfAsMember: true))
             return true;
 
-        // Release 0.2.0 publishes no view, so it counts as one that has not noticed this node.
         var lacksOnlyThisNode =
-            older.View is null
-            || older.View == ViewOf(listed, selfAsReporter: false, selfAsMember: true)
+            older.View == ViewOf(listed, selfAsReporter: false, selfAsMember: true)
             || older.View == ViewOf(listed, selfAsReporter: false, selfAsMember: false);
 
         // The webhook or handler orders events by time, so such a partial match does not count while the older one's clock is behind ours.

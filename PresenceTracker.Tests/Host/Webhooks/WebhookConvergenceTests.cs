@@ -125,9 +125,9 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
     }
 
     [LongFact]
-    public async Task Receiver_is_correct_during_a_rolling_upgrade_from_0_2_0_without_a_reset()
+    public async Task Receiver_is_correct_during_a_rolling_upgrade_from_0_6_0_without_a_reset()
     {
-        using var former = HostFolder.OfRelease("0.2.0");
+        using var former = HostFolder.OfRelease("0.6.0");
         await using var backend = _backend = await WebhookBackend.StartAsync();
         await using var cluster = _cluster = await HostCluster.StartAsync(2, former, Arguments);
         await using var crowd = await JoinAsync();

@@ -5,24 +5,23 @@ namespace PresenceTracker.Tests.Library.Handlers;
 
 /// <summary>
 /// Whether a starting node sends a reset to a <c>OneNode</c> handler. A reset tells the handler to discard its earlier state, and is
-/// followed by a join for every presence. Each node with the handler registers as a presence whose meta is its status. The test registers
-/// the other node as release 0.2.0 does.
+/// followed by a join for every presence. Each node with the handler registers as a presence whose meta is its status. The test writes the
+/// status of the other node.
 /// </summary>
 public sealed class HandlerStartTests() : SeveralNodesTest(count: 2)
 {
+    private const string Fields = """ "startedAt":"2000-01-01T00:00:00Z","clock":"2000-01-01T00:00:00Z","round":0,"view":1 """;
+    private const string Resetting = $$"""{{{Fields}},"behindSeconds":0,"resetBefore":"2000-01-01T00:00:00Z"}""";
+
     private readonly string _key = typeof(OneNodeHandler).ToString();
     private readonly Owner _owner = Owner.Connection("presence handler");
     private readonly OneNodeHandler _handler = new();
 
-    /// <param name="other">
-    /// The status of the other node. <c>beginsAt</c> means that it is not reporting yet, and <c>resetBefore</c> that it will send a reset.
-    /// </param>
+    /// <param name="other">The meta of the other node. An empty one is not a status.</param>
     [Theory]
-    [InlineData("""{"beginsAt":"2000-01-01T00:00:00Z"}""", 1)]
-    [InlineData("""{"beginsAt":"2999-01-01T00:00:00Z"}""", 1)]
-    [InlineData("{}", 0)]
-    [InlineData("""{"behindSeconds":0}""", 0)]
-    [InlineData("""{"behindSeconds":0,"resetBefore":"2000-01-01T00:00:00Z"}""", 0)]
+    [InlineData("{}", 1)]
+    [InlineData($$"""{{{Fields}}}""", 0)]
+    [InlineData(Resetting, 0)]
     public async Task Node_sends_a_reset_unless_another_one_is_already_reporting(string other, int resets)
     {
         using var service = await StartAsync(other);
@@ -35,7 +34,7 @@ public sealed class HandlerStartTests() : SeveralNodesTest(count: 2)
     [Fact]
     public async Task Node_takes_over_the_reset_of_a_node_that_stops_before_delivering_it()
     {
-        using var service = await StartAsync("""{"behindSeconds":0,"resetBefore":"2000-01-01T00:00:00Z"}""");
+        using var service = await StartAsync(Resetting);
 
         await A.UntrackAsync(Tracker.HandlersTopic, _key, _owner);
 

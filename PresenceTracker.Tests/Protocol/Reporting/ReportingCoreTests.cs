@@ -307,7 +307,7 @@ public sealed class ReportingCoreTests
             Handle(new ReportingInput.BatchCompleted(Shard: 0, IsDelivered: true));
         }
 
-        Assert.NotNull(OwnStatus.ResetBefore);
+        Assert.NotNull(OwnStatus.ResetPendingSince);
     }
 
     [Fact]
@@ -407,7 +407,7 @@ public sealed class ReportingCoreTests
 
         void AnnounceReset(long? pendingSince)
         {
-            var status = ReporterStatus.Read(_registry.Single().Meta)! with { ResetBefore = pendingSince };
+            var status = ReporterStatus.Read(_registry.Single().Meta)! with { ResetPendingSince = pendingSince };
             Register(PresenceEvent.Updated(_registry.Single(), RegistrationOfPeer(status)));
         }
     }
@@ -445,7 +445,7 @@ public sealed class ReportingCoreTests
     {
         Pass(seconds: 1);
         _directory.Apply(new MembershipEffect.NodeUp(new NodeRecord(Peer, 0, [])));
-        var status = new ReporterStatus(0, startedAt ?? _seconds * 1000, ResetBefore: null, IsRepairing: false) { Round = 0 };
+        var status = new ReporterStatus { StartedAt = startedAt ?? _seconds * 1000, Clock = _seconds * 1000 };
         Register(PresenceEvent.Joined(RegistrationOfPeer(status)));
     }
 
