@@ -115,8 +115,8 @@ public sealed class PresenceHubOptions
     /// <summary>
     /// Sets how long a topic's presence changes are batched into one diff: this value times the number of this node's connections in the
     /// topic. The first change after a quiet period is sent at once. Zero disables batching. Default: 100 µs, so a room of 300 gets a diff
-    /// every 30 ms. Unless you set it, a topic that changes more than about 40 times per second is batched for up to 50 ms, however small
-    /// it is.
+    /// every 30 ms. Unless you set it, a busy node also batches a topic that changes more than about 40 times per second for up to 50 ms,
+    /// however small it is.
     /// </summary>
     /// <remarks>
     /// If you bind these options with .NET's configuration binder, it can assign this property even if the section has no such key, which

@@ -3,10 +3,10 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>
-/// Decides the minimum time between two batches of a topic, from its size and its rate of change. See decision 20 in
-/// docs/internals/decisions.md. Not thread-safe.
+/// Decides the minimum time between two batches of a topic, from its size and, while the node is busy, its rate of change. See decision 20
+/// in docs/internals/decisions.md. Not thread-safe.
 /// </summary>
-internal sealed class BatchWindow(PresenceHubOptions options)
+internal sealed class BatchWindow(PresenceHubOptions options, ThreadPoolLoad load)
 {
     // The rate is measured over this many diffs, so that a short burst in a quiet topic is not delayed.
     private const int SampleDiffs = 16;
@@ -23,10 +23,11 @@ internal sealed class BatchWindow(PresenceHubOptions options)
     /// <summary>The window that the number of subscribers alone demands. Can be called from any thread.</summary>
     public TimeSpan ForSize(int subscribers) => Min(options.DiffWindowPerConnection * subscribers, options.DiffWindowMax);
 
-    public TimeSpan For(int subscribers) =>
-        subscribers > 0 && options.HasDefaultDiffWindow
-            ? Max(ForSize(subscribers), Min(_rateWindow, options.DiffWindowMax))
-            : ForSize(subscribers);
+    public TimeSpan For(int subscribers)
+    {
+        var (forSize, forRate) = (ForSize(subscribers), Min(_rateWindow, options.DiffWindowMax));
+        return subscribers > 0 && options.HasDefaultDiffWindow && forRate > forSize && load.IsBusy() ? forRate : forSize;
+    }
 
     /// <summary>Call it for each batch. The window doubles while batches have several diffs, and is reset after a pause.</summary>
     /// <param name="elapsed">The time since the previous batch.</param>

@@ -6,7 +6,7 @@ namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>
 /// This node's only subscription to a topic on behalf of clients. One loop gives each new <see cref="FeedSubscriber"/> a snapshot. Another
-/// delivers the changes in batches, about one per window: an interval that grows with the rate of change and the number of subscribers that
+/// delivers the changes in batches, about one per window: the <see cref="BatchWindow"/>, which counts only the subscribers that
 /// accept a delay (<c>IsBatched</c>). The first change after a quiet period is delivered immediately. If a subscriber sends encoded
 /// presences (<c>NeedsPayloads</c>), the feed first calls the enricher: application code that adds fields to keys. Thread-safe.
 /// </summary>
@@ -20,7 +20,7 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
 
     private readonly MemberSet<FeedSubscriber> _subscribers = new();
     private readonly Channel<FeedSubscriber> _joining = Channel.CreateUnbounded<FeedSubscriber>(new() { SingleReader = true });
-    private readonly BatchWindow _window = new(feeds.Options);
+    private readonly BatchWindow _window = new(feeds.Options, feeds.Load);
     private readonly CancellationTokenSource _end = new();
 
     private readonly SemaphoreSlim _deliveryLock = new(1, 1);
@@ -30,6 +30,7 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
     private WeakReference<FeedMessage>? _largeState;
     private Subscription? _subscription;
     private volatile TopicView? _view;
+    private volatile TopicView? _viewBeforeBatch;
     private volatile bool _hasLoopFailed;
     private int _batchedSubscribers;
     private Task _running = Task.CompletedTask;
@@ -56,6 +57,10 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
         feed.Subscribed = feed.SubscribeAsync();
         return feed;
     }
+
+    /// <summary>Returns <see cref="View"/>, or the view before it if the latest batch has not reached a subscriber yet.</summary>
+    /// <param name="version">Of a subscriber that receives every batch. The caller must keep the next batch from reaching it.</param>
+    public TopicView ViewAt(ulong version) => View is var view && view.Version == version ? view : _viewBeforeBatch ?? view;
 
     public void Add(FeedSubscriber subscriber)
     {
@@ -188,9 +193,11 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
         _snapshotsAhead.RemoveAll(snapshot => snapshot.Version <= batch.After.Version);
         if (Array.Exists(_subscribers.All, subscriber => subscriber.NeedsPayloads))
             batch.Fields = await feeds.Enricher.FetchAsync(topic, batch.Events).ConfigureAwait(false);
+        _viewBeforeBatch = View;
         _view = batch.After;
         Metrics.Published();
         ForEach(_subscribers.All, subscriber => subscriber.OnBatch(batch));
+        _viewBeforeBatch = null;
     }
 
     private async Task DeliverSnapshotsAsync()

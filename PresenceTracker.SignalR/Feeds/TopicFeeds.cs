@@ -21,6 +21,7 @@ internal sealed partial class TopicFeeds : IDisposable
     {
         (Tracker, Enricher, Options, Pool, _logger) = (tracker, enricher, options, pool, logger);
         _index = new(options.SortBy, options.GroupBy, Collation.Find(options.SortCulture)!.Value);
+        Load = new(tracker.SystemClock, static probe => ThreadPool.UnsafeQueueUserWorkItem(probe, preferLocal: false));
         Metrics = new FeedMetrics(
             tracker.Self.Address,
             longestQueue: () => _feeds.All.Select(feed => feed.LongestQueue).DefaultIfEmpty().Max(),
@@ -31,7 +32,7 @@ internal sealed partial class TopicFeeds : IDisposable
             {
                 FollowAsync = FollowAsync,
                 CountInterval = options.CountInterval,
-                PauseAfter = new BatchWindow(options).ForSize,
+                PauseAfter = new BatchWindow(options, Load).ForSize,
                 EnrichAsync = enricher.FetchAsync,
                 OnTooManyGroups = OnTooManyGroups,
             }
@@ -48,6 +49,8 @@ internal sealed partial class TopicFeeds : IDisposable
     public BytePool Pool { get; }
 
     public FeedMetrics Metrics { get; }
+
+    public ThreadPoolLoad Load { get; }
 
     /// <summary>Computes the views of clients from these feeds. It shares the tracker's sort indexes.</summary>
     public ViewEngine Views { get; }

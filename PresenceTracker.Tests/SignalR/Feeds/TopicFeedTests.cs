@@ -56,10 +56,24 @@ public sealed class TopicFeedTests : IAsyncLifetime
         await TrackAsync("cy");
 
         Assert.Equal(["bob", "cy"], await diffs.Reader.ReadAsync().AsTask().InTime());
-
-        static string[] JoinedKeys(FeedMessage diff) =>
-            [.. JsonNode.Parse(diff.Payload.Utf8)!["joins"]!.AsObject().Select(join => join.Key)];
     }
+
+    [Fact]
+    public async Task An_idle_node_sends_each_change_of_a_small_room_at_once()
+    {
+        // The clock never advances, so no work waits, and a window would never end.
+        var diffs = Channel.CreateUnbounded<string[]>();
+        await StartAsync(members: 1, new PresenceHubOptions(), new FakeTimeProvider(), diff => diffs.Writer.TryWrite(JoinedKeys(diff)));
+
+        for (var i = 0; i < 100; i++)
+        {
+            await TrackAsync($"user{i}");
+            Assert.Equal([$"user{i}"], await diffs.Reader.ReadAsync().AsTask().InTime());
+        }
+    }
+
+    private static string[] JoinedKeys(FeedMessage diff) =>
+        [.. JsonNode.Parse(diff.Payload.Utf8)!["joins"]!.AsObject().Select(join => join.Key)];
 
     private Task<TrackResult> TrackAsync(string key) => _node.Tracker.TrackAsync(Room, key, Owner.Connection(key)).InTime();
 

@@ -1,0 +1,64 @@
+namespace PresenceTracker.Tests.SignalR.Feeds;
+
+/// <summary>A node is busy while work keeps waiting for a thread. Only then does the rate of change widen the batch window.</summary>
+public sealed class ThreadPoolLoadTests
+{
+    private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
+
+    [Theory]
+    [InlineData(0.05)]
+    [InlineData(0.9)]
+    public void A_node_whose_work_starts_within_a_millisecond_is_not_busy(double delayMs) =>
+        Assert.Equal(TimeSpan.Zero, new VirtualThreadPool().Run(Minute, () => delayMs));
+
+    [Fact]
+    public void Garbage_collection_pauses_do_not_make_a_node_busy()
+    {
+        var probes = 0;
+
+        Assert.Equal(TimeSpan.Zero, new VirtualThreadPool().Run(Minute, () => (++probes % 50) switch
+                {
+                    0 => 300,
+                    < 4 => 3,
+                    _ => 0.1,
+                }));
+    }
+
+    [Theory]
+    [InlineData(1.5)]
+    [InlineData(10)]
+    public void A_saturated_node_becomes_busy_within_200_ms(double delayMs) =>
+        Assert.InRange(
+            Minute - new VirtualThreadPool().Run(Minute, () => delayMs),
+            TimeSpan.FromMilliseconds(50),
+            TimeSpan.FromMilliseconds(200)
+        );
+
+    [Fact]
+    public void A_node_stays_busy_when_batching_only_shortens_the_delay() =>
+        Assert.InRange(VirtualThreadPool.Busy().Run(Minute, () => 0.4), Minute, 2 * Minute);
+
+    [Fact]
+    public void A_node_stops_being_busy_a_second_after_the_load_ends() =>
+        Assert.Equal(1, VirtualThreadPool.Busy().Run(Minute, () => 0.1).TotalSeconds, tolerance: 0.01);
+
+    [Fact]
+    public void A_node_without_changes_stops_being_busy()
+    {
+        var pool = VirtualThreadPool.Busy();
+
+        pool.Advance(TimeSpan.FromSeconds(1));
+
+        Assert.False(pool.Load.IsBusy());
+    }
+
+    [Fact]
+    public void The_pool_is_probed_at_most_200_times_per_second()
+    {
+        var pool = new VirtualThreadPool();
+
+        pool.Run(TimeSpan.FromSeconds(1), () => 0.1);
+
+        Assert.InRange(pool.Probes, 150, 200);
+    }
+}
