@@ -9,8 +9,10 @@ internal abstract class DiffSubscriber : FeedSubscriber
 {
     private readonly HiddenKeysSource _hiddenKeys;
 
-    // After reading what is queued, the client has this version of the topic, without these keys.
+    // After reading what is queued, the client has this version of the topic, without these keys. While it receives every batch, only the
+    // number is stored, because a reference to each new view would lengthen GC pauses. See decision 22 in docs/internals/decisions.md.
     private TopicView? _seen;
+    private ulong? _seenVersion;
     private HiddenKeys _hidden = HiddenKeys.None;
 
     protected DiffSubscriber(TopicFeed feed, HiddenKeysSource hiddenKeys)
@@ -26,6 +28,9 @@ internal abstract class DiffSubscriber : FeedSubscriber
     /// <summary>Whether batches are skipped until <see cref="CatchUp"/> is called.</summary>
     protected bool IsBehind { get; private set; }
 
+    // Null before the snapshot.
+    private TopicView? Seen => _seen ?? (_seenVersion is { } version ? Feed.ViewAt(version) : null);
+
     public sealed override void OnSnapshot(FeedSnapshot snapshot)
     {
         lock (Gate)
@@ -33,7 +38,7 @@ internal abstract class DiffSubscriber : FeedSubscriber
             _hidden = _hiddenKeys.Current;
             _seen = SendSnapshot(snapshot, _hidden);
             if (_seen.Version < Feed.View.Version)
-                FallBehind();
+                FallBehind(_seen);
         }
     }
 
@@ -41,13 +46,14 @@ internal abstract class DiffSubscriber : FeedSubscriber
     {
         lock (Gate)
         {
-            if (IsEnded || IsBehind || batch.Since(_seen!) is not { } changes)
+            var seen = Seen!;
+            if (IsEnded || IsBehind || batch.Since(seen) is not { } changes)
                 return;
 
-            if (TrySendChanges(changes.Without(_hidden), ref _seen!))
-                _seen = batch.After;
+            if (TrySendChanges(changes.Without(_hidden), ref seen))
+                (_seen, _seenVersion) = (null, batch.After.Version);
             else
-                FallBehind();
+                FallBehind(seen);
         }
     }
 
@@ -92,14 +98,14 @@ internal abstract class DiffSubscriber : FeedSubscriber
     {
         lock (Gate)
         {
-            if (_seen is not null && !IsBehind)
-                FallBehind();
+            if (Seen is { } seen && !IsBehind)
+                FallBehind(seen);
         }
     }
 
-    private void FallBehind()
+    private void FallBehind(TopicView seen)
     {
-        IsBehind = true;
+        (_seen, IsBehind) = (seen, true);
         ScheduleCatchUp();
     }
 }

@@ -47,16 +47,9 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner, TimePro
                 return isDiscarded;
             }
 
-            var entry = new OutboxEntry(source) { IsCounted = isCounted, Finished = finished };
-            var lane = Append(entry);
-            Hold(entry, payload);
-            if (_isRunning || lane.Count > 1 || !MayWriteInline(source, payload))
-            {
-                Schedule();
-                return true;
-            }
-
-            if (!TryBeginWrite(lane))
+            if (!isCounted && finished is null && !payload.IsLarge && !_isRunning && LaneOf(source.Overflow).Count == 0)
+                BeginDirectWrite(source);
+            else if (!Enqueue(new OutboxEntry(source) { IsCounted = isCounted, Finished = finished }, payload))
                 return true;
 
             _isRunning = true;
@@ -163,6 +156,28 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner, TimePro
         source.Overflow != Overflow.ReportGap
         && (!payload.IsLarge || (SynchronizationContext.Current is null && TaskScheduler.Current == TaskScheduler.Default));
 
+    /// <returns>Whether the entry has become current, so that the caller must write it.</returns>
+    private bool Enqueue(OutboxEntry entry, SharedPayload payload)
+    {
+        var lane = Append(entry);
+        Hold(entry, payload);
+        if (!_isRunning && lane.Count == 1 && MayWriteInline(entry.Source, payload))
+            return TryBeginWrite(lane);
+
+        Schedule();
+        return false;
+    }
+
+    // The usual diff for an idle connection bypasses the lane, and its payload is held only if the write has to wait. It so stores no new
+    // object in the connection, which would lengthen GC pauses. See decision 22 in docs/internals/decisions.md.
+    private void BeginDirectWrite(OutboxSource source)
+    {
+        var entry = source.DirectEntry ??= new OutboxEntry(source);
+        (entry.Finished, _current, _lastLane) = (null, entry, (int)source.Overflow);
+        LaneOf(source.Overflow).Pending++;
+        source.Pending++;
+    }
+
     /// <summary>The write loop. Never fails.</summary>
     /// <param name="isInline">Whether it was started by a sender, which writes only its own payload.</param>
     private async Task WriteAsync(SharedPayload? payload, bool isInline)
@@ -172,7 +187,14 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner, TimePro
             try
             {
                 var source = _current!.Source;
-                await (payload is null ? source.ReportGapAsync() : source.WriteAsync(payload)).ConfigureAwait(false);
+                var writing = payload is null ? source.ReportGapAsync() : source.WriteAsync(payload);
+                if (!writing.IsCompleted && _current == source.DirectEntry)
+                {
+                    lock (_gate)
+                        Hold(_current!, payload!);
+                }
+
+                await writing.ConfigureAwait(false);
             }
             catch (Exception failure)
             {

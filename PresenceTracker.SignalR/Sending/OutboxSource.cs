@@ -30,6 +30,9 @@ internal abstract class OutboxSource(Overflow overflow, BytePool pool)
     /// <summary>Whether a gap notice for it is queued. Set by the outbox.</summary>
     public bool HasGap { get; set; }
 
+    /// <summary>The entry that the outbox reuses for writes that bypass its queue.</summary>
+    public OutboxEntry? DirectEntry { get; set; }
+
     /// <summary>Completes when the connection has room for more. The outbox makes one call at a time, over all its sources.</summary>
     /// <param name="payload">Valid only until the task completes.</param>
     public abstract ValueTask WriteAsync(SharedPayload payload);

@@ -61,7 +61,7 @@ internal sealed class DirectUpgrade(IHttpUpgradeFeature upgrade, TcpSocket? conn
         private volatile bool _hasReceived;
         private volatile bool _isDisposed;
         private volatile int _writes;
-        private Stream? _output;
+        private bool? _isDirect;
 
         public long? Writes => _isDisposed ? null : _writes;
 
@@ -86,13 +86,13 @@ internal sealed class DirectUpgrade(IHttpUpgradeFeature upgrade, TcpSocket? conn
         {
             // Until the client has sent something, the upgrade response may still be in Kestrel's pipe. A first write at that time must
             // follow it through the pipe, and so must all later writes, to stay in order.
-            _output ??= _hasReceived && connection is not null ? new NetworkStream(connection) : kestrelStream;
+            _isDirect ??= _hasReceived && connection is not null;
             _writes++;
-            return _output == kestrelStream ? _output.WriteAsync(buffer, cancellationToken) : WriteDirectlyAsync(buffer, cancellationToken);
+            return _isDirect.Value ? WriteDirectlyAsync(buffer, cancellationToken) : kestrelStream.WriteAsync(buffer, cancellationToken);
         }
 
         public override Task FlushAsync(CancellationToken cancellationToken) =>
-            _output?.FlushAsync(cancellationToken) ?? Task.CompletedTask;
+            _isDirect == false ? kestrelStream.FlushAsync(cancellationToken) : Task.CompletedTask;
 
         public override void Flush() => throw new NotSupportedException();
 
@@ -107,7 +107,6 @@ internal sealed class DirectUpgrade(IHttpUpgradeFeature upgrade, TcpSocket? conn
         protected override void Dispose(bool disposing)
         {
             _isDisposed = true;
-            _output?.Dispose();
             kestrelStream.Dispose();
             base.Dispose(disposing);
         }
@@ -116,9 +115,16 @@ internal sealed class DirectUpgrade(IHttpUpgradeFeature upgrade, TcpSocket? conn
         {
             try
             {
-                await _output!.WriteAsync(buffer, cancellationToken).ConfigureAwait(false);
+                // Each SendAsync makes the next garbage collection scan the objects around the socket, so use it only for what must wait.
+                // It also reports the errors. Kestrel's reads are asynchronous, and do not depend on Blocking.
+                cancellationToken.ThrowIfCancellationRequested();
+                if (connection!.Blocking)
+                    connection.Blocking = false;
+                var sent = connection.Send(buffer.Span, SocketFlags.None, out _);
+                if (sent < buffer.Length)
+                    await connection.SendAsync(buffer[sent..], cancellationToken).ConfigureAwait(false);
             }
-            catch (Exception failure) when (failure is IOException or ObjectDisposedException)
+            catch (Exception failure) when (failure is SocketException or ObjectDisposedException)
             {
                 // As in Kestrel, only the reader reports a broken connection. SignalR can mistake a failed write for a send timeout, after
                 // which it rejects a stateful reconnect.

@@ -45,6 +45,41 @@ public sealed class HiddenKeysFeedTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_block_while_a_batch_is_on_its_way_to_the_viewer_loses_none_of_its_changes()
+    {
+        await TrackAsync("ann");
+        var (reached, resume) = (
+            new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously),
+            new TaskCompletionSource()
+        );
+        (HidingAuthorizer Authorizer, Screen List)[] viewers = [(new(), new("one", Detail.Statuses)), (new(), new("two", Detail.Statuses))];
+        var connections = new ConnectionPresences[viewers.Length];
+        foreach (var (index, viewer) in viewers.Index())
+        {
+            connections[index] = await WatchAsync(viewer.Authorizer, message =>
+            {
+                viewer.List.Receive(message.Name, message.Payload);
+                if (viewer.List.Frames.Any(frame => frame.Contains("\"cy\"", StringComparison.Ordinal)) && reached.TrySetResult(index))
+                    resume.Task.Wait(Expect.WaitTimeout);
+                return default;
+            });
+        }
+
+        await Expect.UntilAsync(() => viewers.All(viewer => !viewer.List.Frames.IsEmpty), "both viewers have the state");
+        await TrackAsync("bob");
+        await Expect.UntilAsync(() => viewers.All(viewer => viewer.List.Frames.Count == 2), "both viewers have a diff");
+        await TrackAsync("cy");
+        var waiting = 1 - await reached.Task.InTime();
+
+        viewers[waiting].Authorizer.Hide("ann");
+        await ReauthorizeAsync(connections[waiting]).InTime();
+
+        var list = viewers[waiting].List;
+        await Expect.UntilAsync(() => list.Text == list.TextFor(["bob=", "cy="]), "bob and cy", () => list.Text);
+        resume.SetResult();
+    }
+
+    [Fact]
     public async Task A_large_private_state_is_not_encoded_until_the_node_has_memory_for_it()
     {
         await Task.WhenAll(Enumerable.Range(0, 30).Select(user => TrackAsync($"user{user}", new string('x', 3_000))));

@@ -59,6 +59,33 @@ public sealed class DirectUpgradeTests
         Assert.True(socket.SafeHandle.IsClosed);
     }
 
+    [Fact]
+    public async Task A_write_larger_than_the_socket_buffer_waits_without_blocking_and_arrives_whole()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        using var socket = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        await socket.ConnectAsync(listener.LocalEndpoint).InTime();
+        using var receiver = await listener.AcceptTcpClientAsync().InTime();
+        await using var stream = await new DirectUpgrade(new UpgradeFeature([0]), socket).UpgradeAsync();
+        await stream.ReadExactlyAsync(new byte[1]);
+        var (sent, received) = (new byte[32 * 1024 * 1024], new byte[32 * 1024 * 1024]);
+        new Random(1).NextBytes(sent);
+
+        var writing = await Task.Run(() => new[] { WriteInPartsAsync() }).InTime();
+        Assert.False(writing[0].IsCompleted);
+        await receiver.GetStream().ReadExactlyAsync(received).AsTask().InTime();
+
+        await writing[0].InTime();
+        Assert.True(sent.AsSpan().SequenceEqual(received));
+
+        async Task WriteInPartsAsync()
+        {
+            foreach (var part in sent.Chunk(100_000))
+                await stream.WriteAsync(part);
+        }
+    }
+
     private sealed class UpgradeFeature(byte[] received) : IHttpUpgradeFeature
     {
         public bool IsUpgradableRequest => true;
