@@ -15,9 +15,9 @@ if (args is [HubProgram.Name, var backplane, ..])
     return 0;
 }
 
-if (args is [PresenceHubProgram.Name, var kind, ..])
+if (args is [PresenceHubProgram.Name, var libraries, var kind, ..])
 {
-    await PresenceHubProgram.RunAsync(kind, args.ElementAtOrDefault(2));
+    await ReleaseContext.RunAsync(libraries, PresenceHubProgram.RunAsync, kind, args.ElementAtOrDefault(3));
     return 0;
 }
 

@@ -16,7 +16,7 @@ internal static class DeployedApplication
     public static void ApplyRuntimeSettings(ProcessStartInfo start)
     {
         start.Environment["DOTNET_TieredPGO"] = "0";
-        start.Environment["DOTNET_GCgen0MaxBudget"] = "0x1000000";
+        start.Environment["DOTNET_GCGen0MaxBudget"] = "0x1000000";
         start.Environment[DotnetCommand.SpinLimit] = "0";
     }
 

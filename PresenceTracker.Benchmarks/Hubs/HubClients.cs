@@ -46,12 +46,12 @@ internal sealed class HubClients(HubWorkload workload, ClientPlans plans, int[] 
 
     /// <summary>Makes changes at a fixed rate, however slow the servers are, and then waits until all have been delivered.</summary>
     /// <returns>The number of changes.</returns>
-    public int MakeChangesUntil(Task stop)
+    public int MakeChangesUntil(int perSecond, Task stop)
     {
         var changes = 0;
         for (var since = Stopwatch.StartNew(); !stop.IsCompleted; Thread.Sleep(1))
         {
-            for (var due = since.Elapsed.TotalSeconds * workload.ChangesPerSecond; changes < due; changes++)
+            for (var due = since.Elapsed.TotalSeconds * perSecond; changes < due; changes++)
             {
                 if (workload.RoomSize is null)
                     AddClient();

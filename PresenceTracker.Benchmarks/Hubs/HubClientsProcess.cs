@@ -7,6 +7,9 @@ internal sealed class HubClientsProcess(HubWorkload workload, HubServers servers
 {
     public HubWorkload Workload => workload;
 
+    /// <summary>The rate of the next changes.</summary>
+    public int ChangesPerSecond { get; set; } = workload.ChangesPerSecond;
+
     /// <inheritdoc cref="HubClients.Connect"/>
     public Task<TimeSpan> ConnectAsync() => AskAsync<TimeSpan>("connect");
 
@@ -15,7 +18,7 @@ internal sealed class HubClientsProcess(HubWorkload workload, HubServers servers
     public async Task<TimeSpan> MakeChangesUntilAsync(Task stop)
     {
         var before = servers.ProcessorTime;
-        await WriteAsync("start");
+        await WriteAsync($"start {ChangesPerSecond}");
         await stop;
         await AskAsync<int>("stop");
         return servers.ProcessorTime - before;

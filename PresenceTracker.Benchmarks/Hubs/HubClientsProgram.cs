@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 
 namespace PresenceTracker.Benchmarks.Hubs;
@@ -13,11 +14,14 @@ internal static class HubClientsProgram
         var clients = new HubClients(workload, new ClientPlans(workload), JsonSerializer.Deserialize<int[]>(portsJson)!);
         while (Console.In.ReadLine() is { } request)
         {
-            object response = request switch
+            object response = request.Split(' ') switch
             {
-                "connect" => clients.Connect(),
-                "start" => clients.MakeChangesUntil(stop: Task.Run(Console.In.ReadLine)),
-                "report" => clients.TakeReport(),
+                ["connect"] => clients.Connect(),
+                ["start", var rate] => clients.MakeChangesUntil(
+                    int.Parse(rate, CultureInfo.InvariantCulture),
+                    Task.Run(Console.In.ReadLine)
+                ),
+                ["report"] => clients.TakeReport(),
                 _ => throw new InvalidOperationException($"Unknown request '{request}'."),
             };
             Console.Out.WriteLine(JsonSerializer.Serialize(response));

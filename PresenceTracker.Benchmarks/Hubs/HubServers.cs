@@ -15,6 +15,9 @@ internal sealed class HubServers(HubProcess first, HubProcess second, Process? r
     public static Task<HubServers> StartTrackerAsync(bool withOnlineList) =>
         StartClusterAsync(withOnlineList ? PresenceHubProgram.OursWithOnlineList : HubProgram.Ours);
 
+    /// <summary>Starts servers for rooms with the libraries of an archived release.</summary>
+    public static Task<HubServers> StartReleaseAsync(string version) => StartClusterAsync(HubProgram.Ours, version);
+
     public static Task<HubServers> StartWithViewsAsync() => StartClusterAsync(PresenceHubProgram.OursWithViews);
 
     /// <returns>Null if <c>redis-server</c> is not on the PATH.</returns>
@@ -65,12 +68,12 @@ internal sealed class HubServers(HubProcess first, HubProcess second, Process? r
         }
     }
 
-    private static async Task<HubServers> StartClusterAsync(string kind)
+    private static async Task<HubServers> StartClusterAsync(string kind, string version = ReleaseContext.Current)
     {
-        var seed = await StartAsync(kind);
-        return new HubServers(seed, await StartAsync(kind, seed.Node), redis: null);
+        var seed = await StartAsync([kind], version);
+        return new HubServers(seed, await StartAsync([kind, seed.Node], version), redis: null);
     }
 
-    private static Task<HubProcess> StartAsync(params string[] arguments) =>
-        HubProcess.StartWithShortWarmUpAsync([PresenceHubProgram.Name, .. arguments]);
+    private static Task<HubProcess> StartAsync(string[] arguments, string version = ReleaseContext.Current) =>
+        HubProcess.StartWithShortWarmUpAsync([PresenceHubProgram.Name, version, .. arguments]);
 }

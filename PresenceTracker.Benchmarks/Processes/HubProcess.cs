@@ -38,17 +38,16 @@ internal sealed class HubProcess : IAsyncDisposable
         );
 
     /// <summary>Starts one of this assembly's server programs with settings that complete JIT compilation within seconds.</summary>
-    /// <param name="collectsLikeHost">Whether to collect garbage after 16 MiB per heap, as the Host does.</param>
-    public static Task<HubProcess> StartWithShortWarmUpAsync(string[] arguments, bool collectsLikeHost = false) =>
-        StartAsync(arguments, start =>
+    /// <param name="limitsGen0">Whether to collect garbage after 16 MiB per heap, as the manual recommends.</param>
+    public static Task<HubProcess> StartWithShortWarmUpAsync(string[] arguments, bool limitsGen0 = false) => StartAsync(arguments, start =>
         {
             WarmUpQuickly(start);
 
             // With dynamic PGO, the JIT compiler would still be at work after the warm-up.
             start.Environment["DOTNET_TieredPGO"] = "0";
             start.Environment[DotnetCommand.InvariantGlobalization] = "0";
-            if (collectsLikeHost)
-                start.Environment["DOTNET_GCgen0MaxBudget"] = "0x1000000";
+            if (limitsGen0)
+                start.Environment["DOTNET_GCGen0MaxBudget"] = "0x1000000";
         });
 
     /// <summary>Bare WebSockets: <see cref="BaselineSocketProgram"/>.</summary>

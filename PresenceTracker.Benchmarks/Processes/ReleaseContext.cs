@@ -20,14 +20,14 @@ internal sealed class ReleaseContext : AssemblyLoadContext
         TarFile.ExtractToDirectory(tar, _folder, overwriteFiles: true);
     }
 
-    /// <param name="program">A public static method of this assembly.</param>
-    public static Task RunAsync(string version, Func<Task> program)
+    /// <param name="program">A public static method of this assembly that returns a task.</param>
+    public static Task RunAsync(string version, Delegate program, params object?[] arguments)
     {
         if (version == Current)
-            return program();
+            return (Task)program.DynamicInvoke(arguments)!;
 
         var copy = new ReleaseContext(version).LoadFromAssemblyPath(typeof(ReleaseContext).Assembly.Location);
-        return (Task)copy.GetType(program.Method.DeclaringType!.FullName!)!.GetMethod(program.Method.Name)!.Invoke(null, null)!;
+        return (Task)copy.GetType(program.Method.DeclaringType!.FullName!)!.GetMethod(program.Method.Name)!.Invoke(null, arguments)!;
     }
 
     // Akka.NET is loaded here too, because it looks up the library's types by name.

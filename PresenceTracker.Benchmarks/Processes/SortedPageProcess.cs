@@ -22,7 +22,7 @@ internal sealed class SortedPageProcess : IDisposable
         var start = DotnetCommand.Of([typeof(SortedPageProcess).Assembly.Location, Name, version], core: null);
         start.Environment[DotnetCommand.InvariantGlobalization] = start.Environment[DotnetCommand.SpinLimit] = "0";
         start.Environment["DOTNET_TieredPGO"] = start.Environment["DOTNET_TC_CallCountingDelayMs"] = "0";
-        start.Environment["DOTNET_GCgen0MaxBudget"] = "0x1000000";
+        start.Environment["DOTNET_GCGen0MaxBudget"] = "0x1000000";
         _process = Process.Start(start)!;
     }
 

@@ -15,28 +15,36 @@ internal static class PerformancePlots
     {
         var first = points[0];
         var unit = first.Unit == "/s" ? "per second" : first.Unit.Trim();
-        var peers = first
-            .Peers.Select(peer => peer.Name)
-            .Where(peer => points.All(point => point.Peers.Any(value => value.Name == peer)))
-            .ToList();
-
-        // Variants of the same alternative share a color.
-        var families = peers.Select(FamilyOf).Distinct().ToList();
         return new Plot(
             name,
             first.Point!.Plot,
             new PlotAxis(first.Point.Axis, IsLogarithmic: true),
             new PlotAxis(unit, IsLogarithmic: true),
-            [
-                new PlotLine("ours", 0, IsReference: false, [.. points.Select(point => (point.Point!.X, point.Ours))]),
-                .. peers.Select(peer => new PlotLine(
-                    peer,
-                    1 + families.IndexOf(FamilyOf(peer)),
-                    IsReference: true,
-                    [.. points.Select(point => (point.Point!.X, point.Peers.First(value => value.Name == peer).Value))]
-                )),
-            ]
+            [.. points.GroupBy(point => point.Point!.Measure).SelectMany((measure, index) => LinesOf([.. measure], index))]
         );
+    }
+
+    // The lines of one measure share a color. In a plot with only one measure, the variants of each alternative do.
+    private static IEnumerable<PlotLine> LinesOf(IReadOnlyList<ScenarioLine> points, int color)
+    {
+        var measure = points[0].Point!.Measure;
+        var peers = points[0]
+            .Peers.Select(peer => peer.Name)
+            .Where(peer => points.All(point => point.Peers.Any(value => value.Name == peer)))
+            .ToList();
+        var families = peers.Select(FamilyOf).Distinct().ToList();
+        return
+        [
+            new PlotLine(Label("ours"), color, IsReference: false, [.. points.Select(point => (point.Point!.X, point.Ours))]),
+            .. peers.Select(peer => new PlotLine(
+                Label(peer),
+                measure is null ? 1 + families.IndexOf(FamilyOf(peer)) : color,
+                IsReference: true,
+                [.. points.Select(point => (point.Point!.X, point.Peers.First(value => value.Name == peer).Value))]
+            )),
+        ];
+
+        string Label(string system) => measure is null ? system : $"{system}, {measure}";
     }
 
     private static string FamilyOf(string peer) => peer.Split(' ', ',')[0];

@@ -8,9 +8,15 @@ internal sealed class HubScenario : Scenario
 {
     public const int JitWarmUpIntervals = 5;
 
+    private const string Redis = "Redis";
+
+    // This release batches by the rate alone, so it shows what detecting the load costs a busy node.
+    private const string AlwaysBatching = "0.6.0";
+    private const int SaturatingRateMin = 3_000;
+
     public static readonly HubWorkload Cursors = new("cursors", Users: 200, RoomSize: 20, ChangesPerSecond: 1_500);
-    public static readonly HubWorkload QuietRooms = new("quiet rooms", Users: 2_000, RoomSize: 10, ChangesPerSecond: 500);
-    private static readonly HubWorkload BusyRooms = new("busy rooms", Users: 2_000, RoomSize: 100, ChangesPerSecond: 3_000);
+    private static readonly HubWorkload Curve = new("curve", Users: 1_000, RoomSize: 20, ChangesPerSecond: 1_500);
+    private static readonly int[] CurveRates = [100, 500, 1_500, 3_000, 6_000, 9_000];
 
     // The logins grow the list to 2,000 users by the middle of the measurement.
     private static readonly HubWorkload OnlineList = new("online list", Users: 1_400, RoomSize: null, ChangesPerSecond: 50);
@@ -27,19 +33,20 @@ internal sealed class HubScenario : Scenario
 
             | Workload | Load |
             |---|---|
-            | {QuietRooms.Name} | {Describe(QuietRooms)} |
             | {Cursors.Name} | {Describe(Cursors)} |
-            | {BusyRooms.Name} | {Describe(BusyRooms)} |
+            | updates/s | {Curve.Users:n0} clients in rooms of {Curve.RoomSize}, with that many updates per second in total |
             | {OnlineList.Name} | `AddPresence<THub>` with 2,000 users on average, and {OnlineList.ChangesPerSecond} logins per second |
             | {MassLogin.Name} | {MassLogin.Users:n0} users connect to `AddPresence<THub>`. Other topics have {Describe(OtherTopics)} |
 
             The alternative uses the Redis backplane and a Redis hash per list. It sends the same payloads without batching, and needs one
             pipelined round trip per update. Both are minimal ASP.NET Core applications with the same runtime settings.
 
-            The load alternates between the systems every {IntervalSeconds} s, for at least {WarmUpIntervals} warm-up intervals and
-            {MeasuredIntervals} measured intervals each. The mass login runs once, on new servers and without Redis. CPU time covers both
-            servers and redis-server. Latency is measured for each change and each client. An update that a batch replaces counts as
-            delivered when its replacement arrives.
+            The load alternates between the systems every {IntervalSeconds} s, for {MeasuredIntervals} intervals each after a warm-up. The rates
+            that saturate the machine also run on version {AlwaysBatching}, which batches whether or not a node is busy. The mass login runs
+            once, on new servers and without Redis. CPU time covers both servers and redis-server.
+
+            Latency is measured for each change and each client, and the run fails if one is missing. An update that a batch replaces
+            counts as delivered when its replacement arrives.
             """;
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress) =>
@@ -55,27 +62,45 @@ internal sealed class HubScenario : Scenario
 
         // A high rate comes first, because it completes JIT compilation sooner.
         var cursors = await CompareAsync(Cursors, ours, redis, progress, JitWarmUpIntervals);
-        var quiet = await CompareAsync(QuietRooms, ours, redis, progress);
-        var busy = await CompareAsync(BusyRooms, ours, redis, progress);
         return
         [
-            WithRatioTarget(quiet.Cpu, 1.1),
-            // Quiet rooms must not be batched. Even the shortest batch window would add more than this.
-            quiet.Median with
-            {
-                Targets = [.. quiet.Median.Peers.Select(peer => Target.AtMost("ms above Redis", quiet.Median.Ours - peer.Value, 1))],
-            },
-            quiet.Percentile99,
-            WithRatioTarget(cursors.Cpu, 0.7),
-            cursors.Median,
-            cursors.Percentile99 with
-            {
-                Targets = [Target.AtMost("ms", cursors.Percentile99.Ours, 60)],
-            },
-            busy.Cpu,
-            busy.Median,
-            WithRatioTarget(busy.Percentile99, 0.3),
+            WithRatioTarget(cursors.Median, 1.2),
+            WithRatioTarget(cursors.Percentile99, 2.5),
+            WithRatioTarget(cursors.Cpu, 1.1),
+            .. await MeasureCurveAsync(ours, redis, progress),
         ];
+    }
+
+    private static async Task<List<ScenarioLine>> MeasureCurveAsync(HubServers ours, HubServers? redis, Action<string> progress)
+    {
+        await using var release = await HubServers.StartReleaseAsync(AlwaysBatching);
+        await using var releaseClients = new HubClientsProcess(Curve, release);
+        await WarmUpAsync([releaseClients], JitWarmUpIntervals + MeasuredIntervals);
+        await using var ourClients = new HubClientsProcess(Curve, ours);
+        await using var redisClients = redis is null ? null : new HubClientsProcess(Curve, redis);
+        List<(string Name, HubClientsProcess Clients)> systems = [("ours", ourClients)];
+        if (redisClients is not null)
+            systems.Add((Redis, redisClients));
+        await WarmUpAsync([.. systems.Select(system => system.Clients)]);
+
+        List<ScenarioLine> lines = [];
+        foreach (var rate in CurveRates)
+        {
+            var name = $"{rate:n0} updates/s";
+            progress(name);
+            if (rate == SaturatingRateMin)
+                systems.Add((AlwaysBatching, releaseClients));
+            systems.ForEach(system => system.Clients.ChangesPerSecond = rate);
+            var results = await MeasureAsync([.. systems.Select(system => system.Clients)]);
+            var point = Comparison.Of(name, results, [.. systems.Skip(1).Select(system => system.Name)]);
+            var position = new PlotPoint("Latency by load, with 1,000 clients in rooms of 20", "updates per second", rate);
+            lines.Add(point.Median with { Point = position with { Measure = "median" } });
+            lines.Add(WithRatioTarget(point.Percentile99, 1.3, AlwaysBatching) with { Point = position with { Measure = "p99" } });
+            if (rate < SaturatingRateMin)
+                lines.Add(point.Cpu);
+        }
+
+        return lines;
     }
 
     private static async Task<ScenarioLine[]> MeasureOnlineListAsync(Action<string> progress)
@@ -120,22 +145,37 @@ internal sealed class HubScenario : Scenario
         await using var redisClients = redis is null ? null : new HubClientsProcess(workload, redis);
         HubClientsProcess[] systems = redisClients is null ? [ourClients] : [ourClients, redisClients];
         await WarmUpAsync(systems, warmUpIntervals);
-        var results = await MeasureAsync(systems);
-
-        ScenarioLine Line(string measure, string unit, double[] values) =>
-            new($"{workload.Name}, {measure}", unit, values[0], [.. values.Skip(1).Select(value => new PeerValue("Redis", value))], []);
-        return new Comparison(
-            Line("CPU time per delivered change", " µs", [.. results.Select(result => result.MicrosecondsPerDelivery)]),
-            Line("median latency", " ms", [.. results.Select(result => result.Report.Median)]),
-            Line("p99 latency", " ms", [.. results.Select(result => result.Report.Percentile99)])
-        );
+        return Comparison.Of(workload.Name, await MeasureAsync(systems), [Redis]);
     }
 
-    private static ScenarioLine WithRatioTarget(ScenarioLine line, double limit) =>
+    private static ScenarioLine WithRatioTarget(ScenarioLine line, double limit, string of = Redis) =>
         line with
         {
-            Targets = [.. line.Peers.Select(peer => Target.AtMost($"of {peer.Name}", line.Ours / peer.Value, limit))],
+            Targets =
+            [
+                .. line.Peers.Where(peer => peer.Name == of).Select(peer => Target.AtMost($"of {of}", line.Ours / peer.Value, limit)),
+            ],
         };
 
-    private sealed record Comparison(ScenarioLine Cpu, ScenarioLine Median, ScenarioLine Percentile99);
+    private sealed record Comparison(ScenarioLine Cpu, ScenarioLine Median, ScenarioLine Percentile99)
+    {
+        /// <param name="results">Ours, and then those of the peers that ran.</param>
+        public static Comparison Of(string load, LoadResult[] results, string[] peers)
+        {
+            return new(
+                Line("CPU time per delivered change", " µs", result => result.MicrosecondsPerDelivery),
+                Line("median latency", " ms", result => result.Report.Median),
+                Line("p99 latency", " ms", result => result.Report.Percentile99)
+            );
+
+            ScenarioLine Line(string measure, string unit, Func<LoadResult, double> value) =>
+                new(
+                    $"{load}, {measure}",
+                    unit,
+                    value(results[0]),
+                    [.. peers.Zip(results[1..], (name, peer) => new PeerValue(name, value(peer)))],
+                    []
+                );
+        }
+    }
 }

@@ -25,7 +25,7 @@ internal sealed class MemberListsScenario : Scenario
         $"""
             Each workload and each baseline has its own server, which sorts by name with ICU. The first two workloads run with
             {ChangesPerSecond} joins and leaves per second, and are measured for {Seconds} s after a warm-up of the same length.
-            Their servers have the Host's setting `System.GC.Gen0MaxBudget` of 16 MiB, and collect all garbage before the first sort.
+            Their servers have the recommended `System.GC.Gen0MaxBudget` of 16 MiB, and collect all garbage before the first sort.
 
             - **Searches.** {Typists} clients type first names, {KeystrokesPerSecond} letters per second, and show {SearchRows} matches.
               Latency is the time until a query's rows arrive. The users who join and leave match no search.
@@ -141,8 +141,8 @@ internal sealed class MemberListsScenario : Scenario
     internal static async Task<HubProcess> StartServerAsync(int topics, int roomSize, NameKind names = NameKind.European)
     {
         var server = await HubProcess.StartWithShortWarmUpAsync(
-            [PresenceHubProgram.Name, PresenceHubProgram.OursWithViews],
-            collectsLikeHost: true
+            [PresenceHubProgram.Name, ReleaseContext.Current, PresenceHubProgram.OursWithViews],
+            limitsGen0: true
         );
         for (var topic = 0; topic < topics; topic++)
             await PostAsync(server, $"/named-members?topic={topic}&count={roomSize}&kind={names}");

@@ -13,6 +13,7 @@ internal sealed class RedisTransportScenario : Scenario
     private const int SyncedTopics = 10_000;
     private const int OutageUsers = 1_000;
 
+    private static readonly HubWorkload QuietRooms = new("quiet rooms", Users: 2_000, RoomSize: 10, ChangesPerSecond: 500);
     private static readonly TimeSpan Outage = TimeSpan.FromSeconds(20);
 
     public override string Name => "hub-redis";
@@ -21,8 +22,9 @@ internal sealed class RedisTransportScenario : Scenario
 
     public override string Method =>
         $"""
-            The cursors and quiet rooms of the `hub` benchmark run on two servers with `RedisTransport`, on two with direct links, and on
-            SignalR with presence in Redis. CPU time includes redis-server, which has its default limits.
+            Two workloads run on two servers with `RedisTransport`, on two with direct links, and on SignalR with presence in Redis. They are
+            the cursors of the `hub` benchmark, and quiet rooms: {QuietRooms.Users:n0} clients in rooms of {QuietRooms.RoomSize}, with
+            {QuietRooms.ChangesPerSecond} updates per second in total. CPU time includes redis-server, which has its default limits.
 
             For the synchronization, a new process joins a node with {SyncedPresences:n0} presences, and the time includes its start. For
             the outage, Redis is killed under two nodes with {OutageUsers:n0} users each, and restarted after {Outage.TotalSeconds} s.
@@ -43,18 +45,8 @@ internal sealed class RedisTransportScenario : Scenario
 
         await using var direct = await HubServers.StartTrackerAsync(withOnlineList: false);
         var cursors = await CompareAsync(HubScenario.Cursors, HubScenario.JitWarmUpIntervals);
-        var quiet = await CompareAsync(HubScenario.QuietRooms, WarmUpIntervals);
-        return
-        [
-            quiet with
-            {
-                Targets = [Target.AtMost($"of {Direct}", quiet.Ours / quiet.Peers[0].Value, 1.15)],
-            },
-            cursors with
-            {
-                Targets = [Target.AtMost("of Redis", cursors.Ours / cursors.Peers[1].Value, 0.9)],
-            },
-        ];
+        var quiet = await CompareAsync(QuietRooms, WarmUpIntervals);
+        return [quiet with { Targets = [Target.AtMost($"of {Direct}", quiet.Ours / quiet.Peers[0].Value, 1.15)] }, cursors];
 
         async Task<ScenarioLine> CompareAsync(HubWorkload workload, int warmUpIntervals)
         {

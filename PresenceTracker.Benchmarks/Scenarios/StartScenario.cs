@@ -7,9 +7,7 @@ internal sealed class StartScenario : Scenario
     private const int Starts = 3;
     private const int Seconds = 12;
     private const int WarmUpSeconds = 28;
-
-    // Long enough for a garbage collection in either server. Otherwise the longest latency only shows whether there happened to be one.
-    private const int WarmSeconds = 60;
+    private const int WarmPeriods = 5;
     private const int ServerCore = 0;
     private const int ClientCore = 1;
 
@@ -23,8 +21,9 @@ internal sealed class StartScenario : Scenario
     public override string Method =>
         $"As soon as a new server is ready, {Users:n0} Phoenix Channels clients join rooms of ten. After {AfterJoins.TotalSeconds:n0} s, "
         + $"they update their metas {UpdateLoad.PerSecond} times per second, and the first {Seconds} s are measured. Each figure is the "
-        + $"median of {Starts} starts. The last servers then warm up for another {WarmUpSeconds} s, and are measured for {WarmSeconds} s "
-        + $"each, alternating every {UpdateLoad.IntervalSeconds} s. The server has one CPU core, and the clients have another. The Host is "
+        + $"median of {Starts} starts. The last servers then warm up for another {WarmUpSeconds} s, and are measured for {WarmPeriods} "
+        + $"periods of {Seconds} s each, alternating every {UpdateLoad.IntervalSeconds} s. The warm figures are medians of those periods. "
+        + "The server has one CPU core, and the clients have another. The Host is "
         + "published as in the container image. The baseline is a bare WebSocket server that has also just started, with .NET's default "
         + "JIT and GC settings.";
 
@@ -42,7 +41,9 @@ internal sealed class StartScenario : Scenario
         progress("warming up");
         await Task.WhenAll(ours.Load.RunAsync(WarmUpSeconds), baseline.Load.RunAsync(WarmUpSeconds));
         progress("measuring the warm servers");
-        var warm = await UpdateLoad.AlternateAsync(WarmSeconds, ours.Load, baseline.Load);
+        List<UpdateCost[]> warm = [];
+        while (warm.Count < WarmPeriods)
+            warm.Add(await UpdateLoad.AlternateAsync(Seconds, ours.Load, baseline.Load));
         return
         [
             Line(
@@ -69,8 +70,10 @@ internal sealed class StartScenario : Scenario
             );
 
         ScenarioLine Warm(string what, string unit, Func<UpdateCost, double> value, double? limit = null) =>
-            Line($"warm, {what}", unit, value(warm[0]), value(warm[1]), limit);
+            Line($"warm, {what}", unit, MedianOf(warm, costs => value(costs[0])), MedianOf(warm, costs => value(costs[1])), limit);
     }
+
+    private static double MedianOf<T>(List<T> samples, Func<T, double> value) => samples.Select(value).Order().ElementAt(samples.Count / 2);
 
     private static ScenarioLine Line(string what, string unit, double ours, double baseline, double? limit = null) =>
         new(
@@ -92,7 +95,7 @@ internal sealed class StartScenario : Scenario
 
         public UpdateLoad Load => new(_clients!, () => _process!.ProcessorTime);
 
-        public double Median(Func<Start, double> value) => _starts.Select(value).Order().ElementAt(_starts.Count / 2);
+        public double Median(Func<Start, double> value) => MedianOf(_starts, value);
 
         public async Task RestartAsync()
         {
