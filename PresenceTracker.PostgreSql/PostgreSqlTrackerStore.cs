@@ -13,7 +13,7 @@ public sealed class PostgreSqlTrackerStore : ITrackerStore
     private const int DeletesMax = 10_000;
 
     // Times are UTC ticks. A ban was decided at `stamp` and ends at `until`; its row stays until `keep_until` to cancel the bans that it
-    // replaced. `unstamped_until` identifies a ban from release 0.2. In a last-seen row, `rank` is a time that orders the writes of a key,
+    // replaced. `unstamped_until` identifies an unstamped ban. In a last-seen row, `rank` is a time that orders the writes of a key,
     // and `node` is 0 if the key is offline. Otherwise the key is online there, and counts as seen until that node's latest heartbeat.
     private const string BanColumns = "key, topic, stamp, until, reason, keep_until, unstamped_until";
     private const string LastSeenColumns = "key, rank, greatest(at, heartbeat), node <> 0";
@@ -115,8 +115,7 @@ public sealed class PostgreSqlTrackerStore : ITrackerStore
         CancellationToken cancellationToken
     )
     {
-        // A node always replaces its own online row. Otherwise the higher rank wins. On a tie, an erasure (at = 0) wins, because nodes
-        // before release 0.5 send the erased time back with the erasure's rank.
+        // A node always replaces its own online row. Otherwise the higher rank wins. On a tie, an erasure (at = 0) wins.
         const string Sql = """
             WITH heartbeat AS (
                 INSERT INTO presence_nodes AS kept VALUES ($1, $2)

@@ -125,9 +125,8 @@ public sealed class SqliteTrackerStore : ITrackerStore
         return connection.Query(Sql, ReadBan, key, topic is null, topic ?? "", stamp, until, reason, keepUntil, unstampedUntil).Single();
     }
 
-    // A node always replaces its own online row. Otherwise the higher rank wins. On a tie, an erasure (at = 0) wins, because nodes before
-    // release 0.5 send the erased time back with the erasure's rank. Values are bound directly, because this runs for every join and leave,
-    // and SqliteCommand looks up and boxes each parameter for each row.
+    // A node always replaces its own online row. Otherwise the higher rank wins. On a tie, an erasure (at = 0) wins. Values are bound
+    // directly, because this runs for every join and leave, and SqliteCommand looks up and boxes each parameter for each row.
     private static void Merge(SqliteConnection connection, long node, IReadOnlyList<StoredLastSeen> rows)
     {
         const string Sql = """

@@ -26,7 +26,7 @@ internal static class Releases
     /// <summary>The releases whose samples are built. That is slow, so only <c>.ci/long</c> builds all of them.</summary>
     public static IReadOnlyList<string> WithSamples { get; } = LongTests.AreOn ? All : [Previous];
 
-    /// <returns>A tar stream of the Host's assemblies.</returns>
+    /// <returns>A tar stream of the Host's assemblies. Only the Hosts that a test or a benchmark runs are kept.</returns>
     public static Stream OpenHost(string version) => Open($"{version}-host.tar.gz");
 
     /// <returns>A tar stream of the samples' sources.</returns>

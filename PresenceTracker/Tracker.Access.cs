@@ -19,7 +19,7 @@ public sealed partial class Tracker
     /// </summary>
     /// <remarks>
     /// The authorizer sees the claims that each connection already has, so the change must be visible in data that it looks up. Nodes that
-    /// are unreachable receive the request when they return, unless this node has stopped or removed them. Version 0.2 ignores it.
+    /// are unreachable receive the request when they return, unless this node has stopped or removed them.
     /// Cancellation ends only the wait: the request is still delivered.
     /// </remarks>
     /// <returns>

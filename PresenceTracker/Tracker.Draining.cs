@@ -49,11 +49,4 @@ public sealed partial class Tracker
             [.. presences.Select(id => new WriteOperation.Disconnect(id, ExtraGrace: UntilNodeLeaves))],
             CancellationToken.None
         );
-
-    /// <summary>Gives presences a new leave grace, and replicates them under new refs so that the other nodes learn of it.</summary>
-    internal Task RepublishAsync(IEnumerable<PresenceId> presences, TimeSpan leaveGrace) =>
-        _shards.WriteAsync(
-            [.. presences.Select(id => new WriteOperation.Refresh(id, _runtime.Refs.Next(), leaveGrace))],
-            CancellationToken.None
-        );
 }

@@ -110,7 +110,7 @@ public sealed partial class Tracker
         return await HandlePublicationsAsync(topic, (message, _) => handler(message), cancellationToken).ConfigureAwait(false);
     }
 
-    /// <param name="handler">Also receives the ID of the publication, the same on all nodes; 0 if its node predates release 0.5.</param>
+    /// <param name="handler">Also receives the ID of the publication, the same on all nodes.</param>
     internal async Task<IAsyncDisposable> HandlePublicationsAsync(
         string topic,
         Action<TopicMessage, ulong> handler,

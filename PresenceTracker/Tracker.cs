@@ -40,8 +40,8 @@ public sealed partial class Tracker
     /// <summary>Completes when this node has joined the cluster and synchronized its state. Until then, reads may be incomplete.</summary>
     /// <remarks>
     /// Fails with <see cref="TrackerStoppedException"/> if the node stops first. The exception is <see cref="ClusterMismatchException"/> if
-    /// the cluster has a different name, shard count or protocol version, and <see cref="AddressTakenException"/> if another process
-    /// advertises this node's address.
+    /// the cluster has a different name or shard count, or an incompatible release, and <see cref="AddressTakenException"/> if another
+    /// process advertises this node's address.
     /// </remarks>
     public Task Ready => _runtime.Ready;
 

@@ -12,9 +12,10 @@ namespace PresenceTracker.Protocol.Bans;
 /// Converts between the two forms of a ban. A replicated table has one entry (register) per key and topic, with the latest ban or unban and
 /// a timestamp (stamp) that orders them. A ban in force is also listed as a lease: an expiring presence in the bans topic, which
 /// applications read. Leases replicate separately from the table, so each one that a node sees is merged into its register:
-/// - A stamped lease is a copy of a register's value, and the later stamp wins. Older nodes keep the stamp when they take it over.
-/// - An unstamped lease (stamp 0) is from a node of release 0.2, which has no table. Only its expiry identifies it, so the register keeps
+/// - A stamped lease is a copy of a register's value, and the later stamp wins.
+/// - An unstamped lease (stamp 0) is one that an application has tracked itself. Only its expiry identifies it, so the register keeps
 ///   the expiry of the last one in <c>UnstampedUntil</c>. A lease with that expiry is already merged, and any other is usually a new ban.
+/// - A lease that an application ends is an unban.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BanLease(Presence Presence, BanKey Key, BanValue Value)
@@ -25,6 +26,12 @@ public sealed record BanLease(Presence Presence, BanKey Key, BanValue Value)
 
     // The protocol's limit for a meta.
     private const int MetaBytesMax = 4 * 1024;
+
+    // The reason with which a node ends a stale lease, so that the end does not count as an unban.
+    private const string Superseded = "superseded by a later decision";
+
+    /// <summary>Whether it has the id under which nodes list its ban.</summary>
+    internal bool HasStandardId => Presence.Id == IdOf(Key);
 
     /// <summary>Applies the listed leases to the table's value, so that readers see a ban before the table has processed it.</summary>
     /// <param name="listed">The presences of the register's key in the bans topic.</param>
@@ -81,6 +88,14 @@ public sealed record BanLease(Presence Presence, BanKey Key, BanValue Value)
         return new WriteOperation.Track(IdOf(key), @ref, Meta.Of(json), LeaveGrace: TimeSpan.Zero, OrUpdate: true, lease, since);
     }
 
+    // Untrack acts once. WriteOperation.EndLease would be repeated after a network partition, when the same id may list a later ban.
+    internal static WriteOperation End(PresenceId id) => new WriteOperation.Untrack(id, RemovalCause.Removed, Superseded);
+
+    /// <summary>Whether an application has ended a lease, or the actor or connection that owned it has ended.</summary>
+    internal static bool IsUnban(PresenceEvent change) =>
+        change is { LeaveReason: LeaveReason.Untracked or LeaveReason.Removed or LeaveReason.OwnerDied or LeaveReason.ConnectionLost }
+        && change.ReasonText != Superseded;
+
     internal bool Matches(BanValue value) => Value.Until == value.Until && Value.Reason == value.Reason;
 
     /// <summary>
@@ -102,6 +117,16 @@ public sealed record BanLease(Presence Presence, BanKey Key, BanValue Value)
         var keepUntil = Math.Max(known.KeepUntil, Value.Until);
         var value = isLifted ? known with { KeepUntil = keepUntil } : known.Next(since, Value.Until, Value.Reason);
         return value with { UnstampedUntil = Value.Until };
+    }
+
+    /// <summary>
+    /// Merges the end of this lease into the register's value. The unban is dated just after the ban that the lease listed, so that it
+    /// cancels only that ban, and every node derives the same value.
+    /// </summary>
+    internal BanValue ApplyUnbanTo(BanValue known)
+    {
+        var value = ApplyTo(known);
+        return Matches(value) ? value.Next(now: 0, until: 0, reason: "") : value;
     }
 
     private sealed record Fields(

@@ -45,7 +45,7 @@ internal sealed class BanLoading(TableSync<BanKey, BanValue> sync, BanListing li
         {
             // Repair writes the missing entries. It is normally delayed in case they are on their way from a peer, but there is none.
             if (!sync.LivePeers.Any())
-                listing.Repair(now, context);
+                listing.Repair(now);
             context.Schedule(new ListingOverdue(), StepTimeout);
         }
     }

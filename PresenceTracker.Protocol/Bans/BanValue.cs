@@ -16,8 +16,8 @@ public readonly record struct BanKey(string Key, string? Topic) : IComparable<Ba
 /// <param name="Until">When the ban ends; 0 for an unban.</param>
 /// <param name="KeepUntil">When the longest ban that this decision has replaced would have ended. Until then that ban could return.</param>
 /// <param name="UnstampedUntil">
-/// Nodes of release 0.2 write bans without a stamp. This is the expiry of the last such ban in the register, or 0 if there was none. It
-/// distinguishes a stale copy of that ban from a new one. See <see cref="BanLease"/>.
+/// A ban that an application tracks in the bans topic has no stamp. This is the expiry of the last such ban in the register, or 0 if there
+/// was none. It distinguishes a stale copy of that ban from a new one. See <see cref="BanLease"/>.
 /// </param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record BanValue(long Stamp, long Until, string Reason, long KeepUntil, long UnstampedUntil)

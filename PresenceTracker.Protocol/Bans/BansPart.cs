@@ -8,9 +8,9 @@ namespace PresenceTracker.Protocol.Bans;
 
 /// <summary>
 /// The message handler that holds every ban of the cluster, in a replicated table with one row per key (user) and topic. The latest ban or
-/// unban wins on every node. Each ban is also listed as a lease (an expiring presence) in the bans topic, which applications read, and
-/// which is all that nodes of release 0.2 have. So changes of that topic are merged into the table, and a delayed repair fixes the leases
-/// that differ from the table. A request completes when its lease is written and the neighbor nodes have its row, or after a timeout.
+/// unban wins on every node. Each ban is also listed as a lease (an expiring presence) in the bans topic, which applications read and
+/// can write. So changes of that topic are merged into the table, and a delayed repair fixes the leases that differ from the table. A
+/// request completes when its lease is written and the neighbor nodes have its row, or after a timeout.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class BansPart
@@ -118,7 +118,7 @@ public sealed class BansPart
                 break;
             case RepairDue:
                 _isRepairScheduled = false;
-                _listing.Repair(now, context);
+                _listing.Repair(now);
                 break;
             case SweepDue:
                 _isSweepScheduled = false;
@@ -135,7 +135,7 @@ public sealed class BansPart
         foreach (var (key, value) in rows)
         {
             _table.Merge(key, value, source, now, context);
-            _listing.OnChanged(key, now, context);
+            _listing.OnChanged(key, now);
         }
     }
 
@@ -150,7 +150,7 @@ public sealed class BansPart
             return;
         }
 
-        _listing.OnLocalDecision(key, request.Listed, now, context);
+        _listing.OnLocalDecision(key, request.Listed, now);
         context.Tell(_shard, new DecisionWrite(_listing.TakeWrites(), new Decided(request, _table.Rows.Version)));
     }
 
@@ -164,18 +164,16 @@ public sealed class BansPart
                 continue;
 
             changed.Add(lease.Key);
-            var isUnban = BanListing.IsUnban(change);
-            if (change.Kind == PresenceEventKind.Left && !isUnban)
-                continue; // The ban stands if its lease only expired, moved to another node, or was lost with its node.
 
-            // Release 0.2 unbans by ending the lease, without a timestamp. With now: 0, the unban is dated just after the ban that it ends,
-            // so it cancels only that ban, and every node derives the same row.
-            var value = lease.ApplyTo(_table[lease.Key]);
-            _table.Merge(lease.Key, isUnban && lease.Matches(value) ? value.Next(now: 0, until: 0, reason: "") : value, 0, now, context);
+            // The ban stands if its lease only expired, moved to another node, or was lost with its node.
+            if (change.Kind != PresenceEventKind.Left)
+                _table.Merge(lease.Key, lease.ApplyTo(_table[lease.Key]), source: 0, now, context);
+            else if (BanLease.IsUnban(change))
+                _table.Merge(lease.Key, lease.ApplyUnbanTo(_table[lease.Key]), source: 0, now, context);
         }
 
         foreach (var key in changed)
-            _listing.OnChanged(key, now, context);
+            _listing.OnChanged(key, now);
     }
 
     /// <summary>Writes the lease of a ban or unban. If the shard fails, the decision still holds, and the next repair lists it.</summary>

@@ -33,11 +33,11 @@ public abstract record GossipMessage
     /// <summary>The response to an equal root hash: nothing to do.</summary>
     /// <param name="ToSynced">
     /// Whether the node that asked was synced. If this is true and the receiver is not synced yet, the response was meant for an earlier
-    /// process at its address. Nodes of the previous release do not set it.
+    /// process at its address.
     /// </param>
     /// <param name="Root">
     /// The root hash that was equal, if the node that asked was not synced; otherwise 0. It identifies a response that was meant for an
-    /// earlier process that was not synced either. Release 0.2 does not set it.
+    /// earlier process that was not synced either.
     /// </param>
     public sealed record DigestEqual(bool Synced, bool ToSynced = false, ulong Root = 0) : GossipMessage;
 
@@ -66,7 +66,7 @@ public abstract record GossipMessage
     {
         /// <summary>
         /// Null in a comparison. Set to ask a node that was down for the context of this replica of its own. With no buckets, the message
-        /// asks a third node to relay that question (<c>AnswerTo</c> is 0), or is the relayed answer. Releases up to 0.4 ignore this field.
+        /// asks a third node to relay that question (<c>AnswerTo</c> is 0), or is the relayed answer.
         /// </summary>
         public ReplicaId? Subject { get; init; }
     }

@@ -10,7 +10,7 @@ namespace PresenceTracker.Protocol.LastSeen;
 /// The state machine (part) that keeps when each key (user) was last seen, in a table that all nodes replicate. The node that had a
 /// presence knows the time best, and <em>reports</em> the leave by writing it to the table. Other nodes see the leave late, so they keep
 /// their time in <c>_unreported</c>, and write it as an estimate only if no report arrives within one or two <c>ReportTimeout</c>s, or
-/// none can (that node is gone or runs release 0.2). A starting node waits for its neighbors' tables (the <em>transfer</em>). A stopping
+/// none can (that node is gone). A starting node waits for its neighbors' tables (the <em>transfer</em>). A stopping
 /// node reports its remaining presences and waits until its neighbors have them (the <em>handover</em>).
 /// </summary>
 /// <remarks>
@@ -148,7 +148,7 @@ public sealed class LastSeenPart
                 var rank = Math.Max(since, pausedAt - presence.LeaveGrace.Ticks - _options.SilenceMax.Ticks);
                 _table.Merge(key, new LastSeenValue(rank, At: Math.Max(since, pausedAt)), source: 0, now);
             }
-            else if (reason is LeaveReason.NodeDown or LeaveReason.NodeLeft || _sync.IsOfEarlierRelease(presence.Node))
+            else if (reason is LeaveReason.NodeDown or LeaveReason.NodeLeft)
             {
                 InferFromDeparture(presence, reason, since, now);
             }
@@ -161,14 +161,6 @@ public sealed class LastSeenPart
         var needsFlush = !_isFlushScheduled;
         _isFlushScheduled = true;
         return needsFlush;
-    }
-
-    /// <summary>Adds a time from a node of release 0.2, which knows it only to the second. Any other time takes precedence.</summary>
-    public bool Import(string key, long at)
-    {
-        if (_table[key] == default)
-            _table.Merge(key, new LastSeenValue(Rank: 0, at), source: 0, _utcNow());
-        return Record([], []);
     }
 
     public void Receive(object message, IPartContext context)
@@ -235,7 +227,7 @@ public sealed class LastSeenPart
         ScheduleTimers(context);
     }
 
-    /// <summary>Records the leave of a presence whose node will not report it, because that node is gone or runs release 0.2.</summary>
+    /// <summary>Records the leave of a presence whose node will not report it, because that node is gone.</summary>
     private void InferFromDeparture(Presence presence, LeaveReason? reason, long since, long now)
     {
         var key = presence.Key;

@@ -20,7 +20,7 @@ public readonly record struct LastSeenValue(long Rank, long At)
 
     internal bool IsErased => At == 0 && Rank > 0;
 
-    // A tombstone wins a tie, because nodes before release 0.5 combine its rank with the erased time and send that back.
+    // A tombstone wins a tie, so that no copy of the erased time returns under the tombstone's rank.
     internal static LastSeenValue Max(LastSeenValue one, LastSeenValue other) =>
         (one.Rank, one.IsErased, one.At).CompareTo((other.Rank, other.IsErased, other.At)) >= 0 ? one : other;
 

@@ -14,7 +14,7 @@ namespace PresenceTracker.Protocol.Leases;
 /// <param name="RenewUntil">
 /// For a renewal, its deadline on the holder's clock; null if that would overflow. After it, the sender tracks the presence itself.
 /// </param>
-/// <param name="IsUpdate">Whether the call only sets the meta and keeps the lease's expiry time. Older nodes treat it as a renewal.</param>
+/// <param name="IsUpdate">Whether the call only sets the meta and keeps the lease's expiry time.</param>
 /// <remarks>
 /// A lease is a presence that expires unless it is renewed, and its holder is the node that tracks it. A node repeats an end that the
 /// holder has missed, for example during a partition.

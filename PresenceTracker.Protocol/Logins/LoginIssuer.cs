@@ -48,7 +48,7 @@ public sealed class LoginIssuer(ulong processId, Action<Login> onSuperseded)
             claim = Continue(claim, other.Id);
 
         // Keep the client's earlier stamp, but never exceed the fresh one: every node's clock would jump to a stamp from the future.
-        if (EarlierStampOf(claim, listed) is { } earlier)
+        if (EarlierStampOf(claim) is { } earlier)
             stamp = Math.Min(stamp, earlier);
 
         var login = new Login(key, new LoginId(stamp, processId, claim.Attempt), sessionsMax);
@@ -97,15 +97,10 @@ public sealed class LoginIssuer(ulong processId, Action<Login> onSuperseded)
     private static uint SecondsOf(long utcTicks) =>
         (uint)Math.Clamp((utcTicks - UtcTicks.UnixEpoch) / TimeSpan.TicksPerSecond, 0, uint.MaxValue);
 
-    private long? EarlierStampOf(LoginClaim claim, IReadOnlyList<Presence> listed)
-    {
-        if (claim.Stamp > 0)
-            return claim.Stamp;
-
-        // Nodes of release 0.4 omit client IDs. So a login without one may be this client's own, and would outrank the remembered stamp.
-        var mayRecall = claim.Attempt.Number == 0 && !listed.Any(presence => presence is { LoginStamp: not 0, Attempt.Client: 0 });
-        return mayRecall ? _recentStamps.Find(claim.Attempt.Client) : null;
-    }
+    private long? EarlierStampOf(LoginClaim claim) =>
+        claim.Stamp > 0 ? claim.Stamp
+        : claim.Attempt.Number == 0 ? _recentStamps.Find(claim.Attempt.Client)
+        : null;
 
     private void SupersedeIfEarlier(Login login, LoginId listed)
     {

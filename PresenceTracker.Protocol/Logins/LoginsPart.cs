@@ -186,8 +186,8 @@ public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource sou
         );
         // The answer replaces the sender's earlier one. Only logins that were asked about, and are still listed, count.
         conflict.Confirmed.RemoveAll(other => other.Id.ProcessId == sender);
-        conflict.Confirmed.AddRange(active.Where(other => Replaces(other.Id, login) && Includes(conflict.Candidates, other.Id)));
-        conflict.Confirmed.RemoveAll(other => !Includes(listed.Select(presences => presences.Key), other.Id));
+        conflict.Confirmed.AddRange(active.Where(other => Replaces(other.Id, login) && conflict.Candidates.Contains(other.Id)));
+        conflict.Confirmed.RemoveAll(other => !listed.Contains(other.Id));
         if (conflict.Confirmed.DistinctBy(other => other.Id.Session).Count() < login.SessionsMax)
             return;
 
@@ -225,10 +225,6 @@ public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource sou
         listed.Select(other => other.Key).TakeWhile(other => Replaces(other, login));
 
     private static bool Replaces(LoginId other, Login login) => other.IsNewerThan(login.Id) && other.Session != login.Id.Session;
-
-    // Also matches without the attempt (the client's id and connection number), which a node of release 0.4 drops from relayed presences.
-    private static bool Includes(IEnumerable<LoginId> listed, LoginId id) =>
-        listed.Any(other => other == id || other == id with { Attempt = default });
 
     private static bool IsInAllTopicsOf(IEnumerable<Presence> newer, IEnumerable<Presence> older) =>
         !older.ExceptBy(newer.Select(presence => presence.Topic), presence => presence.Topic).Any();

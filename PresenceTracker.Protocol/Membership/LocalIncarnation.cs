@@ -15,15 +15,8 @@ internal sealed class LocalIncarnation(NodeId self)
 
     private readonly Queue<(ulong ProcessId, MonotonicTime At)> _forcedRaises = [];
 
-    // The refutation starts at 1, because 0 has a special meaning in removal notices. The flags tell peers what this release supports.
-    public NodeRecord Record { get; private set; } =
-        new(self, 1, [])
-        {
-            TakesMessages = true,
-            ReplicatesTables = true,
-            StoresInvisible = true,
-            EndsStreams = true,
-        };
+    // The refutation starts at 1, because 0 has a special meaning in removal notices.
+    public NodeRecord Record { get; private set; } = new(self, 1, []);
 
     public NodeId Node => Record.Node;
 

@@ -215,6 +215,11 @@ public sealed class MembershipCore
             case MembershipMessage.Welcome welcome when IsAcceptable(welcome.Self, step):
                 _handshake.OnWelcome(welcome, step);
                 break;
+            // Such a node is never a member, but may have admitted this one. Unanswered, it would spread suspicions through common peers.
+            case MembershipMessage.Ping ping when !ReleaseNumber.IsSupported(ping.Self.Release):
+                if (IsAcceptable(ping.Self, step))
+                    step.Send(ping.Self.Node.Address, new MembershipMessage.Ack(ping.Token, _state.Self.Record, [], Neighbors: []));
+                break;
             case MembershipMessage.Ping ping when TryAccept(ping.Self, ping.Updates, willReply: true, step):
                 OnPing(ping, step);
                 break;

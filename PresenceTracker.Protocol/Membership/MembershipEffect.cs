@@ -150,4 +150,7 @@ public enum MembershipViolationKind
     /// not all learn of the join at the same moment.
     /// </summary>
     OutsideCluster = 10,
+
+    /// <summary>A hello or a welcome from a node whose release is too old. See <see cref="ReleaseNumber"/>.</summary>
+    UnsupportedRelease = 11,
 }

@@ -10,19 +10,8 @@ namespace PresenceTracker.Protocol.Membership;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record NodeRecord(NodeId Node, ulong Refutation, ImmutableArray<ShardEpoch> Epochs)
 {
-    /// <summary>
-    /// Whether the node accepts callers' messages. Nodes of earlier releases do not set this flag, so they are sent none.
-    /// </summary>
-    public bool TakesMessages { get; init; }
-
-    /// <summary>Whether the node replicates the tables of bans and last-seen times. Nodes of release 0.2 and earlier do not.</summary>
-    public bool ReplicatesTables { get; init; }
-
-    /// <summary>Whether the node stores and relays invisible presences. Nodes of release 0.3 and earlier drop them.</summary>
-    public bool StoresInvisible { get; init; }
-
-    /// <summary>Whether the node marks its last frame of messages before it leaves. Nodes of release 0.5 and earlier do not.</summary>
-    public bool EndsStreams { get; init; }
+    /// <summary>The node's <see cref="ReleaseNumber"/>.</summary>
+    public uint Release { get; init; } = ReleaseNumber.Own;
 
     /// <summary>Returns the id under which the node's shard replicates its presences in its current epoch.</summary>
     public ReplicaId ReplicaOf(int shard) => new(Node, shard, EpochOf(shard).Epoch);

@@ -40,10 +40,7 @@ public sealed class SharedToken
     /// <inheritdoc cref="SharedToken(string)"/>
     public void SetPrevious(string? text) => _previous = text is null ? null : KeyOf(text);
 
-    /// <summary>
-    /// Returns the HMAC-SHA-256 (RFC 2104) of these bytes for each secret. The previous secret comes first, because nodes of 0.2 read only
-    /// the first proof.
-    /// </summary>
+    /// <summary>Returns the HMAC-SHA-256 (RFC 2104) of these bytes for each secret. The previous secret comes first.</summary>
     public ImmutableArray<byte> Prove(ReadOnlySpan<byte> statement)
     {
         // Read in this order, the reverse of a rotation's writes, so that the old secret is always one of the two.

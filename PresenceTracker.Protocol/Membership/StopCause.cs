@@ -10,7 +10,7 @@ public abstract record StopCause
     /// <param name="Setting">One of <see cref="SettingName"/>, unless the peer is of a later version.</param>
     /// <param name="Expected">The peer's value. It comes from the wire, so do not trust it.</param>
     /// <param name="Actual">This node's value, as the peer has read it.</param>
-    /// <param name="Peer">The node that rejected this one.</param>
+    /// <param name="Peer">The node that rejected this one, or whose release is too old.</param>
     public sealed record SettingDiffers(string Setting, string Expected, string Actual, string Peer) : StopCause;
 
     /// <summary>Another live process advertises this node's address, and this node gives way to it.</summary>
@@ -25,6 +25,8 @@ public abstract record StopCause
 public static class SettingName
 {
     public const string ProtocolVersion = "protocol version";
+
+    public const string Release = "release";
 
     public const string ClusterName = "cluster name";
 

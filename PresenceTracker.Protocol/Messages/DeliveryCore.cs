@@ -149,10 +149,6 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
                 peer.Queue.Suspect(effects);
                 Pump(peer, now, effects);
                 break;
-            case DeliveryInput.PeerEnded(var node) when Find(node) is { } peer:
-                peer.Inbox.HasEnded = true;
-                OnGroupsKnown(peer, ulong.MaxValue, effects); // It sends nothing more, so it counts as knowing all versions.
-                break;
             case DeliveryInput.PeerGone(var node, var mayReturn) when Find(node) is { } peer:
                 OnPeerGone(peer, effects);
                 if (mayReturn)
@@ -268,8 +264,7 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
         // A new process sends this node everything until it has our groups, so it counts as knowing them. One that returns from a long
         // partition, perhaps with a higher incarnation, may still filter by an old list, so it counts as knowing none.
         var earlier = _formerInboxes.LastOrDefault(inbox => inbox.Peer.IsSameProcess(node));
-        var inbox = _formerInboxes.FirstOrDefault(inbox => inbox.Peer == node)
-            ?? new Inbox(node, options) { StreamCount = earlier?.StreamCount ?? 0 };
+        var inbox = _formerInboxes.FirstOrDefault(inbox => inbox.Peer == node) ?? new Inbox(node, options);
         if (earlier?.DownSince is not null)
             ReportReturn(now, effects);
         inbox.DownSince = null;

@@ -10,7 +10,7 @@ public abstract record DeliveryInput : IPartMessage
 {
     private DeliveryInput() { }
 
-    /// <summary>A peer that accepts messages is up: it is new, or has returned from down.</summary>
+    /// <summary>A peer is up: it is new, or has returned from down.</summary>
     public sealed record PeerUp(NodeId Peer) : DeliveryInput;
 
     /// <summary>A peer is suspected. Senders no longer wait for it, but the core keeps its queue.</summary>
@@ -18,9 +18,6 @@ public abstract record DeliveryInput : IPartMessage
 
     /// <summary>The peer has refuted the suspicion.</summary>
     public sealed record PeerTrusted(NodeId Peer) : DeliveryInput;
-
-    /// <summary>A peer has left whose release does not mark its last frame. The core assumes that it has delivered everything.</summary>
-    public sealed record PeerEnded(NodeId Peer) : DeliveryInput;
 
     /// <summary>A peer is down or removed, or has taken a new incarnation.</summary>
     /// <param name="MayReturn">Whether the same process may come back. If not, only its stream position and groups are kept.</param>

@@ -38,12 +38,6 @@ public abstract record DeliveryMessage
 
     /// <summary>Asks a peer that has been silent for too long whether all frames up to this number have arrived.</summary>
     public sealed record Ask(ulong Stream, ulong Sequence) : DeliveryMessage;
-
-    /// <summary>Release 0.2 asks for a separate connection for frames. It gets no response, and so keeps using Akka.Remote.</summary>
-    public sealed record LinkRequest(ulong Token) : DeliveryMessage;
-
-    /// <summary>The response of release 0.2 to a <see cref="LinkRequest"/>. It is part of wire version 4, and is ignored.</summary>
-    public sealed record LinkOffer(ulong Token, int Port, ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Certificate) : DeliveryMessage;
 }
 
 /// <summary>A message, or a part of one that is too long for a frame.</summary>

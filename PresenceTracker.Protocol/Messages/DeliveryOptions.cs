@@ -4,7 +4,7 @@ namespace PresenceTracker.Protocol.Messages;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record DeliveryOptions
 {
-    /// <summary>The most bytes in one message. Default 40 MiB plus room for its header. Release 0.2 drops a message above 16 MiB.</summary>
+    /// <summary>The most bytes in one message. Default 40 MiB plus room for its header.</summary>
     public int MessageBytesMax { get; init; } = (40 * 1024 * 1024) + (64 * 1024);
 
     /// <summary>The most message bytes in one frame. Default 60,000, which keeps the frame and its envelope below 64 KiB.</summary>

@@ -20,9 +20,6 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
     /// <summary>The message groups, such as topics, that have subscribers on the peer. It sends their changes in the same stream.</summary>
     public PeerGroups Groups { get; } = new();
 
-    /// <summary>The number of streams that the peer's process has begun, also under earlier incarnations.</summary>
-    public long StreamCount { get; set; }
-
     /// <summary>Whether the peer is stopping, and all of its messages were delivered or reported as missed.</summary>
     public bool HasEnded { get; set; }
 
@@ -68,9 +65,7 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
         _hasRequestedResend = false;
         OwesAck = true;
         HasEnded |= frame.IsLast;
-
-        // Nodes before release 0.6 do not set FollowsGap, so every stream after the first also counts as a gap.
-        if (frame.FollowsGap || (frame.Sequence == 1 && StreamCount > 1))
+        if (frame.FollowsGap)
             effects.Add(new DeliveryEffect.MessagesMissed());
         return frame.Parts.Sum(part => Receive(part, effects));
     }
@@ -121,7 +116,6 @@ internal sealed class Inbox(NodeId peer, DeliveryOptions options)
 
     private void BeginStream(ulong stream)
     {
-        StreamCount++;
         _stream = stream;
         _sequence = _acknowledged = 0;
         _hasRequestedResend = false;

@@ -56,27 +56,17 @@ public sealed class PendingGroupChanges(long bytesMax)
         if (now >= _keepUntil)
             return true;
 
-        if (!_changes.ContainsKey(KeyOf(change)))
+        if (!_changes.TryGetValue(KeyOf(change), out var pending))
         {
             if (Bytes + SizeOf(change) > bytesMax)
                 return !isNodeMissing;
 
             Bytes += SizeOf(change);
-            _changes[KeyOf(change)] = change;
         }
 
-        Observe(change);
-        return true;
-    }
-
-    /// <summary>
-    /// Another node has made this change. If it is later, it replaces the pending one, because a node of release 0.2 ignores stamps and
-    /// applies whatever arrives last.
-    /// </summary>
-    public void Observe(StampedGroupChange change)
-    {
-        if (_changes.TryGetValue(KeyOf(change), out var pending) && pending.Stamp < change.Stamp)
+        if (pending is null || pending.Stamp < change.Stamp)
             _changes[KeyOf(change)] = change;
+        return true;
     }
 
     /// <summary>The connection's node has applied the change, or knows a later one.</summary>

@@ -6,7 +6,7 @@ namespace PresenceTracker.Protocol.Node;
 /// <remarks>
 /// Rendezvous hashing (Thaler and Ravishankar, 1998) spreads the subjects over the candidates, and moves only the subjects of a candidate
 /// that comes or goes. Ties go to the oldest node, as in Akka's Cluster Singleton. Work without a subject is always a tie, so it stays
-/// where it is when a node joins. Nodes of release 0.2.0 choose in the same way, so the hash is part of the wire contract.
+/// where it is when a node joins. All nodes must choose in the same way, so the hash is part of the wire contract.
 /// </remarks>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ActingNode

@@ -14,7 +14,6 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
 {
     private readonly List<DeliveryEffect> _effects = [];
     private readonly SortedSet<NodeId> _reachable = [];
-    private readonly SortedSet<NodeId> _withoutLastFrame = []; // Peers of release 0.5 or earlier, which mark no last frame.
     private readonly LookupTable<NodeId, ulong> _leaving = new(); // The token of each peer's pending RemovalDue.
     private readonly TokenSource _tokens = new();
     private readonly TimeSpan _lastFrameWait = options.SilenceMax;
@@ -37,7 +36,7 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
                 Handle(input, context);
                 break;
             case MembershipEffect.NodeLive(var node):
-                AddPeer(node, context);
+                AddPeer(node.Node, context);
                 break;
             case MembershipEffect.NodeSuspected(var peer):
                 Handle(new DeliveryInput.PeerSuspected(peer), context);
@@ -56,7 +55,7 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
                 break;
             case MembershipEffect.NodeRenamed(var old, var node):
                 OnPeerGone(old, mayReturn: false, context);
-                AddPeer(node, context);
+                AddPeer(node.Node, context);
                 break;
             case MembershipEffect.IdentityConfirmed(var confirmed) when confirmed != Self:
                 // The handshake has raised the incarnation, but some peers may already have streams for the initial id.
@@ -79,17 +78,12 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
         Handle(new DeliveryInput.SelfRenamed(), context);
     }
 
-    private void AddPeer(NodeRecord node, IPartContext context)
+    private void AddPeer(NodeId peer, IPartContext context)
     {
-        if (!node.TakesMessages) // Its release predates application messages.
-            return;
-
-        if (!node.EndsStreams)
-            _withoutLastFrame.Add(node.Node);
-        _leaving.Remove(node.Node);
-        Handle(new DeliveryInput.PeerUp(node.Node), context);
-        if (_reachable.Add(node.Node))
-            context.Execute(new ReachabilityChanged(node.Node, IsReachable: true));
+        _leaving.Remove(peer);
+        Handle(new DeliveryInput.PeerUp(peer), context);
+        if (_reachable.Add(peer))
+            context.Execute(new ReachabilityChanged(peer, IsReachable: true));
     }
 
     /// <summary>Removes the peer after the messages that are already in the mailbox, which may include its last ones.</summary>
@@ -97,8 +91,6 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
     {
         if (hasLeft && Core.IsDown(peer))
             context.Execute(new DeliveryEffect.MessagesMissed()); // It was running behind a partition, and will not return to report a gap.
-        if (hasLeft && _withoutLastFrame.Contains(peer) && _reachable.Contains(peer))
-            Handle(new DeliveryInput.PeerEnded(peer), context); // Assume that its last frame has arrived.
         Handle(new DeliveryInput.PeerSuspected(peer), context); // So that senders stop waiting for it in the meantime.
         var removal = new RemovalDue(peer, _tokens.Next());
         _leaving[peer] = removal.Token;
@@ -113,7 +105,6 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
     private void OnPeerGone(NodeId peer, bool mayReturn, IPartContext context)
     {
         _leaving.Remove(peer);
-        _withoutLastFrame.Remove(peer);
         Handle(new DeliveryInput.PeerGone(peer, mayReturn), context);
         if (_reachable.Remove(peer))
             context.Execute(new ReachabilityChanged(peer, IsReachable: false));

@@ -29,9 +29,8 @@ public sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnumer
             var takeovers = operations.Select(KeepInvisible).ToList();
             yield return renewals;
 
-            // A holder of release 0.3 or earlier ends a lease that is to become invisible, and answers Untracked.
             foreach (var (call, answer) in renewals.Calls.Zip(renewals.Answers))
-                results[call.Index] = answer?.Status is TrackStatus.NotTracked or TrackStatus.Untracked ? null : answer;
+                results[call.Index] = answer?.Status is TrackStatus.NotTracked ? null : answer;
             operations = takeovers;
         }
 
@@ -69,8 +68,8 @@ public sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnumer
         if (holderCall.Action == HolderAction.Refresh)
             yield break;
 
-        // First fallback: end the unanswered leases with plain lease requests, which a holder of an older release understands. This node
-        // also remembers such an end, and sends it to a disconnected holder when it returns.
+        // First fallback: end the unanswered leases with plain lease requests. This node remembers such an end, and sends it to a
+        // disconnected holder when it returns.
         var ends = presences.Select(presence => WriteOperation.EndOf(presence.Id)).ToList();
         var unanswered = Enumerable
             .Range(0, ends.Count)

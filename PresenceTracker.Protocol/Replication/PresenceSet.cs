@@ -18,7 +18,6 @@ public sealed class PresenceSet
     private readonly ReplicaState _self;
     private readonly LogBudget _budget = new();
     private readonly List<PresenceId> _endedAutomatically = [];
-    private readonly SortedSet<ulong> _ownInvisibleDots = [];
 
     /// <param name="version">The initial version of the topic views: the last one before the shard restarted, if it did.</param>
     public PresenceSet(ReplicaId self, PresenceSetOptions options, ulong version = 0)
@@ -44,9 +43,6 @@ public sealed class PresenceSet
     internal ulong? FlushedTo { get; set; }
 
     internal long LogBytes => _budget.Bytes;
-
-    /// <summary>The local invisible presence that was written longest ago; null if there is none.</summary>
-    internal Presence? OldestLocalInvisible => _ownInvisibleDots.Count == 0 ? null : _self.Get(_ownInvisibleDots.Min);
 
     /// <summary>How much of a replica this set has; null if membership has not announced the replica.</summary>
     public PullPosition? PositionOf(ReplicaId replica) => Replicas.Get(replica)?.Known.Position;
@@ -95,7 +91,7 @@ public sealed class PresenceSet
             return new TrackResult(TrackStatus.NotTracked, null);
         }
 
-        InsertOwn(presence);
+        _self.Insert(presence);
         CompleteOperation(presence.Dot);
         Listing.Join(presence);
         return new TrackResult(TrackStatus.Tracked, track.Ref);
@@ -133,9 +129,9 @@ public sealed class PresenceSet
         : ToggleVisibility(existing, change.Ref, existing.Meta, existing.LeaveGrace, change.Since);
 
     /// <summary>Republishes a presence of this node. It gets a new ref and keeps its meta.</summary>
-    public TrackResult Refresh(PresenceId id, string @ref, TimeSpan? leaveGrace = null) =>
+    public TrackResult Refresh(PresenceId id, string @ref) =>
         _self.Get(id) is { } existing
-            ? Replace(existing, @ref, existing.Meta, leaveGrace ?? existing.LeaveGrace)
+            ? Replace(existing, @ref, existing.Meta, existing.LeaveGrace)
             : new TrackResult(TrackStatus.NotTracked, null);
 
     /// <summary>Ends a presence of this node. A moderator's removal also unlists another node's presence if that is held.</summary>
@@ -274,8 +270,8 @@ public sealed class PresenceSet
             LoginStamp = login?.LoginStamp ?? existing.LoginStamp,
             Attempt = login?.Attempt ?? existing.Attempt,
         };
-        RemoveOwn(existing);
-        InsertOwn(presence);
+        _self.Remove(existing);
+        _self.Insert(presence);
         _self.Log.Append(new Removal(presence.Dot, existing.Dot, RemovalCause.Updated));
         CompleteOperation(presence.Dot);
         Listing.Update(existing, presence);
@@ -296,7 +292,7 @@ public sealed class PresenceSet
             LoginStamp = existing.LoginStamp,
             Attempt = existing.Attempt,
         };
-        InsertOwn(toggled);
+        _self.Insert(toggled);
         Listing.Update(existing, toggled);
         CompleteOperation(toggled.Dot);
         return new TrackResult(TrackStatus.Updated, @ref);
@@ -305,23 +301,9 @@ public sealed class PresenceSet
     private void LogUntrack(Presence presence, RemovalCause cause, string? text)
     {
         var sequence = NextSequence();
-        RemoveOwn(presence);
+        _self.Remove(presence);
         _self.Log.Append(new Removal(sequence, presence.Dot, cause) { Text = text });
         CompleteOperation(sequence);
-    }
-
-    private void InsertOwn(Presence presence)
-    {
-        _self.Insert(presence);
-        if (presence.IsInvisible)
-            _ownInvisibleDots.Add(presence.Dot);
-    }
-
-    private void RemoveOwn(Presence presence)
-    {
-        _self.Remove(presence);
-        if (presence.IsInvisible)
-            _ownInvisibleDots.Remove(presence.Dot);
     }
 
     private void EndAutomatically(PresenceId id, RemovalCause cause)

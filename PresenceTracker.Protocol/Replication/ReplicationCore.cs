@@ -23,7 +23,6 @@ public sealed class ReplicationCore
     private readonly EpochRebuild _rebuild;
     private readonly ReturningNodes _returning; // Finds how far to catch up with a node that was down before showing its users.
     private readonly OwnLeases _leases; // The local presences that expire unless they are renewed.
-    private readonly InvisibleRepublisher _republisher; // Resends invisible presences, which nodes of old releases drop.
     private readonly PausedLeaveGraces _pausedGraces; // Ends the delays before a leave that ran out while the process was paused.
     private readonly SilentOwners _silentOwners = new(); // The last sign of life of lost connections and expired leases.
     private ulong? _visibilityTimer;
@@ -43,7 +42,6 @@ public sealed class ReplicationCore
         // A later epoch publishes its state under a higher version, even if that state is empty.
         Set = new PresenceSet(self, options.Set, self.Epoch == 0 ? before.Version : before.Version + 1) { FlushedTo = 0 };
         _leases = new OwnLeases(Set, options);
-        _republisher = new InvisibleRepublisher(Set, _tokens);
         _pausedGraces = new PausedLeaveGraces(Set);
         _returning = new ReturningNodes(Set, options.ShowReturnedAfter, _tokens);
         _rebuild = new EpochRebuild(Set, before, options);
@@ -87,7 +85,6 @@ public sealed class ReplicationCore
                 Handle(effect, now, effects);
                 break;
             case ReplicationInput.FromMembership(var effect) change:
-                _republisher.OnMembershipChanged(effect);
                 // A hold keeps a departing node's users listed while they reconnect to other nodes. It ends if the node responds again.
                 if (change.Hold is { } hold)
                     Set.Listing.BeginHold(hold);
@@ -197,7 +194,7 @@ public sealed class ReplicationCore
             WriteOperation.EndLeaseAgain end => _leases.EndAgain(end),
             WriteOperation.Update update => Set.Update(update.Id, update.Ref, update.Meta, update.ExpectedRef),
             WriteOperation.SetInvisible change => Set.SetInvisible(change),
-            WriteOperation.Refresh refresh => Set.Refresh(refresh.Id, refresh.Ref, refresh.LeaveGrace),
+            WriteOperation.Refresh refresh => Set.Refresh(refresh.Id, refresh.Ref),
             WriteOperation.Untrack untrack => Set.Untrack(untrack.Id, untrack.Cause, untrack.Text),
             WriteOperation.Disconnect disconnect => Disconnect(disconnect, now),
             _ => throw new InvariantViolationException($"{operation.GetType()} is not a write operation."),
@@ -367,10 +364,6 @@ public sealed class ReplicationCore
             case ReplicationTimer.ShowReturnedDue due:
                 _returning.TimerFired(due, effects);
                 break;
-            case ReplicationTimer.RepublishDue due:
-                _republisher.TimerFired(due.Token);
-                CompleteBatch(now, effects);
-                break;
             case ReplicationTimer.RebuildDue due when due.Token == _rebuildTimer:
                 _rebuild.HasTimedOut = true;
                 break;
@@ -387,7 +380,6 @@ public sealed class ReplicationCore
 
         _reports.ReportChanged(effects);
         _flush.BatchCompleted(now, effects);
-        _republisher.ScheduleIfNeeded(effects);
         if (Set.Replicas.HasVisibilityChanges && _visibilityTimer is null)
         {
             _visibilityTimer = Schedule(new ReplicationTimer.VisibilityChangeDue(_tokens.Next()), TimeSpan.Zero, effects);

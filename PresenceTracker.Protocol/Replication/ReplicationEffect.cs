@@ -82,9 +82,6 @@ public abstract record ReplicationTimer(ulong Token)
     /// <summary>The next slice of the writes that waited for the shard to recover is due.</summary>
     public sealed record QueuedWritesDue(ulong Token) : ReplicationTimer(Token);
 
-    /// <summary>The next invisible presences must be sent again, because a node of an earlier release may have dropped them.</summary>
-    public sealed record RepublishDue(ulong Token) : ReplicationTimer(Token);
-
     /// <summary>The recovery after a crash has timed out, so the shard resumes with the state that it has.</summary>
     public sealed record RebuildDue(ulong Token) : ReplicationTimer(Token);
 }

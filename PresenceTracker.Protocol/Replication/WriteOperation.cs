@@ -87,8 +87,7 @@ public abstract record WriteOperation(PresenceId Id)
     public sealed record Untrack(PresenceId Id, RemovalCause Cause, string? Text = null) : WriteOperation(Id);
 
     /// <summary>Republishes the presence under a new ref, although its meta has not changed.</summary>
-    /// <param name="LeaveGrace">If not null, the new leave grace.</param>
-    public sealed record Refresh(PresenceId Id, string Ref, TimeSpan? LeaveGrace = null) : WriteOperation(Id);
+    public sealed record Refresh(PresenceId Id, string Ref) : WriteOperation(Id);
 
     /// <summary>The connection that owns the presence broke.</summary>
     /// <param name="Silence">The time since the client's last sign of life.</param>

@@ -34,7 +34,7 @@ internal sealed class TableSync<TKey, TValue>(
     // Differs between the processes at one address, so that an acknowledgement for an earlier process matches no page of this one.
     private ulong _lastNumber = self.Incarnation.ProcessId >> 36;
 
-    /// <summary>The other nodes that replicate the table and are not down.</summary>
+    /// <summary>The other nodes that are not down.</summary>
     public IEnumerable<NodeId> LivePeers => _peers.Values.Where(peer => peer.IsLive).Select(peer => peer.Node);
 
     /// <summary>Whether each neighbor has sent this node its whole table.</summary>
@@ -50,9 +50,6 @@ internal sealed class TableSync<TKey, TValue>(
     public bool HasUnsentChanges => Array.Exists(_neighbors, IsDue);
 
     public bool IsLive(NodeId node) => Find(node) is { IsLive: true };
-
-    /// <summary>Whether the node is a member whose release does not replicate tables.</summary>
-    public bool IsOfEarlierRelease(NodeId node) => Find(node) is { Replicates: false };
 
     /// <summary>Whether all neighbors have acknowledged all changes up to that version of the table.</summary>
     public bool IsAcknowledged(ulong version) => Array.TrueForAll(_neighbors, peer => peer.Acknowledged >= version);
@@ -176,16 +173,16 @@ internal sealed class TableSync<TKey, TValue>(
         switch (effect)
         {
             case MembershipEffect.NodeUp(var record):
-                _peers[record.Node.Address] = new Peer(record.Node, record.ReplicatesTables);
+                _peers[record.Node.Address] = new Peer(record.Node);
                 return true;
             case MembershipEffect.NodeReturned(var record) when Find(record.Node) is { } peer:
-                peer.IsDown = false;
+                peer.IsLive = true;
                 return true;
             case MembershipEffect.NodeRenamed(var old, var record) when Find(old) is { } peer:
                 peer.Node = record.Node;
                 return false;
             case MembershipEffect.NodeDown(var node) when Find(node) is { } peer:
-                peer.IsDown = true;
+                peer.IsLive = false;
                 return true;
             case MembershipEffect.NodeRemoved(var node, _) when Find(node) is not null:
                 return _peers.Remove(node.Address);
@@ -209,15 +206,11 @@ internal sealed class TableSync<TKey, TValue>(
     private Peer? Find(NodeId node) =>
         _peers.TryGetValue(node.Address, out var peer) && peer.Node.Incarnation.ProcessId == node.Incarnation.ProcessId ? peer : null;
 
-    private sealed class Peer(NodeId node, bool replicates)
+    private sealed class Peer(NodeId node)
     {
         public NodeId Node { get; set; } = node;
 
-        public bool Replicates { get; } = replicates;
-
-        public bool IsDown { get; set; }
-
-        public bool IsLive => Replicates && !IsDown;
+        public bool IsLive { get; set; } = true;
 
         /// <summary>The version of this node's table up to which the peer has every change.</summary>
         public ulong Acknowledged { get; set; }

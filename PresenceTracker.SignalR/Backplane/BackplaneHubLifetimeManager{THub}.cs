@@ -209,7 +209,6 @@ internal sealed class BackplaneHubLifetimeManager<THub> : HubLifetimeManager<THu
                 DeliverLocally(payload.Delivery, out _);
                 break;
             case BackplaneMessage.BodyOneofCase.GroupChange:
-                _nodes.GroupChanges.Observe(payload.GroupChange); // Replaces an older change that this node is still retrying.
                 _nodes.Background.Observe(nameof(BackplaneHubLifetimeManager<>), HandleGroupChangeAsync(from, payload.GroupChange));
                 break;
             default:

@@ -43,10 +43,7 @@ internal sealed class LocalConnections(HubNodes nodes)
 
     public BackplaneClient? Find(string connectionId) => _all.TryGetValue(connectionId, out var member) ? member.Client : null;
 
-    /// <param name="stamp">
-    /// The change's last-writer-wins timestamp. It is 0 for a call on this node or on a node that runs release 0.2; such a change always
-    /// applies.
-    /// </param>
+    /// <param name="stamp">The change's last-writer-wins timestamp. It is 0 for a call on this node, which always applies.</param>
     /// <param name="laterStamp">The newer timestamp that caused the change to be rejected; 0 if it was applied.</param>
     /// <returns>Completes when the change is in effect on all nodes; null if the connection is not on this node.</returns>
     public Task? ChangeGroup(string connectionId, string group, bool isRemoval, long stamp, out long laterStamp)

@@ -55,13 +55,6 @@ internal sealed class RemoteGroupChanges(HubNodes nodes)
         }
     }
 
-    /// <summary>Notes another node's change. It replaces an older pending one, because nodes of release 0.2 ignore stamps.</summary>
-    public void Observe(GroupChange change)
-    {
-        lock (_gate)
-            _pending.Observe(new StampedGroupChange(change.Connection, change.Group, change.IsRemoval, change.Stamp));
-    }
-
     public void NodeLost()
     {
         lock (_gate)

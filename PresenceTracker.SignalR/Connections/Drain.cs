@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using PresenceTracker.Compatibility;
 using PresenceTracker.Protocol.Identity;
 
 namespace PresenceTracker.SignalR.Connections;
@@ -77,10 +76,8 @@ internal sealed partial class Drain(
         else
             LogFinished(_connections.Count, Math.Round(Elapsed.TotalSeconds, 1), _moving.Count);
 
-        // This node's holds end with it, so peers must keep missing clients listed. Old releases need a longer leave grace for that.
+        // This node's holds end with it, so peers must keep missing clients listed.
         var unmoved = _remaining.SelectMany(connection => connection.Presences()).Where(IsHoldable).ToList();
-        var missing = _moving.SelectMany(move => move.Held).Concat(unmoved).ToList();
-        await TryWriteAsync(LegacyLeaveGrace.ExtendAsync(tracker, missing)).ConfigureAwait(false);
         await TryWriteAsync(tracker.HoldForMoveAsync(unmoved)).ConfigureAwait(false);
     }
 

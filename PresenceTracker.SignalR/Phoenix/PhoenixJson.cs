@@ -170,7 +170,6 @@ internal static class PhoenixJson
             json.WriteString(NodeName, presence.Node.Address);
         }
 
-        // Presences from nodes of older releases have no join time.
         if (extras.HasFlag(MetaExtras.Since) && presence.SinceUnixSeconds > 0)
         {
             json.WriteNumber(SinceName, presence.SinceUnixSeconds);

@@ -138,7 +138,7 @@ internal sealed class WireTargets : IDisposable
             var messages = corpus[_serializer.Manifest(envelope)];
             if (messages.Count < MessagesPerKind)
             {
-                messages.Add(WireBytes.Of(_serializer, envelope));
+                messages.Add(_serializer.ToBinary(envelope));
             }
         }
 

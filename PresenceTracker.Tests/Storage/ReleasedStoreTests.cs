@@ -3,8 +3,8 @@ using Microsoft.Extensions.Time.Testing;
 namespace PresenceTracker.Tests.Storage;
 
 /// <summary>
-/// Opens the stores that a node of release 0.5.0 wrote, and finds every row. That node made its decisions at <see cref="Start"/>, saw
-/// users leave 2 s later, and stopped after 5 s. Never change those files.
+/// Opens the stores that released nodes wrote, and finds every row. The node of 0.5.0 made its decisions at <see cref="Start"/>, saw
+/// users leave 2 s later, and stopped after 5 s. Never change its files.
 /// </summary>
 public sealed class ReleasedStoreTests(PostgresServer server) : IClassFixture<PostgresServer>
 {
@@ -33,6 +33,45 @@ public sealed class ReleasedStoreTests(PostgresServer server) : IClassFixture<Po
         await PostgresServer.PsqlAsync(url, "-f", Path.Combine(Folder, "release-0.5.0.postgres.sql"));
 
         await AssertWholeAsync(new PostgreSqlTrackerStore(url));
+    }
+
+    [Fact]
+    [Trait(Suite.Name, Suite.Integration)]
+    public async Task A_SQLite_file_of_the_previous_release_survives_an_upgrade_and_a_rollback()
+    {
+        using var folder = new TestFolder();
+        await UpgradeAndRollBackAsync(Path.Combine(folder.FullName, "presence.db"));
+    }
+
+    [LongFact]
+    public async Task The_PostgreSQL_tables_of_the_previous_release_survive_an_upgrade_and_a_rollback() =>
+        await UpgradeAndRollBackAsync(await server.CreateDatabaseAsync());
+
+    /// <summary>Each Host runs alone, must find all that the ones before it have stored, and adds to it.</summary>
+    private static async Task UpgradeAndRollBackAsync(string store)
+    {
+        using var previous = HostFolder.OfRelease(Releases.Previous);
+        var stored = new Dictionary<string, string>();
+        foreach (var (index, program) in new[] { previous.Program, HostProcessOptions.CurrentProgram, previous.Program }.Index())
+        {
+            await using var host = await HostProcess.StartAsync(new HostProcessOptions("--store", store) { Program = program });
+            foreach (var (path, answer) in stored)
+                Assert.Equal(answer, await host.Http.GetStringAsync(path));
+
+            var (troll, pardoned, left) = ($"api/bans?key=troll{index}", $"api/bans?key=pardoned{index}", $"left{index}");
+            foreach (var ban in new[] { troll, $"{troll}&topic=room", pardoned })
+                (await host.Http.PutAsync($"{ban}&seconds=3600&reason=spam", content: null)).EnsureSuccessStatusCode().Dispose();
+            (await host.Http.DeleteAsync(pardoned)).EnsureSuccessStatusCode().Dispose();
+            await host.PutAsync("room", left);
+            await host.DeleteAsync("room", left);
+            foreach (var path in new[] { troll, pardoned, $"api/keys/{left}" })
+                stored[path] = await host.Http.GetStringAsync(path);
+            Assert.Equal((2, 0), ((int)JsonNode.Parse(stored[troll])!["count"]!, (int)JsonNode.Parse(stored[pardoned])!["count"]!));
+            Assert.NotNull(JsonNode.Parse(stored[$"api/keys/{left}"])!["lastSeen"]);
+
+            host.Terminate();
+            await host.AssertCleanExitAsync();
+        }
     }
 
     private static async Task AssertWholeAsync(ITrackerStore store, params string[] otherKeys)

@@ -67,7 +67,7 @@ public sealed class StoreSimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void An_erased_time_does_not_return_from_a_node_of_an_earlier_release()
+    public void An_erased_time_does_not_return_under_the_rank_of_its_erasure()
     {
         var (table, erased) = (new LastSeenTable(keysMin: 10), new LastSeenValue(Rank: 900_000, At: 0));
 

@@ -50,8 +50,7 @@ internal sealed class HeartbeatActor(NodeRuntime runtime, NodeId self) : PeerAct
         {
             case GossipEffect.SendMessage(var to, var message):
                 Runtime.Metrics.GossipSent(to, message);
-                var isBrief = _senders.AcceptsBriefEncoding(to) && !Runtime.LegacyNodes.Contains(to.Address);
-                Send(to, new GossipEnvelope(_part.Self, message) { AcceptsBriefEncoding = isBrief });
+                Send(to, new GossipEnvelope(_part.Self, message) { AcceptsBriefEncoding = _senders.AcceptsBriefEncoding(to) });
                 break;
             case GossipEffect.ReportViolation(var violation, var from):
                 Runtime.Metrics.Violated(violation.ToString(), from);

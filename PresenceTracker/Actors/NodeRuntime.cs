@@ -97,8 +97,6 @@ internal sealed class NodeRuntime : INodeContext
 
     public TrafficTable Traffic { get; } = new();
 
-    public LegacyNodes LegacyNodes { get; } = new(WireLimits.NodesMax);
-
     public PeerPorts Ports { get; init; }
 
     public LeaseOptions LeaseOptions { get; init; } = new();

@@ -6,12 +6,7 @@ namespace PresenceTracker.Actors;
 /// <summary>The base of the actors that exchange messages with the actor of the same name on other nodes.</summary>
 internal abstract class PeerActor(NodeRuntime runtime, Part part) : PartActor(runtime, part)
 {
-    private readonly RemotePeers _peers = new(
-        (ExtendedActorSystem)Context.System,
-        runtime.Ports,
-        runtime.LegacyNodes,
-        Context.Self.Path.Name
-    );
+    private readonly RemotePeers _peers = new((ExtendedActorSystem)Context.System, runtime.Ports, Context.Self.Path.Name);
 
     protected void Send(NodeId to, Wire.Envelope envelope)
     {

@@ -7,7 +7,6 @@ using PresenceTracker.Protocol.Gossip;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Reading;
 using PresenceTracker.Subscriptions;
-using PresenceTracker.Transport;
 
 namespace PresenceTracker.Actors;
 
@@ -36,7 +35,6 @@ internal sealed class PresenceSupervisor(NodeRuntime runtime, ImmutableArray<IDi
         Runtime[Part.LastSeen] = Start(() => new LastSeenActor(Runtime), "last-seen");
         Runtime[Part.Logins] = Start(() => new LoginsActor(Runtime), "logins");
         Runtime[Part.Monitor] = Start(() => new ReplicaMonitorActor(Runtime, discoveries), ReplicaMonitorActor.Name);
-        Start(() => new LegacyPathActor(), LegacyPathActor.Name);
         Runtime.ActorsStarted.TrySetResult();
     }
 

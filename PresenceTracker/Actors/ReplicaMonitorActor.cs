@@ -47,7 +47,7 @@ internal sealed class ReplicaMonitorActor : PartActor
         var options = OptionsOf(runtime.Settings, hasDiscovery: !discoveries.IsEmpty);
         (_discoveries, _addressesMax) = (discoveries, options.AddressesMax);
         _trackerProbe = runtime.Settings.IsInAkkaCluster ? new TrackerProbe(Self) : null;
-        _peers = new RemotePeers(system, runtime.Ports, runtime.LegacyNodes, Name, _trackerProbe);
+        _peers = new RemotePeers(system, runtime.Ports, Name, _trackerProbe);
         _part = new MonitorPart(options, runtime.StartedAs, new Prng(runtime.RandomSeed));
         _seeds = new SeedAliases(options.Seeds, self, _addressesMax);
         _seedResolver = new SeedResolver(_seeds, resolve ?? Dns.GetHostAddressesAsync, Log, self, runtime.Ports.Resolver.Family);
@@ -121,7 +121,6 @@ internal sealed class ReplicaMonitorActor : PartActor
             case MembershipEnvelope envelope:
                 Runtime.Traffic.Of(envelope.FromAddress).Receive(envelope);
                 Runtime.Metrics.MembershipReceived(envelope.Message);
-                Runtime.LegacyNodes.OnReceived(envelope); // Records whether the sender runs release 0.1.
                 Runtime.Ports.OnReceived(envelope.FromAddress); // Ports tests a peer's port before a send, unless it is known to be open.
                 _silentPeers.OnReceived(envelope.FromAddress, envelope.Message);
                 if (envelope.Message is MembershipMessage.Welcome welcome)
@@ -227,7 +226,6 @@ internal sealed class ReplicaMonitorActor : PartActor
         new(Runtime.StartedAs.Address, message)
         {
             Traffic = Runtime.Traffic.Of(address),
-            AcceptsBriefEncoding = !Runtime.LegacyNodes.Contains(address),
             MemoryMib = message is MembershipMessage.Ack ? (int)(Environment.WorkingSet >> 20) : 0,
         };
 

@@ -1,11 +1,9 @@
-using PresenceTracker.Protocol.Leases;
-
 namespace PresenceTracker;
 
 /// <summary>
 /// Encodes commands for all connections of a user on a node (disconnect, reauthorize, sign out) as placeholder presences, whose key is the
 /// user id and whose owner id names the command. They are never tracked: they travel in the request that asks a node to disconnect a list
-/// of presences, so they need no message of their own. An older node that does not know a command just finds no such presence.
+/// of presences, so they need no message of their own.
 /// </summary>
 internal static class UserConnections
 {
@@ -13,11 +11,6 @@ internal static class UserConnections
     private const string DisconnectOwner = "user";
     private const string ReauthorizeOwner = "rights";
     private const string SignOutPrefix = "out-";
-    private const int SignInIdBytesMax = 32;
-
-    /// <summary>An upper bound of the bytes that one placeholder takes in a message.</summary>
-    public static int EncodedBytesMax { get; } =
-        LeaseCall.End(new(ReservedTopics.Bans, Key: "", SignOutPrefix)).EncodedBytesMax + WireLimits.KeyBytesMax + SignInIdBytesMax;
 
     /// <summary>Returns the placeholder that asks the node to close the user's connections.</summary>
     public static Presence ToDisconnect(NodeId node, string userId) => Placeholder(node, userId, DisconnectOwner);

@@ -36,11 +36,6 @@ internal static class WireLimits
     /// <summary>The number of application messages, or parts of them, in one frame.</summary>
     public const int MessagePartsMax = 4_096;
 
-    /// <summary>
-    /// The size of the key and of the certificate hash in a LinkOffer, the message with which release 0.2 offers a direct connection.
-    /// </summary>
-    public const int LinkKeyBytes = 32;
-
     public const int AddressBytesMax = NodeAddress.BytesMax;
 
     public const int ClusterNameBytesMax = 255;

@@ -13,27 +13,39 @@ internal sealed class MembershipLog(ActorSystem system)
     // its previous process has been removed.
     private static readonly TimeSpan WarningDelay = TimeSpan.FromSeconds(30);
 
+    // A rejected node retries every second, so each interval has one warning for each such node, and only for this many.
+    private const int MismatchesMax = 20;
+    private static readonly TimeSpan MismatchInterval = TimeSpan.FromMinutes(10);
+
     private readonly ILogger _log = Logging.GetLogger(system, typeof(MembershipLog)).AsLogger();
 
     // When each node outside the cluster first contacted this one. TimeSpan.MaxValue once the warning has been logged.
     private readonly Dictionary<string, TimeSpan> _outsiders = new(StringComparer.Ordinal);
 
-    /// <summary>Warns once about each node that keeps contacting this one but is not a member of its Akka.Cluster.</summary>
+    private readonly HashSet<(string Address, MembershipViolationKind Kind)> _mismatches = [];
+    private TimeSpan _mismatchesSince;
+
+    /// <summary>Warns about a node that cannot be a peer. Other violations are only counted.</summary>
     public void Write(MembershipViolation violation)
     {
-        if (violation is not { Kind: MembershipViolationKind.OutsideCluster, Address: { } address })
+        if (violation.Address is not { } address)
             return;
 
-        var now = system.Scheduler.MonotonicClock;
-        if (!_outsiders.TryGetValue(address, out var since))
+        switch (violation.Kind)
         {
-            if (_outsiders.Count < OutsidersMax)
-                _outsiders[address] = now;
-        }
-        else if (now - since >= WarningDelay)
-        {
-            _outsiders[address] = TimeSpan.MaxValue;
-            _log.PeerOutsideCluster(address);
+            case MembershipViolationKind.OutsideCluster:
+                WriteOutsider(address);
+                break;
+            case MembershipViolationKind.UnsupportedRelease when IsNewMismatch(address, violation.Kind):
+                _log.PeerReleaseUnsupported(LogText.Escape(address), ReleaseNumber.Unsupported, ReleaseNumber.Advice);
+                break;
+            case MembershipViolationKind.OtherProtocolVersion
+            or MembershipViolationKind.OtherClusterName
+            or MembershipViolationKind.OtherToken
+            or MembershipViolationKind.OtherShardCount
+            or MembershipViolationKind.RefusedWhileRunning when IsNewMismatch(address, violation.Kind):
+                _log.PeerSettingDiffers(LogText.Escape(address), LogText.Escape(violation.Detail));
+                break;
         }
     }
 
@@ -65,6 +77,34 @@ internal sealed class MembershipLog(ActorSystem system)
             case MembershipEffect.NodeRemoved(var node, _):
                 _log.PeerRemoved(node.Address);
                 break;
+        }
+    }
+
+    private bool IsNewMismatch(string address, MembershipViolationKind kind)
+    {
+        var now = system.Scheduler.MonotonicClock;
+        if (_mismatches.Count == 0 || now - _mismatchesSince >= MismatchInterval)
+        {
+            _mismatches.Clear();
+            _mismatchesSince = now;
+        }
+
+        return _mismatches.Count < MismatchesMax && _mismatches.Add((address, kind));
+    }
+
+    // Warns once about each node that keeps contacting this one but is not a member of its Akka.Cluster.
+    private void WriteOutsider(string address)
+    {
+        var now = system.Scheduler.MonotonicClock;
+        if (!_outsiders.TryGetValue(address, out var since))
+        {
+            if (_outsiders.Count < OutsidersMax)
+                _outsiders[address] = now;
+        }
+        else if (now - since >= WarningDelay)
+        {
+            _outsiders[address] = TimeSpan.MaxValue;
+            _log.PeerOutsideCluster(address);
         }
     }
 }

@@ -270,6 +270,12 @@ internal static partial class NodeLog
     )]
     public static partial void ReauthorizationBacklogFull(this ILogger log, string node, int count);
 
+    [LoggerMessage(1070, LogLevel.Warning, "Cannot form a cluster with node {Node}: {Difference}.")]
+    public static partial void PeerSettingDiffers(this ILogger log, string node, string difference);
+
+    [LoggerMessage(1071, LogLevel.Warning, "Node {Node} was rejected because it runs release {Release}. {Advice}.")]
+    public static partial void PeerReleaseUnsupported(this ILogger log, string node, string release, string advice);
+
     [LoggerMessage(1080, LogLevel.Error, "The background task {Task} failed with an unexpected exception.")]
     public static partial void BackgroundTaskFailed(this ILogger log, Exception error, string task);
 }

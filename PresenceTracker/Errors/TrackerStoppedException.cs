@@ -20,11 +20,12 @@ public sealed class ClusterMismatchException(string setting, string expected, st
     : TrackerStoppedException(
         $"rejected by {peer ?? "a seed"}: the {setting} is {expected} in the cluster, but {actual} on this node"
             + (OptionOf(setting) is { } option ? $" (option: {option})" : "")
+            + (setting == SettingName.Release && expected == ReleaseNumber.Unsupported ? $". {ReleaseNumber.Advice}" : "")
     )
 {
     /// <summary>
-    /// The name of the setting that differs between this node and the cluster: <c>cluster name</c>, <c>token</c>, <c>shard count</c> or
-    /// <c>protocol version</c>.
+    /// The name of the setting that differs between this node and the cluster: <c>cluster name</c>, <c>token</c>, <c>shard count</c>,
+    /// <c>protocol version</c> or <c>release</c>.
     /// </summary>
     public string Setting { get; } = setting;
 
@@ -38,8 +39,8 @@ public sealed class ClusterMismatchException(string setting, string expected, st
     public string Actual { get; } = actual;
 
     /// <summary>
-    /// The configuration key of the mismatched setting, such as <c>presence.shards</c>. Null for the protocol version, which depends on the
-    /// library version.
+    /// The configuration key of the mismatched setting, such as <c>presence.shards</c>. Null for the protocol version and the release,
+    /// which depend on the library version.
     /// </summary>
     public string? Option { get; } = OptionOf(setting);
 

@@ -5,7 +5,6 @@ using Akka.Remote.Transport.DotNetty;
 using PresenceTracker.Actors;
 using PresenceTracker.AkkaCluster;
 using PresenceTracker.Clients;
-using PresenceTracker.Compatibility;
 using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Discovery;
@@ -62,8 +61,7 @@ public sealed class PresenceTrackerExtension : IExtension
         var runtime = CreateRuntime(system, settings, nodeSetup);
 
         // Load the last-seen times before reporting ready, because a rolling upgrade may then stop the last node that has them.
-        var legacyLastSeen = new LegacyLastSeenExchange(runtime.LastSeen, runtime.SystemClock);
-        runtime.DelayReady(Task.WhenAll(runtime.LastSeen.Loaded.Task, legacyLastSeen.Loaded));
+        runtime.DelayReady(runtime.LastSeen.Loaded.Task);
         runtime.DelayReady(runtime.Bans.Enforced.Task);
         if (runtime.Store is not null)
             runtime.DelayReady(runtime.Store.Startup.WaitForTimesAsync());
@@ -73,7 +71,7 @@ public sealed class PresenceTrackerExtension : IExtension
         if (nodeSetup is null)
             SeparateTrackers.Add(system, tracker, isHosted: false);
 
-        StartLoops(system, runtime, tracker, legacyLastSeen);
+        StartLoops(system, runtime, tracker);
         if (settings.ClusterGateway)
         {
             system.ActorOf(Props.Create(() => new ClientGatewayActor(tracker)).WithDeploy(Deploy.Local), ClientGatewayActor.Name);
@@ -137,9 +135,8 @@ public sealed class PresenceTrackerExtension : IExtension
     }
 
     // The loops run on the thread pool, because the first caller may be an actor that stops later.
-    private static void StartLoops(ActorSystem system, NodeRuntime runtime, Tracker tracker, LegacyLastSeenExchange legacyLastSeen)
+    private static void StartLoops(ActorSystem system, NodeRuntime runtime, Tracker tracker)
     {
-        runtime.Background.StartLoop("legacy-last-seen", () => legacyLastSeen.RunAsync(tracker));
         runtime.Background.StartLoop("ban-listing", new BanLeaseFeed(tracker, runtime).RunAsync);
         var enforcer = new BanEnforcer(tracker, runtime, Logging.GetLogger(system, typeof(BanEnforcer)).AsLogger());
         runtime.Background.StartLoop("ban-enforcement", enforcer.RunAsync);

@@ -16,9 +16,6 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
     private const int UsersPerRetry = 200;
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
-    // A sign-out comes with a kick for older nodes. Newer ones skip it only if both are in one message, so a request must never be split.
-    private static readonly int UsersPerMessage = new LeaseOptions().MessageBytesMax / (2 * UserConnections.EncodedBytesMax);
-
     // Each entry has one running retry loop, which removes the entry when it ends.
     private readonly Dictionary<string, HashSet<Request>> _pendingUsersByAddress = [];
 
@@ -31,7 +28,7 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
             KeepForRetry(node.Address, request);
 
         var nodes = nodesByIsDown[false].Append(runtime.Directory.Self);
-        var result = await SendAsync(nodes.SelectMany(request.To)).ConfigureAwait(false);
+        var result = await SendAsync(nodes.Select(request.To)).ConfigureAwait(false);
         foreach (var node in result.Unanswered)
             KeepForRetry(node.Address, request);
         return result;
@@ -82,13 +79,8 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
                 users.ExceptWith(batch);
             }
 
-            var isReachable = true;
-            foreach (var requests in batch.Chunk(UsersPerMessage))
-            {
-                isReachable = isReachable && await TrySendAsync(node, requests).ConfigureAwait(false);
-                if (!isReachable)
-                    Array.ForEach(requests, request => KeepForRetry(address, request));
-            }
+            if (!await TrySendAsync(node, batch).ConfigureAwait(false))
+                Array.ForEach(batch, request => KeepForRetry(address, request));
         }
     }
 
@@ -96,7 +88,7 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
     {
         try
         {
-            return await SendAsync(batch.SelectMany(request => request.To(node))).ConfigureAwait(false) is { Unanswered: [] };
+            return await SendAsync(batch.Select(request => request.To(node))).ConfigureAwait(false) is { Unanswered: [] };
         }
         catch (PresenceException)
         {
@@ -107,10 +99,7 @@ internal sealed class ReauthorizationRequests(NodeRuntime runtime, LeaseForwardi
 
     private readonly record struct Request(string UserId, string? EndedSignInId)
     {
-        // Nodes before release 0.5 ignore a sign-out, so they kick the user instead.
-        public Presence[] To(NodeId node) =>
-            EndedSignInId is null
-                ? [UserConnections.ToReauthorize(node, UserId)]
-                : [UserConnections.ToSignOut(node, UserId, EndedSignInId), UserConnections.ToDisconnect(node, UserId)];
+        public Presence To(NodeId node) =>
+            EndedSignInId is null ? UserConnections.ToReauthorize(node, UserId) : UserConnections.ToSignOut(node, UserId, EndedSignInId);
     }
 }

@@ -6,7 +6,7 @@ namespace PresenceTracker.Messages;
 
 /// <summary>
 /// Encodes a barrier: a request to a node and its reply, which echoes the request's number (round). Both use the same ordered streams as
-/// application messages, so the reply proves that no earlier message is in transit either way. Nodes before 0.5 ignore the channels.
+/// application messages, so the reply proves that no earlier message is in transit either way.
 /// </summary>
 internal static class BarrierCodec
 {

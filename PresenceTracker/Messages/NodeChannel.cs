@@ -52,7 +52,7 @@ public sealed class NodeChannel : IAsyncDisposable
         _exchange.Tell(new DeliveryCommand.Opened(this));
     }
 
-    /// <summary>The maximum size of a message in bytes: 40 MiB. A node that runs PresenceTracker 0.2 drops messages above 16 MiB.</summary>
+    /// <summary>The maximum size of a message in bytes: 40 MiB.</summary>
     public static int MessageBytesMax => 40 * 1024 * 1024;
 
     /// <summary>The channel name. Nodes exchange messages when they open channels with the same name.</summary>

@@ -95,16 +95,6 @@ internal sealed class NodeRequests<TReply>(TimeProvider time)
             _open.GetValueOrDefault(number)?.RecordReply(node, result);
     }
 
-    /// <summary>Completes every request that waits for the node. This is for a format whose replies carry no number.</summary>
-    public void Replied(NodeId node, TReply result)
-    {
-        lock (_open)
-        {
-            foreach (var request in _open.Values.Where(request => request.PendingNodes.Contains(node)))
-                request.RecordReply(node, result);
-        }
-    }
-
     /// <summary>Stops waiting for a node that has become unreachable.</summary>
     public void Lost(NodeId node)
     {

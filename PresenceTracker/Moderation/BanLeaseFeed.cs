@@ -4,7 +4,7 @@ using PresenceTracker.Protocol.Node;
 namespace PresenceTracker.Moderation;
 
 /// <summary>Forwards each change of the bans topic to <see cref="BansActor"/>, which keeps that topic in step with its ban table.</summary>
-/// <remarks>The topic lists each ban as a lease (a presence that expires), for applications and for nodes of release 0.2.</remarks>
+/// <remarks>The topic lists each ban as a lease (a presence that expires), for applications.</remarks>
 internal sealed class BanLeaseFeed(Tracker tracker, NodeRuntime runtime)
 {
     // Gives a crashed shard time to restart.

@@ -144,23 +144,6 @@ internal sealed class LastSeenTimes
             _backlog!.Complete(isStored);
     }
 
-    /// <inheritdoc cref="LastSeenPart.Import"/>
-    public void Import(string key, DateTimeOffset at)
-    {
-        bool needsFlush;
-        lock (_gate)
-            needsFlush = _part.Import(key, at.UtcTicks);
-        if (needsFlush)
-            RequestFlush();
-    }
-
-    /// <summary>Returns the keys of the table that the nodes share, with their times in UTC ticks.</summary>
-    public List<(string Key, long At)> ToList()
-    {
-        lock (_gate)
-            return [.. _part.Shared];
-    }
-
     /// <summary>Before this node stops, sends its times to its gossip peers. Waits until they have them, or times out.</summary>
     public async Task HandOverAsync(IActorRef supervisor)
     {

@@ -9,7 +9,7 @@ internal static class SqlRows
     public static string GetText(this DbDataReader row, int column) => Encoding.UTF8.GetString(row.GetFieldValue<byte[]>(column));
 
     // `stamp` is when the ban or unban was decided, and `until` is when the ban ends. `keep_until` is the highest `until` that the row ever
-    // had, so that it outlives the bans that it replaced. `unstamped_until` identifies a ban from release 0.2.
+    // had, so that it outlives the bans that it replaced. `unstamped_until` identifies a ban that was listed without a stamp.
     public static StoredBan ReadBan(DbDataReader row) =>
         new(
             Key: row.GetText(0),

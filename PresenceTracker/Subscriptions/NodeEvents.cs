@@ -60,7 +60,7 @@ internal sealed class NodeEvents
         }
 
         // Kick users before connections: a client whose connection is closed may reconnect at once, and must not be kicked again by its
-        // user id. A sign-out comes with a kick of the whole user, which is meant only for nodes before release 0.5.
+        // user id. Release 0.6 adds a kick of the whole user to each sign-out, which must be ignored.
         foreach (var id in call.Ids.Where(id => UserConnections.IsDisconnect(id) && !signedOut.Contains(id.Key)))
         {
             RemoveUser(id.Key, call.Text);

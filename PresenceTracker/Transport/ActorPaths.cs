@@ -5,7 +5,4 @@ internal static class ActorPaths
 {
     public const string RootName = "presence";
     public const string Root = $"/system/{RootName}";
-
-    /// <summary>The root in release 0.1.</summary>
-    public const string LegacyRoot = $"/user/{RootName}";
 }

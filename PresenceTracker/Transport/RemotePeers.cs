@@ -10,13 +10,7 @@ namespace PresenceTracker.Transport;
 /// </summary>
 /// <param name="ports">Tests the port of an unconnected peer first, as Akka.Remote logs a warning for each failed connection.</param>
 /// <param name="trackerProbe">Asks a peer whether it runs a presence tracker before the handshake. Null if all peers do.</param>
-internal sealed class RemotePeers(
-    ExtendedActorSystem system,
-    PeerPorts ports,
-    LegacyNodes legacyNodes,
-    string actorName,
-    TrackerProbe? trackerProbe = null
-)
+internal sealed class RemotePeers(ExtendedActorSystem system, PeerPorts ports, string actorName, TrackerProbe? trackerProbe = null)
 {
     // Either akka.tcp or, with TLS, akka.ssl.tcp.
     private readonly string _protocol = system.Provider.DefaultAddress.Protocol;
@@ -51,31 +45,15 @@ internal sealed class RemotePeers(
             remoting.Quarantine(Find(address).Path.Address, uid: null);
     }
 
-    internal IActorRef Find(string address) => Find(address, legacyNodes.Contains(address) ? ActorPaths.LegacyRoot : ActorPaths.Root);
+    // Needs no cache, because Akka.Remote has its own bounded cache for each thread.
+    internal IActorRef Find(string address) =>
+        system.Provider.ResolveActorRef($"{_protocol}://{system.Name}@{address}{ActorPaths.Root}/{actorName}");
 
     private void Send(string address, Wire.Envelope envelope)
     {
-        if (envelope is MembershipEnvelope { Message: MembershipMessage.Hello })
-        {
-            // Release 0.1 has its actors at the legacy path. The peer's release is not known yet, so try both. Later ones ignore that copy.
-            SendHello(Find(address, ActorPaths.Root), envelope);
-            SendHello(Find(address, ActorPaths.LegacyRoot), envelope);
-        }
+        if (trackerProbe is not null && envelope is MembershipEnvelope { Message: MembershipMessage.Hello })
+            trackerProbe.SendHello(Find(address), envelope);
         else
-        {
             Find(address).Tell(envelope, ActorRefs.NoSender);
-        }
     }
-
-    private void SendHello(IActorRef monitor, Wire.Envelope hello)
-    {
-        if (trackerProbe is null)
-            monitor.Tell(hello, ActorRefs.NoSender);
-        else
-            trackerProbe.SendHello(monitor, hello);
-    }
-
-    // Needs no cache, because Akka.Remote has its own bounded cache for each thread.
-    private IActorRef Find(string address, string parent) =>
-        system.Provider.ResolveActorRef($"{_protocol}://{system.Name}@{address}{parent}/{actorName}");
 }

@@ -60,7 +60,7 @@ internal static class ChangesCodec
         );
         if (fields.Has(Schema.Dots.InvisibleEntriesFieldNumber))
         {
-            (dot, since) = (from, null); // Invisible entries are a separate list, which old nodes ignore. Its steps start over.
+            (dot, since) = (from, null); // Invisible entries are a separate list, whose steps start over.
             var invisible = fields.All(Schema.Dots.InvisibleEntriesFieldNumber, WireLimits.EntriesMax - entries.Length, (in entry) =>
                 DecodeEntry(entry, replica, to, ref dot, ref since, isInvisible: true)
             );
@@ -128,7 +128,7 @@ internal static class ChangesCodec
         };
         if (removal.Cause == RemovalCause.Removed)
         {
-            // Older nodes do not know the cause Removed. Newer ones recognize it by the reason in RemovedFor.
+            // The cause Removed travels as Untracked, with a reason in RemovedFor.
             encoded.Cause = (uint)RemovalCause.Untracked;
             encoded.RemovedFor = removal.Text ?? "";
         }

@@ -8,7 +8,7 @@ namespace PresenceTracker.Wire;
 /// <remarks>
 /// A frame is numbered within its sender's stream, and carries parts: whole messages, or pieces of long ones. <c>Received</c> acknowledges
 /// frames, and <c>Ask</c> requests that. A part marked as group news lists the topics and groups whose messages a node wants, and
-/// <c>GroupsKnown</c> acknowledges it. <c>LinkRequest</c> and <c>LinkOffer</c> set up direct connections in 0.2, and are only decoded.
+/// <c>GroupsKnown</c> acknowledges it.
 /// </remarks>
 internal static class DeliveryCodec
 {
@@ -18,8 +18,6 @@ internal static class DeliveryCodec
             Kind("dr", DecodeReceived),
             Kind("da", (in fields) => new Ask(fields.Number(Schema.Ask.StreamFieldNumber), fields.Number(Schema.Ask.SequenceFieldNumber))),
             Kind("dg", (in fields) => new GroupsKnown(fields.Number(Schema.GroupsKnown.VersionFieldNumber))),
-            Kind("dl", (in fields) => new LinkRequest(fields.Fixed64(Schema.LinkRequest.TokenFieldNumber))),
-            Kind("do", DecodeLinkOffer),
         ];
 
     public static IMessage Encode(DeliveryMessage message) =>
@@ -65,21 +63,6 @@ internal static class DeliveryCodec
             fields.Number(Schema.Received.SequenceFieldNumber),
             fields.Flag(Schema.Received.IsMissingFieldNumber)
         );
-
-    private static LinkOffer DecodeLinkOffer(in FieldIndex fields) =>
-        new(
-            fields.Fixed64(Schema.LinkOffer.TokenFieldNumber),
-            fields.Number(Schema.LinkOffer.PortFieldNumber, 1, ushort.MaxValue, "a port"),
-            DecodeHash(fields.Bytes(Schema.LinkOffer.KeyFieldNumber, "an offer", "key")),
-            fields.Has(Schema.LinkOffer.CertificateFieldNumber)
-                ? DecodeHash(fields.Bytes(Schema.LinkOffer.CertificateFieldNumber))
-                : default
-        );
-
-    private static ReadOnlyMemory<byte> DecodeHash(ReadOnlySpan<byte> bytes) =>
-        bytes.Length == WireLimits.LinkKeyBytes
-            ? bytes.ToArray()
-            : throw new WireFormatException($"a key or a certificate does not have {WireLimits.LinkKeyBytes} bytes");
 
     // Wrapping without a copy is safe, because the content is serialized immediately and never modified.
     private static Schema.MessagePart Encode(MessagePart part) =>

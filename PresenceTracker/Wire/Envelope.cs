@@ -33,14 +33,6 @@ internal abstract record Envelope : IDeadLetterSuppression, INoSerializationVeri
     /// </summary>
     internal bool AcceptsBriefEncoding { get; init; }
 
-    /// <summary>
-    /// For a received handshake message, whether the sender sends it to both paths: the current one and that of an earlier release.
-    /// </summary>
-    internal bool IsSentTwice { get; init; }
-
-    /// <summary>Whether the envelope was sent to the actor path of release 0.1.</summary>
-    internal bool ArrivedAtLegacyPath { get; init; }
-
     /// <summary>In a membership ack, the working set of the sender's process in MiB. Otherwise 0.</summary>
     internal int MemoryMib { get; init; }
 

@@ -29,8 +29,6 @@ internal static class HandshakeCodec
             ProtocolVersion = hello.Versions.Newest,
             ClusterName = hello.ClusterName,
             ShardCount = (uint)hello.ShardCount,
-            // Each Hello goes to both the current actor path and that of release 0.1.
-            SentTwice = true,
         };
         if (hello.Versions.Oldest != hello.Versions.Newest)
         {
@@ -75,7 +73,7 @@ internal static class HandshakeCodec
             fields.Number(Schema.Hello.ShardCountFieldNumber, 0, int.MaxValue, "a shard count"),
             DecodeProof(fields, Schema.Hello.ProofFieldNumber, Schema.Hello.SecondProofFieldNumber)
         );
-        return MembershipCodec.EnvelopeOf(fields, "a hello", hello) with { IsSentTwice = fields.Flag(Schema.Hello.SentTwiceFieldNumber) };
+        return MembershipCodec.EnvelopeOf(fields, "a hello", hello);
     }
 
     private static Welcome DecodeWelcome(in FieldIndex fields)
@@ -110,7 +108,6 @@ internal static class HandshakeCodec
     private static uint DecodeVersion(ulong version) =>
         version <= uint.MaxValue ? (uint)version : throw new WireFormatException("a protocol version exceeds 32 bits");
 
-    // The second proof has a field of its own, which nodes of 0.2 skip.
     private static void EncodeProof(ImmutableArray<byte> proof, Action<ByteString> setFirst, Action<ByteString> setSecond)
     {
         var bytes = proof.AsSpan();

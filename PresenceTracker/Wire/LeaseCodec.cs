@@ -97,7 +97,6 @@ internal static class LeaseCodec
         };
         if (call.IsInvisible == true)
         {
-            // Older nodes cannot make a presence invisible. They read a duration of 0, and end the lease instead of showing it.
             (encoded.InvisibleDurationMs, encoded.DurationMs) = (encoded.DurationMs, 0);
         }
 

@@ -4,7 +4,7 @@ namespace PresenceTracker.Wire;
 
 /// <summary>Encodes and decodes membership messages, with <see cref="HandshakeCodec"/> and <see cref="ProbeCodec"/>.</summary>
 /// <remarks>
-/// A node describes itself in a record: its id, a refutation number that it raises when suspected of being down, feature flags, and for
+/// A node describes itself in a record: its id, a refutation number that it raises when suspected of being down, its release, and for
 /// each restarted shard its restart count (epoch) and the operation number at which it had restored its presences (<c>CompleteAt</c>).
 /// </remarks>
 internal static class MembershipCodec
@@ -29,8 +29,8 @@ internal static class MembershipCodec
             var probe => ProbeCodec.Encode(probe, envelope.MemoryMib),
         };
 
-        // These messages contain the sender's record, so the separate address is omitted if the receiver accepts that.
-        var isBrief = envelope is { AcceptsBriefEncoding: true, Message: Ping or PingRequest or Ack or Nack or Announcement };
+        // These messages contain the sender's record, so the separate address is omitted.
+        var isBrief = envelope.Message is Ping or PingRequest or Ack or Nack or Announcement;
         return SenderCodec.Prepend(isBrief ? "" : envelope.FromAddress, body);
     }
 
@@ -48,10 +48,12 @@ internal static class MembershipCodec
         {
             Node = NamesCodec.Encode(record.Node),
             Refutation = record.Refutation,
-            TakesMessages = record.TakesMessages,
-            ReplicatesTables = record.ReplicatesTables,
-            StoresInvisible = record.StoresInvisible,
-            EndsStreams = record.EndsStreams,
+            Release = record.Release,
+            // Release 0.6 treats a node without these flags as one that lacks the features.
+            TakesMessages = true,
+            ReplicatesTables = true,
+            StoresInvisible = true,
+            EndsStreams = true,
             Epochs =
             {
                 record.Epochs.Select(epoch => new Schema.ShardEpoch
@@ -83,12 +85,16 @@ internal static class MembershipCodec
             epochs
         )
         {
-            TakesMessages = record.Flag(Schema.NodeRecord.TakesMessagesFieldNumber),
-            ReplicatesTables = record.Flag(Schema.NodeRecord.ReplicatesTablesFieldNumber),
-            StoresInvisible = record.Flag(Schema.NodeRecord.StoresInvisibleFieldNumber),
-            EndsStreams = record.Flag(Schema.NodeRecord.EndsStreamsFieldNumber),
+            Release = DecodeRelease(record),
         };
     }
+
+    // Records have the number from release 0.7 on. Before that, only those of 0.6 have ends_streams.
+    private static uint DecodeRelease(in FieldIndex record) =>
+        record.Has(Schema.NodeRecord.ReleaseFieldNumber)
+            ? (uint)record.Number(Schema.NodeRecord.ReleaseFieldNumber, 0, int.MaxValue, "a release")
+        : record.Flag(Schema.NodeRecord.EndsStreamsFieldNumber) ? 6u
+        : 0u;
 
     // The node has the same field number in Leaving and RemovalNotice.
     private static NodeId DecodeNode(in FieldIndex fields, string name) =>

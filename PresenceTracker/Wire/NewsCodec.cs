@@ -63,7 +63,7 @@ internal static class NewsCodec
             };
             if (change.Reason == LeaveReason.Removed)
             {
-                // Older receivers do not know the reason Removed. Newer ones recognize it by the text in RemovedFor.
+                // The reason Removed travels as Untracked, with a text in RemovedFor.
                 entry.Reason = (uint)LeaveReason.Untracked;
                 entry.RemovedFor = change.ReasonText ?? "";
             }

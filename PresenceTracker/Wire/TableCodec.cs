@@ -53,7 +53,7 @@ internal static class TableCodec
         );
 
     // The stamp orders the bans and unbans of a key, and KeepUntil is when the bans that this row replaced would have ended. UnstampedUntil
-    // is for bans from release 0.2, which have no stamp.
+    // is for bans that were listed without a stamp.
     private static Schema.BanRow Encode(KeyValuePair<BanKey, BanValue> row)
     {
         var (key, value) = row;

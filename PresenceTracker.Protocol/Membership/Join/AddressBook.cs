@@ -20,6 +20,10 @@ internal sealed class AddressBook(MembershipOptions options, LocalIncarnation se
     public ImmutableArray<string> UnansweredSeeds =>
         [.. _seeds.Values.Where(contact => !contact.HasAnswered).Select(contact => contact.Address)];
 
+    /// <summary>The addresses of other nodes that were sent a hello, in address order.</summary>
+    public IEnumerable<string> Contacted =>
+        _contacts.Values.Where(contact => contact is { ContactedAt: not null, IsSelf: false }).Select(contact => contact.Address);
+
     public bool TryGet(string address, [MaybeNullWhen(false)] out Contact contact) => _contacts.TryGet(address, out contact);
 
     /// <summary>

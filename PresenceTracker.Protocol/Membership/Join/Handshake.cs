@@ -20,6 +20,11 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
     // An upper bound for the counter, process id, tags and lengths of one node.
     private const int NodeOverheadBytesMax = 32;
 
+    // Long enough for the members that a seed has listed to answer.
+    private static readonly TimeSpan JoinTime = TimeSpan.FromSeconds(5);
+
+    private MonotonicTime? _wasJoinerAt;
+
     // Still joining: it awaits its seeds and has never admitted a peer, so nothing shows that its settings match the cluster's.
     private bool IsJoiner => !state.Members.HasHadMembers && contacts.AwaitsAnswer;
 
@@ -31,7 +36,7 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
 
         var (kind, setting, expected, received) = mismatch;
         var joiner = hello.Self.Node.Address;
-        step.Report(kind, joiner, $"{setting} {received} instead of {expected}");
+        step.Report(kind, joiner, DescribeMismatch(setting, theirs: received, ours: expected));
         if (joiner == state.Self.Address || !NodeAddress.IsValid(joiner))
             return false;
         if (YieldsTo(hello.Self.Node))
@@ -42,7 +47,9 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
         }
         else
         {
-            step.Send(joiner, new MembershipMessage.Refused(setting, expected, received));
+            // The other node only prints these values, so the advice must be a part of them.
+            var advice = kind == MembershipViolationKind.UnsupportedRelease ? $" ({ReleaseNumber.Advice})" : "";
+            step.Send(joiner, new MembershipMessage.Refused(setting, expected + advice, received));
         }
 
         return false;
@@ -54,6 +61,7 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
     // second therefore learns of the first, even if they joined on different sides of a partition.
     public void OnHello(MembershipMessage.Hello hello, MembershipStep step)
     {
+        RecordJoining(step.Now);
         var joiner = hello.Self.Node;
         var precedence = state.Members.PrecedenceOf(hello.Self);
         if (precedence == Precedence.Removed)
@@ -94,6 +102,7 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
 
     public void OnWelcome(MembershipMessage.Welcome welcome, MembershipStep step)
     {
+        RecordJoining(step.Now);
         var sender = welcome.Self.Node;
         if (!state.Addresses.TryGet(welcome.Target, out var contact) || contact.ContactedAt is null)
         {
@@ -103,8 +112,14 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
 
         if (!HandshakeProof.IsValid(state.Options.Token, welcome))
         {
-            var detail = $"a welcome whose {SettingName.Token} is {DescribeProof(welcome.Proof)}";
+            var detail = DescribeMismatch(SettingName.Token, DescribeProof(welcome.Proof), DescribeOwnToken(welcome.Proof));
             step.Report(MembershipViolationKind.OtherToken, sender.Address, detail);
+            return;
+        }
+
+        if (!ReleaseNumber.IsSupported(welcome.Self.Release))
+        {
+            OnWelcomeOfUnsupportedRelease(sender, step);
             return;
         }
 
@@ -156,10 +171,30 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
             return;
         }
 
-        var detail = $"the {setting} is {expected} on that node, but {received} on this node";
-        step.Report(MembershipViolationKind.RefusedWhileRunning, from, detail);
+        step.Report(MembershipViolationKind.RefusedWhileRunning, from, DescribeMismatch(setting, theirs: expected, ours: received));
         if (state.Addresses.TryGet(from, out var contact))
             state.Addresses.ForgetIfNeverSeen(contact);
+    }
+
+    // The sender does not check releases, so it has admitted this node. If this node is the newcomer, it leaves again, and the running
+    // cluster sees a graceful leave. A running node must not announce a leave, because gossip would carry it to its real peers.
+    private void OnWelcomeOfUnsupportedRelease(NodeId sender, MembershipStep step)
+    {
+        var (theirs, ours) = (ReleaseNumber.Unsupported, ReleaseNumber.NameOf(ReleaseNumber.Own));
+        step.Report(MembershipViolationKind.UnsupportedRelease, sender.Address, DescribeMismatch(SettingName.Release, theirs, ours));
+        var isNewcomer = step.Now - _wasJoinerAt < JoinTime && sender.Incarnation < state.Self.Node.Incarnation;
+        if (!isNewcomer)
+            return;
+
+        foreach (var address in state.Addresses.Contacted.Union(state.Members.All.Select(member => member.Address)))
+            step.Send(address, new MembershipMessage.Leaving(state.Self.Node));
+        step.Emit(new MembershipEffect.StopNode(new StopCause.SettingDiffers(SettingName.Release, theirs, ours, sender.Address)));
+    }
+
+    private void RecordJoining(MonotonicTime now)
+    {
+        if (IsJoiner)
+            _wasJoinerAt = now;
     }
 
     // If two nodes wait only for each other, the one that started first counts as the cluster. It rejects us, and we do not reject it.
@@ -182,9 +217,13 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
 
         if (!HandshakeProof.IsValid(options.Token, hello))
         {
-            var ownToken = hello.Proof.IsDefaultOrEmpty ? "set" : "set to another value";
-            var expected = options.Token is null ? "not set" : ownToken;
-            return (MembershipViolationKind.OtherToken, SettingName.Token, expected, DescribeProof(hello.Proof));
+            return (MembershipViolationKind.OtherToken, SettingName.Token, DescribeOwnToken(hello.Proof), DescribeProof(hello.Proof));
+        }
+
+        if (!ReleaseNumber.IsSupported(hello.Self.Release))
+        {
+            var own = ReleaseNumber.NameOf(ReleaseNumber.Own);
+            return (MembershipViolationKind.UnsupportedRelease, SettingName.Release, own, ReleaseNumber.Unsupported);
         }
 
         return hello.ShardCount == options.ShardCount
@@ -193,6 +232,14 @@ internal sealed class Handshake(MembershipState state, PeerContacts contacts, Re
 
         static string Text(int count) => count.ToString(CultureInfo.InvariantCulture);
     }
+
+    private static string DescribeMismatch(string setting, string theirs, string ours) =>
+        $"the {setting} is {theirs} on that node, but {ours} on this node";
+
+    private string DescribeOwnToken(ImmutableArray<byte> theirProof) =>
+        state.Options.Token is null ? "not set"
+        : theirProof.IsDefaultOrEmpty ? "set"
+        : "set to another value";
 
     private static string DescribeProof(ImmutableArray<byte> proof) => proof.IsDefaultOrEmpty ? "not set" : "set";
 

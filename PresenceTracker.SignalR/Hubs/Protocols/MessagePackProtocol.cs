@@ -17,7 +17,7 @@ internal sealed class MessagePackProtocol(IHubProtocol inner) : HubProtocolDecor
 {
     public const string ProtocolName = "messagepack";
 
-    // Older nodes accept message payloads with 64 levels, and the envelope adds one.
+    // System.Text.Json's default of 64 levels, and one for the envelope.
     private const int DepthMax = 65;
 
     // Avoids six-byte escapes for non-ASCII letters, because the meta is stored and replicated exactly as serialized here.

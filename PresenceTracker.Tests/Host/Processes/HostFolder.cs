@@ -35,6 +35,9 @@ internal sealed class HostFolder : IDisposable
     public static HostFolder OfRelease(string version)
     {
         var folder = new HostFolder("{}");
+
+        // The native SQLite library.
+        Directory.CreateSymbolicLink(folder.PathOf("runtimes"), Path.Combine(Path.GetDirectoryName(Original)!, "runtimes"));
         using var unpacked = Releases.OpenHost(version);
         using var archive = new TarReader(unpacked);
         while (archive.GetNextEntry() is { } entry)

@@ -27,10 +27,17 @@ internal sealed class MovingCrowd(IReadOnlyList<Uri> hosts, string apiKey, int u
     public IEnumerable<string> OfflineKeys =>
         Enumerable.Range(0, users).Where(user => _tabs[user] is not { Ended.IsCompleted: false }).Select(KeyOf);
 
+    /// <summary>Connects every user who is offline.</summary>
     public async Task JoinAllAsync()
     {
         for (var user = 0; user < users; user++)
+        {
+            if (_tabs[user] is { Ended.IsCompleted: false })
+                continue;
+            if (_tabs[user] is { } ended)
+                await ended.DisposeAsync();
             _tabs[user] = await OpenAsync(hosts[user % hosts.Count], user);
+        }
     }
 
     /// <summary>Moves users for that long.</summary>

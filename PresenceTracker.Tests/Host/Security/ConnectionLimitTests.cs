@@ -42,25 +42,4 @@ public sealed class ConnectionLimitTests
 
         Assert.Contains("passed", printed, StringComparison.Ordinal);
     }
-
-    [LongFact]
-    public async Task A_Host_of_a_release_without_the_policy_lists_the_session_that_has_replaced_another()
-    {
-        using var older = HostFolder.OfRelease(Releases.Third);
-        await using var cluster = await HostCluster.StartAsync(1, older);
-        await using var a = PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0, Seeds = { cluster.Hosts[0].NodeAddress } });
-        await using var b = PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0, Seeds = { cluster.Hosts[0].NodeAddress } });
-        await Expect.UntilAsync(() => a.Tracker.Nodes.Count == 3 && b.Tracker.Nodes.Count == 3, "all nodes to know each other");
-        await Task.WhenAll(a.Tracker.Ready, b.Tracker.Ready).InTime();
-        var owner = Owner.Connection("device");
-        using var old = a.Tracker.LogIn("ann", owner);
-        await a.Tracker.TrackAsync("lobby", "ann", owner);
-        await HostCluster.WaitForKeysAsync(cluster.Hosts, "lobby", "ann");
-
-        using var newer = b.Tracker.LogIn("ann", owner);
-        await b.Tracker.TrackAsync("match", "ann", owner);
-
-        await old.Replaced.InTime();
-        await HostCluster.WaitForKeysAsync(cluster.Hosts, "match", "ann");
-    }
 }

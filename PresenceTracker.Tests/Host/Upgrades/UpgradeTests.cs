@@ -18,26 +18,9 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     /// <summary>No user is reported as having left, and backends renew and end their leases through Hosts of either release.</summary>
     [Fact]
     [HasLongForm]
-    public Task No_user_leaves_during_a_rolling_upgrade_from_the_previous_release_or_a_rollback() => UpgradeAsync(Releases.Previous);
-
-    [LongFact]
-    public Task No_user_leaves_during_a_rolling_upgrade_from_the_fifth_release_or_a_rollback() => UpgradeAsync(Releases.Fifth);
-
-    [LongFact]
-    public Task No_user_leaves_during_a_rolling_upgrade_from_the_fourth_release_or_a_rollback() => UpgradeAsync(Releases.Fourth);
-
-    [LongFact]
-    public Task No_user_leaves_during_a_rolling_upgrade_from_the_third_release_or_a_rollback() => UpgradeAsync(Releases.Third);
-
-    [LongFact]
-    public Task No_user_leaves_during_a_rolling_upgrade_from_the_second_release_or_a_rollback() => UpgradeAsync(Releases.Second);
-
-    [LongFact]
-    public Task No_user_leaves_during_a_rolling_upgrade_from_the_first_release_or_a_rollback() => UpgradeAsync(Releases.First);
-
-    private async Task UpgradeAsync(string version)
+    public async Task No_user_leaves_during_a_rolling_upgrade_from_the_previous_release_or_a_rollback()
     {
-        using var older = HostFolder.OfRelease(version);
+        using var older = HostFolder.OfRelease(Releases.Previous);
 
         // Two Hosts use the full mesh and three use the overlay, so each replacement tests both. An older Host does not drain so few
         // clients, so the leave grace must cover their reconnects. The long form has the machine to itself, and keeps the default.

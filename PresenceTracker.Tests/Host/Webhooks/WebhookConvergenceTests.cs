@@ -1,5 +1,7 @@
+using System.Net.Http.Json;
 using PresenceTracker.Simulator.Reporting;
 using PresenceTracker.Tests.Cluster.Network;
+using PresenceTracker.Tests.Redis;
 
 namespace PresenceTracker.Tests.Host.Webhooks;
 
@@ -12,6 +14,7 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
     private const int Users = 60;
     private const int Seed = 1;
     private const string ApiKey = "convergence";
+    private const string InvisibleRoom = "invisible";
 
     private static readonly TimeSpan ConvergesWithin = TimeSpan.FromSeconds(30);
 
@@ -124,28 +127,58 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
         Assert.True(_unexpected.Count == 0, string.Join('\n', [.. _unexpected, .. cluster.Logs]));
     }
 
-    [LongFact]
-    public async Task Receiver_is_correct_during_a_rolling_upgrade_from_0_6_0_without_a_reset()
+    [LongTheory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_rolling_upgrade_and_a_rollback_lose_no_event_ban_last_seen_time_or_invisible_user(bool usesRedis)
     {
-        using var former = HostFolder.OfRelease("0.6.0");
+        using var previous = HostFolder.OfRelease(Releases.Previous);
+        await using var redis = usesRedis ? await RedisServer.StartAsync() : null;
         await using var backend = _backend = await WebhookBackend.StartAsync();
-        await using var cluster = _cluster = await HostCluster.StartAsync(2, former, Arguments);
+        await using var cluster = _cluster = new HostCluster(network: null, arguments: []);
+        int[] ports = [FreePorts.Take(), FreePorts.Take()];
+        string[] seeds = usesRedis ? [] : [.. ports.Select(port => $"127.0.0.1:{port}")];
+        string[] arguments = redis is null ? Arguments : [.. Arguments, "--redis", redis.Url];
+        foreach (var port in ports)
+            cluster.Launch(new HostProcessOptions(FreePorts.Take(), port, seeds, arguments) { Program = previous.Program });
+        await cluster.ReadyAsync();
         await using var crowd = await JoinAsync();
+        using var moderator = _moderator = new RandomModerator([.. cluster.Hosts.Select(host => host.Url)], ApiKey, Seed);
+        await cluster.Hosts[0].PutAsync("elsewhere", "gone");
+        await cluster.Hosts[0].DeleteAsync("elsewhere", "gone");
+        var goneAt = Assert.NotNull(await LastSeenAsync(cluster.Hosts[0], "gone"));
+        await Task.WhenAll(TrackInvisibleAsync(0), TrackInvisibleAsync(1));
         var resets = backend.Resets.Count;
 
-        foreach (var host in cluster.Hosts.ToList())
+        foreach (var (step, program) in new[] { ("upgrade", HostProcessOptions.CurrentProgram), ("rollback", previous.Program) })
         {
-            await crowd.MoveDuringAsync(cluster.ReplaceAsync(host, HostProcessOptions.CurrentProgram));
-            await crowd.MoveAsync(TimeSpan.FromSeconds(1));
-            await WaitForCorrectReceiverAsync($"upgrade of {host.Name}");
+            for (var index = 0; index < ports.Length; index++)
+            {
+                // Bans change only while the first Host is replaced, so that they must survive the replacement of the second.
+                var replacing = crowd.MoveDuringAsync(cluster.ReplaceAsync(cluster.Hosts[index], program));
+                await (index == 0 ? moderator.ModerateDuringAsync(replacing, avoided: null) : replacing);
+                await TrackInvisibleAsync(index);
+                await crowd.JoinAllAsync(); // Otherwise the missing users are held for up to a minute.
+                await crowd.MoveAsync(TimeSpan.FromSeconds(1));
+                await WaitForCorrectReceiverAsync($"{step} of Host {index}");
+                await Eventually.HoldsAsync("all Hosts to have the latest bans", ConvergesWithin, moderator.DifferenceAsync);
+                await Eventually.HoldsAsync("all Hosts to agree on last seen", ConvergesWithin, LastSeenDifferenceAsync);
+                await Eventually.HoldsAsync("all Hosts to have the invisible users", ConvergesWithin, InvisibleDifferenceAsync);
+                Assert.All(await Task.WhenAll(cluster.Hosts.Select(host => LastSeenAsync(host, "gone"))), at => Assert.Equal(goneAt, at));
 
-            // A Host that stops while its status shows undelivered events causes a reset. That status lags by a second, so wait for it
-            // before stopping the next Host.
-            await WaitForIdleSendersAsync();
+                // A Host that stops while its status shows undelivered events causes a reset. That status lags by a second, so wait for it
+                // before stopping the next Host.
+                await WaitForIdleSendersAsync();
+            }
         }
 
         Assert.True(backend.Resets.Count == resets, string.Join('\n', ["The upgrade caused a reset.", .. cluster.Logs]));
+        Assert.DoesNotContain(backend.Events, change => (string)change["topic"]! == InvisibleRoom);
+        output.WriteLine($"[figure] {moderator.Decisions} ban decisions");
     }
+
+    private static async Task<DateTimeOffset?> LastSeenAsync(HostProcess host, string key) =>
+        (DateTimeOffset?)JsonNode.Parse(await Authorized(host).Http.GetStringAsync($"api/keys/{key}"))!["lastSeen"];
 
     private static bool HasDeclaredDown(string log, HostProcess host) =>
         log.Contains($"Node {host.NodeAddress} is down", StringComparison.Ordinal);
@@ -233,15 +266,32 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
             return isSettled ? null : string.Join('\n', registries);
         });
 
+    // A lease ends with its Host, so each Host has a user of its own.
+    private async Task TrackInvisibleAsync(int host)
+    {
+        var path = WebServer.PathOf(InvisibleRoom, $"ghost-{host}", "?lease=10m&invisible=true");
+        using var response = await Authorized(_cluster.Hosts[host]).Http.PutAsJsonAsync(path, new { });
+        response.EnsureSuccessStatusCode();
+    }
+
+    private async Task<string?> InvisibleDifferenceAsync()
+    {
+        foreach (var host in _cluster.Hosts.Select(Authorized))
+        {
+            Assert.Empty(await host.ListAsync(InvisibleRoom));
+            var all = await host.Http.GetStringAsync($"api/presences?topic={InvisibleRoom}&invisible=true");
+            if (Enumerable.Range(0, _cluster.Hosts.Count).Any(index => !all.Contains($"ghost-{index}", StringComparison.Ordinal)))
+                return $"{host.Name} has {all}";
+        }
+
+        return null;
+    }
+
     private async Task<string?> LastSeenDifferenceAsync()
     {
         foreach (var key in _crowd.OfflineKeys)
         {
-            var times = await Task.WhenAll(
-                _cluster.Hosts.Select(async host =>
-                    (DateTimeOffset?)JsonNode.Parse(await Authorized(host).Http.GetStringAsync($"api/keys/{key}"))!["lastSeen"]
-                )
-            );
+            var times = await Task.WhenAll(_cluster.Hosts.Select(host => LastSeenAsync(host, key)));
             if (times.Contains(null) || times.Distinct().Count() > 1)
             {
                 return $"{key}: {string.Join(", ", times.Select(time => $"{time:O}"))}";

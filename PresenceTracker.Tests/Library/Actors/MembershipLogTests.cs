@@ -29,6 +29,22 @@ public sealed class MembershipLogTests() : VirtualTimeTest("akka.loglevel = WARN
         await log.ExpectNextAsync("This node was paused for about 45 s");
     }
 
+    [Fact]
+    public async Task A_differing_setting_is_logged_once_for_each_of_a_few_nodes()
+    {
+        const string Detail = "the cluster name is a\nb on that node, but c on this node";
+        var nodes = new MembershipLog(Sys);
+        using var log = new WarningLog(Sys);
+
+        for (var attempt = 0; attempt < 200; attempt++)
+            nodes.Write(new MembershipViolation(MembershipViolationKind.OtherClusterName, $"node:{attempt / 2}", Detail));
+        nodes.Write(new MembershipEffect.NodeDown(new NodeId("last:1", new Incarnation(1, 1))));
+
+        for (var node = 0; node < 20; node++)
+            await log.ExpectNextAsync($@"Cannot form a cluster with node node:{node}: the cluster name is a\u000ab on that node");
+        await log.ExpectNextAsync("Node last:1 is down");
+    }
+
     /// <summary>In a rolling deployment, a new node contacts some members before they know that it has joined.</summary>
     [Fact]
     public async Task A_node_admitted_to_the_Akka_Cluster_within_30_seconds_causes_no_warning()

@@ -9,12 +9,7 @@ public sealed class RemotePeersTests
     public async Task A_resolved_address_is_cached_but_not_kept_forever()
     {
         await using var node = PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0 });
-        var peers = new RemotePeers(
-            (ExtendedActorSystem)node.System,
-            new PeerPorts(TimeProvider.System),
-            new LegacyNodes(WireLimits.NodesMax),
-            ReplicaMonitorActor.Name
-        );
+        var peers = new RemotePeers((ExtendedActorSystem)node.System, new PeerPorts(TimeProvider.System), ReplicaMonitorActor.Name);
         WeakReference? found = null;
 
         // Use a separate thread, because Akka.Remote's cache lives as long as the thread.

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Time.Testing;
-using PresenceTracker.Compatibility;
 
 namespace PresenceTracker.Tests.Library.Api;
 
@@ -107,22 +106,6 @@ public sealed class HoldTests : WebServerTest
         Assert.Empty(result.Unanswered);
         await Expect.UntilAsync(() => _staying.TopicsOf("user0").Count == (bans ? Rooms.Length - 1 : 0), "the held presences to end");
         Assert.True(_staying.IsOnline("user1"));
-    }
-
-    [Theory]
-    [InlineData(true, 15)]
-    [InlineData(false, 3)]
-    public async Task Draining_node_extends_the_leave_grace_only_beside_an_older_release(bool isPeerOlder, int seconds)
-    {
-        var peer = new NodeRecord(new NodeId("127.0.0.1:1", new Incarnation(1, 1)), 1, []) { EndsStreams = !isPeerOlder };
-        var tracker = DisposeAfterTest(PresenceNode.StartInMemory(new PresenceTrackerOptions { Hocon = "akka.loglevel = OFF" })).Tracker;
-        await tracker.TrackAsync(Room, "ann", Owner.Connection("c1")).InTime();
-        tracker.Directory.Apply(new MembershipEffect.NodeUp(peer));
-
-        await LegacyLeaveGrace.ExtendAsync(tracker, [Assert.Single(tracker.List(Room)).Id]).InTime();
-
-        Assert.Equal(TimeSpan.FromSeconds(seconds), Assert.Single(tracker.List(Room)).LeaveGrace);
-        tracker.Directory.Apply(new MembershipEffect.NodeRemoved(peer.Node, LeaveReason.NodeLeft));
     }
 
     private async Task<PresenceNode> StartAsync(TimeProvider time, Tracker? seed = null)

@@ -38,17 +38,6 @@ public sealed class NodeRequestsTests
     public async Task Result_is_null_after_the_timeout() =>
         Assert.Null(await _requests.AskAsync(Slow, (_, _) => Task.CompletedTask, TimeSpan.FromMilliseconds(1), default).InTime());
 
-    [Fact]
-    public async Task Reply_without_a_number_counts_only_from_the_node_that_was_asked()
-    {
-        var asking = _requests.AskAsync(Slow, (_, _) => Task.CompletedTask, Timeout.InfiniteTimeSpan, default);
-
-        _requests.Replied(Quick, "from another node");
-        _requests.Replied(Slow, "the reply");
-
-        Assert.Equal("the reply", await asking.InTime());
-    }
-
     private Task<string?> AskBothAsync(Task sent) =>
         _requests.AskAsync(
             () => Task.FromResult(ImmutableArray.Create(Quick, Slow)),

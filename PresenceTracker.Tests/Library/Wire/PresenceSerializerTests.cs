@@ -34,7 +34,7 @@ public sealed class PresenceSerializerTests : IDisposable
                 }
 
                 KnowSender(envelope);
-                var read = _serializer.FromBinary(WireBytes.Of(_serializer, envelope), manifest);
+                var read = _serializer.FromBinary(_serializer.ToBinary(envelope), manifest);
                 Assert.Equal(DeepText.Of(envelope), DeepText.Of(read));
             },
             iter: Suite.SampleSize(5_000)
@@ -133,7 +133,7 @@ public sealed class PresenceSerializerTests : IDisposable
                 byte[] added = [0x80, 0x7D, 0x05, 0x8A, 0x7D, 0x02, 0xFF, 0xFF, 0x91, 0x7D, 1, 2, 3, 4, 5, 6, 7, 8, 0x9D, 0x7D, 1, 2, 3, 4];
                 var manifest = _serializer.Manifest(envelope);
                 KnowSender(envelope);
-                var read = _serializer.FromBinary([.. WireBytes.Of(_serializer, envelope), .. added], manifest);
+                var read = _serializer.FromBinary([.. _serializer.ToBinary(envelope), .. added], manifest);
                 Assert.Equal(DeepText.Of(envelope), DeepText.Of(read));
             },
             iter: Suite.SampleSize(500)
@@ -180,7 +180,7 @@ public sealed class PresenceSerializerTests : IDisposable
     }
 
     [Fact]
-    public void A_brief_probe_omits_the_duplicate_sender_address()
+    public void A_probe_omits_the_duplicate_sender_address()
     {
         var self = new NodeRecord(Alpha, 1, []);
         MembershipMessage[] messages =
@@ -195,10 +195,25 @@ public sealed class PresenceSerializerTests : IDisposable
         Assert.All(messages, message =>
         {
             var probe = new MembershipEnvelope(Alpha.Address, message);
-            var brief = _serializer.ToBinary(probe with { AcceptsBriefEncoding = true });
-            Assert.Equal(_serializer.ToBinary(probe).Length - 2 - Alpha.Address.Length, brief.Length);
+            var brief = _serializer.ToBinary(probe);
+            Assert.Empty(PresenceTracker.Wire.Schema.Announcement.Parser.ParseFrom(brief).From);
             Assert.Equal(Alpha.Address, ((MembershipEnvelope)_serializer.FromBinary(brief, _serializer.Manifest(probe))).FromAddress);
         });
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_record_without_a_release_is_supported_only_with_the_flags_of_release_0_6(bool endsStreams)
+    {
+        var sent = new MembershipEnvelope(Alpha.Address, new MembershipMessage.Announcement(new NodeRecord(Alpha, 1, []), []));
+        var encoded = PresenceTracker.Wire.Schema.Announcement.Parser.ParseFrom(_serializer.ToBinary(sent));
+        Assert.True(encoded.Self is { TakesMessages: true, ReplicatesTables: true, StoresInvisible: true, EndsStreams: true });
+        (encoded.Self.Release, encoded.Self.EndsStreams) = (0, endsStreams);
+
+        var read = (MembershipEnvelope)_serializer.FromBinary(Google.Protobuf.MessageExtensions.ToByteArray(encoded), "mt");
+
+        Assert.Equal(endsStreams, ReleaseNumber.IsSupported(Assert.IsType<MembershipMessage.Announcement>(read.Message).Self.Release));
     }
 
     [Fact]

@@ -42,20 +42,14 @@ internal static class WireGen
         from refutation in Number
         from shards in Gen.Int[0, WireLimits.ShardsMax - 1].Array[0, 20]
         from completeAt in Number
-        from takesMessages in Gen.Bool
-        from replicatesTables in Gen.Bool
-        from storesInvisible in Gen.Bool
-        from endsStreams in Gen.Bool
+        from release in Gen.UInt[1, int.MaxValue]
         select new NodeRecord(
             node,
             refutation,
             [.. shards.Distinct().Order().Select(shard => new ShardEpoch(shard, shard + 1, completeAt))]
         )
         {
-            TakesMessages = takesMessages,
-            ReplicatesTables = replicatesTables,
-            StoresInvisible = storesInvisible,
-            EndsStreams = endsStreams,
+            Release = release,
         };
 
     private static readonly Gen<MemberUpdate> Update =
@@ -120,7 +114,7 @@ internal static class WireGen
             Node.Select(node => (MembershipMessage)new MembershipMessage.Leaving(node)),
             Gen.Select(Node, Number).Select((node, refutation) => (MembershipMessage)new MembershipMessage.RemovalNotice(node, refutation))
         ),
-        (from, message) => new MembershipEnvelope(from, message)
+        (from, message) => new MembershipEnvelope(SenderOf(message) ?? from, message)
     );
 
     private static readonly Gen<string> Ref = Gen.OneOf(
@@ -249,15 +243,7 @@ internal static class WireGen
             Gen.Select(Number, Number, Gen.Bool)
                 .Select((stream, sequence, missing) => (DeliveryMessage)new DeliveryMessage.Received(stream, sequence, missing)),
             Number.Select(version => (DeliveryMessage)new DeliveryMessage.GroupsKnown(version)),
-            Gen.Select(Number, Number).Select((stream, sequence) => (DeliveryMessage)new DeliveryMessage.Ask(stream, sequence)),
-            Gen.ULong.Select(token => (DeliveryMessage)new DeliveryMessage.LinkRequest(token)),
-            Gen.Select(
-                    Gen.ULong,
-                    Gen.Int[1, ushort.MaxValue],
-                    Gen.Byte.Array[32],
-                    Gen.OneOf(Gen.Const(Array.Empty<byte>()), Gen.Byte.Array[32])
-                )
-                .Select((token, port, key, certificate) => (DeliveryMessage)new DeliveryMessage.LinkOffer(token, port, key, certificate))
+            Gen.Select(Number, Number).Select((stream, sequence) => (DeliveryMessage)new DeliveryMessage.Ask(stream, sequence))
         ),
         (from, message) => new DeliveryEnvelope(from, message)
     );
@@ -508,4 +494,16 @@ internal static class WireGen
             removals is null ? default : removed.DrainToImmutable()
         );
     }
+
+    // These messages carry their sender's address only in its record.
+    private static string? SenderOf(MembershipMessage message) =>
+        message switch
+        {
+            MembershipMessage.Ping ping => ping.Self.Node.Address,
+            MembershipMessage.PingRequest request => request.Self.Node.Address,
+            MembershipMessage.Ack ack => ack.Self.Node.Address,
+            MembershipMessage.Nack nack => nack.Self.Node.Address,
+            MembershipMessage.Announcement announcement => announcement.Self.Node.Address,
+            _ => null,
+        };
 }

@@ -6,10 +6,7 @@ using PresenceTracker.Tests.Protocol.Tables;
 
 namespace PresenceTracker.Tests.Protocol.Bans;
 
-/// <summary>
-/// The moderator's latest decision wins after a network partition. A legacy ban lease is a ban stored as a leased presence, as in release
-/// 0.2.
-/// </summary>
+/// <summary>The moderator's latest decision wins after a network partition. An application tracks unstamped ban leases itself.</summary>
 public sealed class BanPartitionTests
 {
     private static readonly BanKey Bob = new("bob", Topic: null);
@@ -76,7 +73,7 @@ public sealed class BanPartitionTests
     [Theory]
     [InlineData(-3_600, false)]
     [InlineData(0, true)]
-    public void Legacy_ban_lease_applies_only_if_it_began_after_the_unban(int beganAfterSeconds, bool isBanned)
+    public void Unstamped_ban_lease_applies_only_if_it_began_after_the_unban(int beganAfterSeconds, bool isBanned)
     {
         var node = _cluster.Nodes[0];
         SetBan(_cluster.Nodes[1], hours: 0, "pardon");

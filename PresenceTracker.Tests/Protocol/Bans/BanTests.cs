@@ -3,7 +3,7 @@ using PresenceTracker.Tests.Library.Diagnostics;
 
 namespace PresenceTracker.Tests.Protocol.Bans;
 
-/// <summary>Bans on real nodes, including programs that use the bans topic directly, as nodes of release 0.2 do.</summary>
+/// <summary>Bans on real nodes, including programs that use the bans topic directly.</summary>
 public sealed class BanTests() : SeveralNodesTest(count: 2, "akka.loglevel = OFF, presence.limits.bans-size = 16 KiB")
 {
     private const string BobsBanKey = PresenceBan.KeyPrefix + "bob";
@@ -30,7 +30,7 @@ public sealed class BanTests() : SeveralNodesTest(count: 2, "akka.loglevel = OFF
     }
 
     [Fact]
-    public async Task Legacy_ban_lease_bans_and_can_be_replaced_and_lifted_through_any_node()
+    public async Task Unstamped_ban_lease_bans_and_can_be_replaced_and_lifted_through_any_node()
     {
         await A.BanAsync("bob", Hour, "first");
         await A.UnbanAsync("bob");

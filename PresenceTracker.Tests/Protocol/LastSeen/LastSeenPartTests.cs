@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.Protocol.LastSeen;
 
 /// <summary>
 /// Which last-seen time wins: a report, which a peer sends, or the time at which this node sees the user leave. This node may see the leave
-/// late, and a node of release 0.2 sends no report for its users.
+/// late.
 /// </summary>
 public sealed class LastSeenPartTests : IPartContext
 {
@@ -14,7 +14,6 @@ public sealed class LastSeenPartTests : IPartContext
 
     private static readonly NodeId Self = new("a:1", new Incarnation(1, 1));
     private static readonly NodeId Peer = new("b:1", new Incarnation(1, 2));
-    private static readonly NodeId Release02Node = new("c:1", new Incarnation(1, 3));
 
     private readonly LastSeenPart _part;
     private long _now = Start;
@@ -22,8 +21,7 @@ public sealed class LastSeenPartTests : IPartContext
     public LastSeenPartTests()
     {
         _part = new LastSeenPart(new LastSeenOptions(), Self, () => _now);
-        _part.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, []) { ReplicatesTables = true }), this);
-        _part.Receive(new MembershipEffect.NodeUp(new NodeRecord(Release02Node, 1, [])), this);
+        _part.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, [])), this);
     }
 
     MonotonicTime IPartContext.Now => default;
@@ -42,17 +40,6 @@ public sealed class LastSeenPartTests : IPartContext
             ReceiveReport(Start + (30 * Second));
 
         Assert.Equal(Start + (30 * Second), _part.Find("ann"));
-    }
-
-    [Fact]
-    public void A_leave_on_a_node_of_release_0_2_replaces_an_earlier_report()
-    {
-        ReceiveReport(Start);
-        _now += 20 * Second;
-
-        Leave(Release02Node, LeaveReason.Untracked);
-
-        Assert.Equal(("ann", _now), Assert.Single(_part.Shared));
     }
 
     [Theory]

@@ -20,6 +20,9 @@ internal sealed class VirtualCluster(ulong seed = 1)
 
     public Func<MembershipOptions, MembershipOptions> Configure { get; set; } = options => options;
 
+    /// <summary>Replaces a message, given its sender and its receiver.</summary>
+    public Func<string, string, MembershipMessage, MembershipMessage> Rewrite { get; set; } = (_, _, message) => message;
+
     /// <summary>Counts every message delivered.</summary>
     public long Delivered { get; private set; }
 
@@ -94,7 +97,7 @@ internal sealed class VirtualCluster(ulong seed = 1)
         foreach (var receiver in Nodes.FindAll(node => node.Address == to))
         {
             Delivered++;
-            receiver.Feed(new MembershipInput.MessageReceived(from, message));
+            receiver.Feed(new MembershipInput.MessageReceived(from, Rewrite(from, to, message)));
         }
     }
 }

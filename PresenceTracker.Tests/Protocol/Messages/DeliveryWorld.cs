@@ -120,8 +120,7 @@ internal sealed class DeliveryWorld
     }
 
     /// <summary>Notifies a node that a peer is up.</summary>
-    public void AddPeer(int node, int peer, bool endsStreams = true) =>
-        Tell(node, new MembershipEffect.NodeUp(new NodeRecord(Nodes[peer], 1, []) { TakesMessages = true, EndsStreams = endsStreams }));
+    public void AddPeer(int node, int peer) => Tell(node, new MembershipEffect.NodeUp(new NodeRecord(Nodes[peer], 1, [])));
 
     /// <summary>Passes a membership change to a node.</summary>
     public void Tell(int node, MembershipEffect effect) => _nodes[node].Deliver(effect);
@@ -260,7 +259,7 @@ internal sealed class DeliveryWorld
                     Gaps++;
                     break;
                 case DeliveryEffect.SendBarrier(_, _, var isReply):
-                    // Barriers are not carried, so no reply arrives, as from nodes before 0.5.
+                    // Barriers are not carried, so no reply arrives.
                     world.BarrierReplies += isReply ? 1 : 0;
                     break;
                 case DeliveryEffect.BarrierEnded(var number, var unconfirmed):

@@ -55,21 +55,6 @@ public sealed class DrainAndBrokenLinkTests
         Assert.Equal([0, gaps, 0], Enumerable.Range(0, 3).Select(world.GapsOf));
     }
 
-    [Theory]
-    [InlineData(7u, 1)]
-    [InlineData(8u, 0)]
-    public void A_new_incarnation_is_a_gap_only_if_its_process_has_sent_before(uint process, int gaps)
-    {
-        var (core, effects) = (new DeliveryCore(new DeliveryOptions()), new List<DeliveryEffect>());
-        foreach (var peer in new NodeId[] { new("peer:1", new Incarnation(1, 7)), new("peer:1", new Incarnation(2, process)) })
-        {
-            core.Handle(new DeliveryInput.PeerUp(peer), default, []);
-            core.Handle(new DeliveryInput.MessageReceived(peer, new DeliveryMessage.Frame(1, 1, [])), default, effects);
-        }
-
-        Assert.Equal(gaps, effects.OfType<DeliveryEffect.MessagesMissed>().Count());
-    }
-
     [Fact]
     public void A_suspected_or_down_peer_is_not_reported_as_a_broken_link()
     {

@@ -93,20 +93,6 @@ public sealed class MessageNoticeTests
     }
 
     [Fact]
-    public void A_sender_before_0_6_that_leaves_causes_no_notice()
-    {
-        _world.AddPeer(0, 1);
-        _world.AddPeer(1, 0, endsStreams: false);
-        _world.Join(node: 1, Group);
-        _world.Run();
-
-        _world.Tell(1, new MembershipEffect.NodeRemoved(Sender, LeaveReason.NodeLeft));
-        _world.Run();
-
-        Assert.Equal(0, _world.GapsOf(1));
-    }
-
-    [Fact]
     public void A_leave_that_overtakes_the_last_frame_causes_no_notice_and_does_not_fail_a_barrier()
     {
         Listen();

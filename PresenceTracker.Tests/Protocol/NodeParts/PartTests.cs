@@ -96,7 +96,7 @@ public sealed class PartTests : IPartContext
     public void Queued_message_is_delivered_even_if_its_sender_has_left()
     {
         var delivery = new DeliveryPart(new DeliveryOptions(), Self);
-        delivery.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, []) { TakesMessages = true }), this);
+        delivery.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, [])), this);
         delivery.Receive(new MembershipEffect.NodeRemoved(Peer, LeaveReason.NodeLeft), this);
         delivery.Receive(
             new DeliveryInput.MessageReceived(
@@ -119,7 +119,7 @@ public sealed class PartTests : IPartContext
         foreach (var process in new ulong[] { 1, 2 })
         {
             var delivery = new DeliveryPart(new DeliveryOptions(), new NodeId(Self.Address, new Incarnation(1, process)));
-            delivery.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, []) { TakesMessages = true }), this);
+            delivery.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, [])), this);
         }
 
         var streams = _effects
@@ -137,7 +137,7 @@ public sealed class PartTests : IPartContext
     public void Delivery_starts_a_new_stream_when_the_handshake_raises_the_incarnation()
     {
         var delivery = new DeliveryPart(new DeliveryOptions(), Self);
-        delivery.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, []) { TakesMessages = true }), this);
+        delivery.Receive(new MembershipEffect.NodeUp(new NodeRecord(Peer, 1, [])), this);
         var hello = SentFrames()[^1];
         delivery.Receive(
             new DeliveryInput.MessageReceived(Peer, new DeliveryMessage.Received(hello.Stream, hello.Sequence, IsMissing: false)),

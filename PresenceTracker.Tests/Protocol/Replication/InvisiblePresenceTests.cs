@@ -2,10 +2,7 @@ using static PresenceTracker.Tests.Protocol.Replication.CoreDriver;
 
 namespace PresenceTracker.Tests.Protocol.Replication;
 
-/// <summary>
-/// Invisible presences in one shard: their leave grace, and their repair after a rolling upgrade. The holder is the node that tracks them,
-/// and a delta is a batch of its changes.
-/// </summary>
+/// <summary>Invisible presences in one shard: their leave grace, and the takeover of their leases.</summary>
 public sealed class InvisiblePresenceTests
 {
     private static readonly TimeSpan Grace = TimeSpan.FromSeconds(5);
@@ -38,42 +35,6 @@ public sealed class InvisiblePresenceTests
     }
 
     [Fact]
-    public void A_node_that_caught_up_from_an_earlier_release_gets_all_invisible_presences_and_the_traffic_then_stops()
-    {
-        const int Users = 250;
-        var holder = WithPeer();
-        var newcomer = new PresenceSet(new ReplicaId(new NodeId("127.0.0.1:3", new Incarnation(1, 3)), 0, 0), new PresenceSetOptions());
-        newcomer.Replicas.NodeUp(new NodeRecord(Self, 0, []));
-        var tracked = holder.Write([.. Enumerable.Range(0, Users).Select(user => TrackInvisible(Id($"user{user}")))]);
-
-        // The peer runs an earlier release, so it relays the changes without their invisible entries.
-        foreach (var delta in DeltasOf([.. tracked, .. holder.Advance(TimeSpan.FromSeconds(3.5))]))
-            newcomer.Apply(delta with { Entries = [] });
-        holder.Feed(new MembershipEffect.NodeRemoved(Other, LeaveReason.NodeLeft));
-        foreach (var delta in DeltasOf(holder.Advance(TimeSpan.FromSeconds(4))))
-            newcomer.Apply(delta);
-
-        var batch = newcomer.CompleteBatch();
-        Assert.Equal(Users, Assert.Single(batch.InvisibleDiffs).After.KeyCount);
-        Assert.Empty(batch.Diffs);
-        Assert.Empty(holder.Advance(TimeSpan.FromMinutes(1)));
-    }
-
-    [Theory]
-    [InlineData(false, 3)]
-    [InlineData(true, 0)]
-    public void Invisible_presences_are_republished_only_while_a_peer_does_not_store_them(bool storesInvisible, int deltas)
-    {
-        var holder = new CoreDriver();
-        holder.Write(TrackInvisible(Id("ann")));
-        holder.Advance(Grace);
-
-        holder.Feed(new MembershipEffect.NodeUp(PeerRecord with { StoresInvisible = storesInvisible }));
-
-        Assert.Equal(deltas, DeltasOf(holder.Advance(TimeSpan.FromSeconds(3.5))).Count());
-    }
-
-    [Fact]
     public void An_invisible_lease_stays_invisible_when_it_is_taken_over_from_a_silent_holder()
     {
         var id = Id("ann") with { Owner = "lease:http" };
@@ -90,7 +51,4 @@ public sealed class InvisiblePresenceTests
 
     private static WriteOperation.Track TrackInvisible(PresenceId id) =>
         new(id, $"invisible {id.Key}", Meta.Empty, Grace, OrUpdate: false) { IsInvisible = true };
-
-    private static IEnumerable<ReplicaChanges> DeltasOf(List<ReplicationEffect> effects) =>
-        effects.SelectMany(effect => effect is ReplicationEffect.TellGossip(GossipInput.LocalChange(var deltas)) ? deltas : []);
 }

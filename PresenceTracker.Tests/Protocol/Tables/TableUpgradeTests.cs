@@ -2,7 +2,7 @@ using System.Reflection;
 
 namespace PresenceTracker.Tests.Protocol.Tables;
 
-/// <summary>Bans and last-seen times in a cluster that mixes current nodes with the real library of release 0.2.0.</summary>
+/// <summary>Bans in a cluster that mixes current nodes with the real library of the previous release.</summary>
 [Trait("Suite", "Integration")]
 public sealed class TableUpgradeTests
 {
@@ -12,20 +12,18 @@ public sealed class TableUpgradeTests
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
 
     [Fact]
-    public async Task Bans_and_last_seen_times_replicate_between_releases_and_survive_an_upgrade_and_a_rollback()
+    public async Task Bans_replicate_between_releases_and_survive_an_upgrade_and_a_rollback()
     {
-        using var folder = HostFolder.OfRelease("0.2.0");
+        using var folder = HostFolder.OfRelease(Releases.Previous);
         var release = new ReleaseContext(folder).LoadFromAssemblyName(new AssemblyName("PresenceTracker"));
         var old = await StartAsync(release, seed: null);
         await old.Tracker.BanAsync("ann", Hour, "before");
         await old.Tracker.BanAsync("dan", Hour, "pardoned");
         await old.Tracker.UnbanAsync("dan");
 
-        // Dan's ban lease ended before the new node starts, so its last-seen time must come from the old node.
         var current = await StartAsync(typeof(Tracker).Assembly, (string)old.Tracker.Self.Address);
         Tracker tracker = current.Tracker;
-        var seen = tracker.LastSeen(PresenceBan.KeyPrefix + "dan");
-        Assert.NotNull(seen);
+        Assert.Null(tracker.FindBan(Room, "dan"));
         Assert.Equal("before", tracker.FindBan(Room, "ann")?.Reason);
 
         // Ban, change and unban run on either node, in all combinations. Ten rounds vary the order in which a request and the gossip
@@ -44,7 +42,6 @@ public sealed class TableUpgradeTests
         await tracker.BanAsync("bob", Hour, "during", Room);
         await old.DisposeAsync();
         var rolledBack = await StartAsync(release, tracker.Self.Address);
-        await Expect.UntilAsync(() => rolledBack.Tracker.LastSeen(PresenceBan.KeyPrefix + "dan") != null, "the time to arrive");
         await Expect.UntilAsync(() => rolledBack.Tracker.FindBan(Room, "ann") != null, "the old release to get the first ban");
         await current.DisposeAsync();
 

@@ -6,14 +6,14 @@ using Microsoft.Extensions.Logging;
 
 namespace PresenceTracker.Tests.SignalR.Backplane;
 
-/// <summary>One hub on a current server and on a server with the real libraries of release 0.2.0.</summary>
+/// <summary>One hub on a current server and on a server with the real libraries of the previous release.</summary>
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class BackplaneUpgradeTests : WebServerTest
 {
     [Fact]
     public async Task Messages_and_group_changes_cross_between_the_releases_in_both_directions()
     {
-        using var folder = HostFolder.OfRelease("0.2.0");
+        using var folder = HostFolder.OfRelease(Releases.Previous);
         var current = DisposeAfterTest(await HubServer.StartAsync(null, signalR => signalR.AddPresenceBackplane()));
         var old = DisposeAfterTest(await StartAsync(new ReleaseContext(folder), current.Tracker.Self.Address));
         var ann = DisposeAfterTest(await EchoClient.ConnectAsync(current));
@@ -21,7 +21,6 @@ public sealed class BackplaneUpgradeTests : WebServerTest
         await ann.CallAsync("Add", bob.Id, "red");
         await bob.CallAsync("Add", ann.Id, "red");
 
-        // After 100 frames, the old server asks for a separate connection, which it does not get.
         for (var n = 0; n < 300; n++)
         {
             var (sender, receiver) = n % 2 == 0 ? (ann, bob) : (bob, ann);
@@ -29,14 +28,9 @@ public sealed class BackplaneUpgradeTests : WebServerTest
             await receiver.ReceivesAsync($"{n}");
         }
 
-        // The old server accepts more than it can send itself. It drops what exceeds 16 MiB, and receives the next message.
         var large = new string('x', 3_000_000);
-        foreach (var text in new[] { large, new string('x', 9_000_000), "next" })
-        {
-            await current.Context.Clients.Client(bob.Id).SendAsync("Echo", text).InTime();
-        }
-
-        await bob.ReceivesAsync(large, "next");
+        await current.Context.Clients.Client(bob.Id).SendAsync("Echo", large).InTime();
+        await bob.ReceivesAsync(large);
         await bob.CallAsync("Remove", ann.Id, "red");
         await bob.CallAsync("OthersInGroup", "red", "to nobody");
         await bob.CallAsync("Others", "end");

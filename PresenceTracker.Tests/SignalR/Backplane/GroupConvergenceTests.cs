@@ -98,8 +98,6 @@ public sealed class GroupConvergenceTests
             do
             {
                 var change = node.Stamp(Connection, group, isRemoval, clock, conflictingStamp);
-                foreach (var other in nodes.Where(other => other != node && random.Next(3) == 0))
-                    other.Observe(change);
                 if (random.Next(4) == 0)
                     inFlight.Add((node, change));
                 if (Responds())

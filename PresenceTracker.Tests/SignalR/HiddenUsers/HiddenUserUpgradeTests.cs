@@ -15,19 +15,10 @@ public sealed class HiddenUserUpgradeTests : WebServerTest
     [LongFact]
     public async Task A_viewer_gets_the_same_data_with_and_without_a_hidden_user_across_a_rolling_upgrade_and_a_crash()
     {
-        using var release = HostFolder.OfRelease(Releases.Third);
+        using var release = HostFolder.OfRelease(Releases.Previous);
         int[] ports = [FreePorts.Take(), FreePorts.Take()];
         var (local, remote) = (Launch(ports[0], release.Program), Launch(ports[1], release.Program));
         await WaitUntilUpAsync();
-
-        // That release can hide no user, so it must not accept a token that asks for it.
-        foreach (var token in (string[])[TokenOf("ann", hide: ["bob"]), TokenOf("ann", invisible: true)])
-        {
-            using var http = new HttpClient { BaseAddress = remote.Url, DefaultRequestHeaders = { Authorization = new("Bearer", token) } };
-            using var response = await http.GetAsync(WebServer.PathOf(RoomOf(Absence.Blocked), "presences"));
-            Assert.Equal(HttpStatusCode.Unauthorized, response.StatusCode);
-            Assert.Contains("Unknown member", await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
-        }
 
         local = await UpgradeAsync(local, ports[0]);
         await WaitUntilUpAsync();
