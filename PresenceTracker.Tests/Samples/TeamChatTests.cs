@@ -14,6 +14,16 @@ public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITe
     private const string CatName = "Cat <img src=x onerror=injected()>";
     private const string Markup = "<b>bold</b> &amp; <script>injected()</script>";
 
+    // Records how many rows a member has after each change of the list.
+    private const string CountRowsScript = """
+        name => {
+          const list = document.querySelector("#members");
+          const count = () => [...list.querySelectorAll(".name")].filter(row => row.textContent === name).length;
+          window.rowCounts = new Set();
+          new MutationObserver(() => window.rowCounts.add(count())).observe(list, { childList: true, subtree: true });
+        }
+        """;
+
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(2);
 
     private readonly int _port = FreePorts.TakeRange(5);
@@ -143,6 +153,8 @@ public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITe
         // The first page has bob, who is present, and 49 others.
         await Expect(absent).ToHaveTextAsync(stored[..49]);
 
+        await bob.Page.EvaluateAsync(CountRowsScript, stored[0]);
+
         // Between two pages, one user comes online and another becomes a member.
         var member = await TeamChatTab.OpenAsync(chromium, $"{Url}#engineering", stored[0]);
         await cat.OpenChannelAsync("engineering");
@@ -156,6 +168,7 @@ public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITe
         await Expect(bob.MemberNames).ToHaveTextAsync(["bob"]);
         await Expect(absent).ToHaveTextAsync([CatName, .. stored]);
         await Expect(bob.AbsentMembers.Locator("small")).ToContainTextAsync(["Online", "Last seen", "Offline"]);
+        Assert.Equal("1", await bob.Page.EvaluateAsync<string>("[...window.rowCounts].join()"));
         var desktop = bob.Page.ViewportSize!;
         await Screenshots.TakeAsync(bob.Page, "team-chat-members");
         await bob.Page.SetViewportSizeAsync(desktop.Width, desktop.Height);

@@ -1,9 +1,10 @@
-import { type PresenceUser, usePresenceList } from "presence-tracker-client/react";
+import { usePresenceList } from "presence-tracker-client/react";
 import { useState } from "react";
 import { AbsentMembers } from "./AbsentMembers";
-import { type Channel, type MemberMeta, type Person, STATUS_LABELS, statusOf } from "./model";
+import { Member } from "./Member";
+import { type Channel, type MemberMeta, type Person, STATUS_LABELS } from "./model";
 import { useStoredMembers } from "./useStoredMembers";
-import { ErrorText, IconButton, PersonRow } from "./widgets";
+import { ErrorText, IconButton } from "./widgets";
 
 const ROW_HEIGHT = 48;
 
@@ -17,7 +18,7 @@ const GROUP_LABELS = { here: STATUS_LABELS.online, idle: STATUS_LABELS.away, bus
 export function MemberList({ channel, onSelect }: { channel: Channel; onSelect: (person: Person) => void }) {
   const [search, setSearch] = useState("");
   const [group, setGroup] = useState<string>();
-  const { scrollRef, users, rows, height, total, hasMore, groups, isLoading, error } =
+  const { scrollRef, users, offset, rows, height, total, hasMore, groups, isLoading, error } =
     usePresenceList<MemberMeta>(channel.topic, { rowHeight: ROW_HEIGHT, search, group });
   const stored = useStoredMembers(channel, search);
   return (
@@ -55,15 +56,8 @@ export function MemberList({ channel, onSelect }: { channel: Channel; onSelect: 
           ))}
         </ul>
         {hasMore && <p className="hint">Type more of the name to find other members.</p>}
-        {!group && <AbsentMembers topic={channel.topic} stored={stored} listed={users} onSelect={onSelect} />}
+        {!group && <AbsentMembers topic={channel.topic} stored={stored} page={{ users, offset }} onSelect={onSelect} />}
       </section>
     </aside>
   );
-}
-
-function Member({ user, onSelect }: { user: PresenceUser<MemberMeta>; onSelect: (person: Person) => void }) {
-  const { name, simulated } = user.metas[0]!;
-  const status = statusOf(user.metas);
-  const detail = STATUS_LABELS[status] + (simulated ? " · Simulated" : "");
-  return <PersonRow name={name} status={status} detail={detail} onClick={simulated ? undefined : () => onSelect({ id: user.key, name })} />;
 }

@@ -1,5 +1,4 @@
 import { useMessages } from "presence-tracker-client/react";
-import { useEffect } from "react";
 import useSWRImmutable from "swr/immutable";
 import useSWRInfinite from "swr/infinite";
 import { callApi } from "./api";
@@ -33,12 +32,9 @@ export function useStoredMembers({ name, topic }: Channel, search: string): Stor
   const options = { errorRetryInterval: 500, keepPreviousData: true, revalidateOnMount: true, revalidateAll: true };
   const { data: pages = [], error, mutate, setSize } = useSWRInfinite<MemberPage, Error>(pathOf, path => callApi("GET", path), options);
   const reload = () => void mutate();
-  const { status } = useMessages(topic, "memberAdded", reload, { onMissed: reload });
 
-  // A member can be added between the first request and the start of the subscription.
-  useEffect(() => {
-    if (status === "active") void mutate();
-  }, [status, mutate]);
+  // A member can be added before the subscription starts, or while it is interrupted.
+  useMessages(topic, "memberAdded", reload, { onSubscribed: reload });
 
   return {
     members: pages.flatMap(page => page.members),
