@@ -101,6 +101,13 @@ public sealed partial class Tracker
         return _runtime.ViewPairOf(topic).GetByKey(topic, key, owner);
     }
 
+    /// <summary>Like <see cref="GetAllByKey(string)"/>, but without a copy: one list for each topic and visibility that has any.</summary>
+    /// <param name="topic">Null for all topics.</param>
+    internal List<KeyPresences> ListsOf(string key, string? topic = null) =>
+        topic is null
+            ? [.. _runtime.ViewPairs.SelectMany(pair => pair.ListsOf(topic: null, key))]
+            : _runtime.ViewPairOf(topic).ListsOf(topic, key);
+
     /// <summary>Tracks or updates one presence, with the visibility that the request specifies.</summary>
     internal Task<TrackResult> TrackOrUpdateAsync(TrackRequest request, CancellationToken cancellationToken = default)
     {

@@ -29,17 +29,13 @@ internal readonly record struct SortedTree<TValue>(SortedTreeNode<TValue>? Root,
     public SortedTreeEnumerator<TValue> GetEnumerator() => new(Root);
 
     /// <returns>The key's position in the order; null if it is not in the tree.</returns>
-    public int? IndexOf(string key)
-    {
-        var (node, keysBefore) = (Root, 0);
-        while (node is SortedTreeBranch<TValue> branch)
-        {
-            var child = branch.IndexOf(key);
-            (node, keysBefore) = (branch[child], keysBefore + branch.KeysBefore(child));
-        }
+    public int? IndexOf(string key) => LeafOf(key, out var keysBefore)?.Find(key) is >= 0 and var index ? keysBefore + index : null;
 
-        return node is SortedTreeLeaf<TValue> leaf && leaf.Find(key) is >= 0 and var index ? keysBefore + index : null;
-    }
+    /// <summary>Enumerates the keys that start with the prefix.</summary>
+    public IEnumerable<string> KeysStartingWith(string prefix) =>
+        LeafOf(prefix, out var keysBefore) is { } leaf
+            ? KeysFrom(keysBefore + leaf.InsertionIndexOf(prefix)).TakeWhile(key => key.StartsWith(prefix, StringComparison.Ordinal))
+            : [];
 
     /// <summary>Enumerates the keys from a position onwards.</summary>
     public IEnumerable<string> KeysFrom(int index)
@@ -58,5 +54,18 @@ internal readonly record struct SortedTree<TValue>(SortedTreeNode<TValue>? Root,
             for (; offset < node.Count; offset++, index++)
                 yield return ((SortedTreeLeaf<TValue>)node)[offset].Key;
         }
+    }
+
+    private SortedTreeLeaf<TValue>? LeafOf(string key, out int keysBefore)
+    {
+        var node = Root;
+        keysBefore = 0;
+        while (node is SortedTreeBranch<TValue> branch)
+        {
+            var child = branch.IndexOf(key);
+            (node, keysBefore) = (branch[child], keysBefore + branch.KeysBefore(child));
+        }
+
+        return (SortedTreeLeaf<TValue>?)node;
     }
 }

@@ -33,6 +33,9 @@ public readonly record struct KeyPresences : IReadOnlyList<Presence>
     /// <summary>The presence if there is exactly one; null otherwise.</summary>
     internal Presence? Only => _presences as Presence;
 
+    /// <summary>The root of a shared key's tree, which has the presences of each owner; null if there are few presences.</summary>
+    internal SortedTreeNode<KeyPresences>? OwnersRoot => (_presences as Trees)?.ByOwner.Root;
+
     public Presence this[int index] =>
         _presences switch
         {
@@ -59,14 +62,40 @@ public readonly record struct KeyPresences : IReadOnlyList<Presence>
         {
             null => this,
             Presence one => one.IsOwnedBy(owner) ? this : default,
+            Trees many => many.OwnedBy(owner),
             _ => OwnedBy(Encoding.UTF8.GetBytes(owner)),
         };
+
+    /// <summary>Returns the presences of one kind of owner, in any order. The cost does not depend on the other presences.</summary>
+    /// <param name="prefix">The start of their owner ids, such as <c>connection:</c>.</param>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public IEnumerable<Presence> OwnedByKind(string prefix) =>
+        _presences is Trees many
+            ? many.ByOwner.KeysStartingWith(prefix).SelectMany(owner => many.OwnedBy(owner))
+            : this.Where(presence => presence.Owner.StartsWith(prefix, StringComparison.Ordinal));
+
+    /// <summary>
+    /// Returns the presences that another list does not contain, in order. If one list derives from the other, the cost is O(log n) for
+    /// each change between them.
+    /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public IEnumerable<Presence> NotIn(KeyPresences other)
+    {
+        var candidates =
+            _presences is Trees many && other._presences is Trees others
+                ? SortedTreeComparison<KeyPresences>
+                    .DifferentKeys(many.ByOwner, others.ByOwner)
+                    .SelectMany(owner => many.OwnedBy(owner))
+                    .Order(ByAge)
+                : this.AsEnumerable();
+        return candidates.Where(presence => !other.Has(presence));
+    }
 
     /// <inheritdoc cref="OwnedBy(string)"/>
     internal KeyPresences OwnedBy(ReadOnlyMemory<byte> ownerUtf8)
     {
         if (_presences is Trees many)
-            return many.ByOwner.TryGetValue(ownerUtf8, out var found) ? new(found is [var only] ? only : found) : default;
+            return many.OwnedBy(Encoding.UTF8.GetString(ownerUtf8.Span));
 
         var owned = default(KeyPresences);
         for (var index = 0; index < Count; index++)
@@ -119,7 +148,7 @@ public readonly record struct KeyPresences : IReadOnlyList<Presence>
             return default;
         }
 
-        if (_presences is Trees many && many.All.TryGetValue(presence, out var listed) && listed == presence)
+        if (_presences is Trees many && Has(presence))
         {
             var rest = many.Without(presence);
             return new(rest.All.Count > ArrayMax ? rest : rest.All.ToArray());
@@ -152,32 +181,46 @@ public readonly record struct KeyPresences : IReadOnlyList<Presence>
         return byReplica != 0 ? byReplica : left.Dot.CompareTo(right.Dot);
     }
 
+    private bool Has(Presence presence) =>
+        _presences switch
+        {
+            Trees many => many.All.TryGetValue(presence, out var listed) && listed == presence,
+            Presence[] few => Array.IndexOf(few, presence) >= 0,
+            var one => ReferenceEquals(one, presence),
+        };
+
     /// <summary>The presences of a shared key in their order, and by owner, so that a write finds its own without a scan.</summary>
-    private sealed class Trees(ImmutableSortedSet<Presence> all, ImmutableSortedDictionary<ReadOnlyMemory<byte>, Presence[]> byOwner)
+    private sealed class Trees(ImmutableSortedSet<Presence> all, SortedTree<KeyPresences> byOwner)
     {
-        public static Trees Empty { get; } =
-            new(
-                ImmutableSortedSet.Create(ByAge),
-                ImmutableSortedDictionary.Create<ReadOnlyMemory<byte>, Presence[]>(
-                    Comparer<ReadOnlyMemory<byte>>.Create((left, right) => left.Span.SequenceCompareTo(right.Span))
-                )
-            );
+        public static Trees Empty { get; } = new(ImmutableSortedSet.Create(ByAge), SortedTree<KeyPresences>.Empty);
 
         public ImmutableSortedSet<Presence> All => all;
 
-        public ImmutableSortedDictionary<ReadOnlyMemory<byte>, Presence[]> ByOwner => byOwner;
+        public SortedTree<KeyPresences> ByOwner => byOwner;
 
-        public Trees With(Presence presence) =>
-            new(
-                All.Add(presence),
-                ByOwner.SetItem(presence.OwnerUtf8, Inserted(ByOwner.GetValueOrDefault(presence.OwnerUtf8, []), presence))
-            );
+        public KeyPresences OwnedBy(string owner) => byOwner.TryGet(owner, out var owned) ? owned : default;
+
+        public Trees With(Presence presence)
+        {
+            var owner = presence.Owner;
+            return new(all.Add(presence), Set(owner, Inserted([.. OwnedBy(owner)], presence)));
+        }
 
         public Trees Without(Presence presence)
         {
-            var owned = ByOwner[presence.OwnerUtf8];
-            var rest = Removed(owned, Array.IndexOf(owned, presence));
-            return new(All.Remove(presence), rest is [] ? ByOwner.Remove(presence.OwnerUtf8) : ByOwner.SetItem(rest[0].OwnerUtf8, rest));
+            var owner = presence.Owner;
+            return new(all.Remove(presence), Set(owner, [.. OwnedBy(owner).Where(other => other != presence)]));
+        }
+
+        private SortedTree<KeyPresences> Set(string owner, Presence[] owned)
+        {
+            var editor = new SortedTreeEditor<KeyPresences>();
+            editor.Begin(byOwner);
+            if (owned is [])
+                editor.Remove(owner);
+            else
+                editor.Set(owner, new(owned is [var only] ? only : owned));
+            return editor.Complete();
         }
     }
 }

@@ -49,7 +49,7 @@ public sealed record TopicDiff(TopicView Before, TopicView After, ImmutableArray
             var now = after.GetByKey(key);
 
             // Matches presences by ref first, because an owner may be listed twice, under an old and a new incarnation.
-            foreach (var presence in now)
+            foreach (var presence in now.NotIn(old))
             {
                 var sameOwner = old.OwnedBy(presence.OwnerUtf8);
                 if (IsIn(sameOwner, presence))
@@ -67,7 +67,7 @@ public sealed record TopicDiff(TopicView Before, TopicView After, ImmutableArray
                 }
             }
 
-            events.AddRange(old.Where(IsGone).Select(o => PresenceEvent.Left(o, LeaveReason.Unobserved)));
+            events.AddRange(old.NotIn(now).Where(IsGone).Select(o => PresenceEvent.Left(o, LeaveReason.Unobserved)));
 
             bool IsGone(Presence earlier) => !updated.Contains(earlier) && !IsIn(now.OwnedBy(earlier.OwnerUtf8), earlier);
         }

@@ -98,6 +98,21 @@ public sealed class TopicView : IReadOnlyCollection<Presence>
         return editor.Complete(Version + 1);
     }
 
+    /// <summary>Returns the view without these keys. O(log n) for each, however many presences it has.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public TopicView Without(IEnumerable<string> keys)
+    {
+        var (editor, metaCount) = (new SortedTreeEditor<KeyPresences>(), MetaCount);
+        editor.Begin(Tree);
+        foreach (var key in keys)
+        {
+            metaCount -= editor.TryGet(key, out var presences) ? presences.Count : 0;
+            editor.Remove(key);
+        }
+
+        return new(Topic, Version + 1, editor.Complete(), metaCount);
+    }
+
     public Enumerator GetEnumerator() => new(Tree.GetEnumerator());
 
     IEnumerator<Presence> IEnumerable<Presence>.GetEnumerator() => GetEnumerator();

@@ -116,7 +116,7 @@ internal sealed class ApiRequest(HttpContext context)
         if (IsBackend)
             return sent;
 
-        var key = Caller.UserId is { } user && Tracker.GetAllByKey(sent.Topic, user).Count > 0 ? user : null;
+        var key = Caller.UserId is { } user && Tracker.ListsOf(user, sent.Topic).Count > 0 ? user : null;
         var stamp = MessageStamp.For(Policy);
         return (await InSessionAsync(reads: false, CheckAsync, outlivesCaller: stamp is not null).ConfigureAwait(false)).Result;
 

@@ -1,3 +1,4 @@
+using PresenceTracker.Owners;
 using PresenceTracker.Protocol.Logins;
 using PresenceTracker.Protocol.Replication;
 using PresenceTracker.SignalR.Hubs;
@@ -164,7 +165,7 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
     private ExceededLimit? FindExceededKeyLimit(TrackRequest request, HashSet<string> closed)
     {
         var (topic, key, owner, _, _) = request;
-        var present = tracker.GetAllByKey(key);
+        var present = PresencesNearLimit(key, topic);
         var others = present.Where(presence => !presence.IsOwnedBy(owner.Id) && !closed.Contains(presence.Owner)).ToList();
 
         // A presence that the application tracks directly for a connection has no client ID, so take it from the connection's others.
@@ -192,6 +193,18 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
         return options.TopicsPerKeyMax is { } topicsMax && topics >= topicsMax
             ? new ExceededLimit("topics of a key", topicsMax, nameof(PresenceHubOptions.TopicsPerKeyMax), others)
             : null;
+    }
+
+    /// <summary>The key's presences that can count toward a limit that it may have reached. A shared key has thousands of others.</summary>
+    private List<Presence> PresencesNearLimit(string key, string topic)
+    {
+        var lists = tracker.ListsOf(key);
+        if (lists.Select(list => list[0].Topic).Distinct(StringComparer.Ordinal).Count(other => other != topic) >= options.TopicsPerKeyMax)
+            return [.. lists.SelectMany(list => list)];
+
+        return lists.Sum(list => list.Count) >= RejectAtConnections
+            ? [.. lists.SelectMany(list => list.OwnedByKind(Owner.ConnectionOwner.Prefix))]
+            : [];
     }
 
     /// <summary>The presences of the oldest devices, which CloseOldest will close for the new one. Their topics must not count.</summary>

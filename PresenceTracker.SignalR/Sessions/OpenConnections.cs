@@ -31,7 +31,8 @@ internal sealed class OpenConnections(Tracker tracker, SessionRegistry sessions)
         {
             var (query, timeout) = (new Query([.. ofNode.Select(IdOf).Distinct()]), sessions.Options.OpenConnectionsTimeout);
             var open = await _queries.AskAsync(ofNode.Key, query, timeout, cancellationToken).ConfigureAwait(false);
-            return ofNode.Where(presence => open?.Ids.Contains(IdOf(presence)) != true);
+            HashSet<string> openIds = [.. open?.Ids ?? []];
+            return ofNode.Where(presence => !openIds.Contains(IdOf(presence)));
         }
     }
 

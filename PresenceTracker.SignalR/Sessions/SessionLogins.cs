@@ -98,7 +98,7 @@ internal sealed class SessionLogins(ClientSession session) : IDisposable
         }
 
         // A client that keeps changing its key must not accumulate logins.
-        foreach (var unused in _logins.FindAll(login => !IsInUse(login.State)))
+        foreach (var unused in _logins.FindAll(login => !IsInUse(login.State, owner)))
         {
             unused.Dispose();
             _logins.Remove(unused);
@@ -123,10 +123,13 @@ internal sealed class SessionLogins(ClientSession session) : IDisposable
         return added.State;
     }
 
-    private bool IsInUse(Login login) =>
-        login.IsReplaced
-        || _tracking.Contains(login)
-        || session.Tracker.Logins.PresencesOf(login.Key).Any(presence => LoginId.Of(presence) == login.Id);
+    private bool IsInUse(Login login, Owner owner)
+    {
+        // Only a Blazor page has several owners.
+        var registry = session.Tracker.Logins;
+        var presences = session.Kind == ClientKind.Blazor ? registry.PresencesOf(login.Key) : registry.TrackedBy(owner.Id, login.Key);
+        return login.IsReplaced || _tracking.Contains(login) || presences.Any(presence => LoginId.Of(presence) == login.Id);
+    }
 
     // A client that is moving to another node still reads from this connection, and closes it once it has resubscribed there.
     private void CloseSuperseded()

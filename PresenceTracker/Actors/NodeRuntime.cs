@@ -48,7 +48,7 @@ internal sealed class NodeRuntime : INodeContext
         Refs = new RefSource(startedAs.Incarnation.ProcessId);
         Views = [.. Enumerable.Range(0, settings.ShardCount).Select(_ => new ShardView(LastSeen))];
         ViewPairs = [.. Views.Select(view => new ShardViewPair(view))];
-        Logins = new LoginRegistry(this, key => ViewPairs.SelectMany(pair => pair.GetByKey(topic: null, key)));
+        Logins = new LoginRegistry(this, key => ViewPairs.SelectMany(pair => pair.ListsOf(topic: null, key)));
         Directory = new NodeDirectory(startedAs);
         Metrics = new PresenceMetrics(Directory);
         Background = new BackgroundTasks(Metrics, () => Events.Log, Stopped, systemClock);

@@ -45,10 +45,7 @@ internal sealed class HiddenKeys : IReadOnlyCollection<string>
 
     /// <summary>Returns the topic as the viewer sees it. Do not compare the result's version with those of the tracker.</summary>
     /// <returns>The same object if no hidden key is present.</returns>
-    public TopicView Filter(TopicView topic) =>
-        PresentIn(topic).ToArray() is { Length: > 0 } present
-            ? topic.After(present.SelectMany(key => topic.GetByKey(key)).Select(gone => PresenceEvent.Left(gone, LeaveReason.Unobserved)))!
-            : topic;
+    public TopicView Filter(TopicView topic) => PresentIn(topic).ToArray() is { Length: > 0 } present ? topic.Without(present) : topic;
 
     /// <summary>Returns those of the keys that are not hidden.</summary>
     public IReadOnlyList<string> Filter(IReadOnlyList<string> keys) => IsEmpty ? keys : [.. keys.Where(key => !Contains(key))];

@@ -13,8 +13,8 @@ namespace PresenceTracker.Logins;
 /// attempt is one connection of a client that has an ID (<c>Client</c> is 0 otherwise). When that client reconnects, its earlier attempt is
 /// <em>superseded</em>, and is closed after the new one has taken over. Thread-safe.
 /// </summary>
-/// <param name="presencesOf">Returns the presences of a key on all nodes.</param>
-internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<Presence>> presencesOf) : ILoginSource
+/// <param name="listsOf">Returns the presences of a key on all nodes, by topic.</param>
+internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<KeyPresences>> listsOf) : ILoginSource
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<Login, Action> _closeSuperseded = [];
@@ -81,7 +81,7 @@ internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<
             if (login.OwnerIds.Contains(owner.Id))
                 return;
 
-            foreach (var unused in login.OwnerIds.Except(presencesOf(login.State.Key).Select(presence => presence.Owner)).ToList())
+            foreach (var unused in login.OwnerIds.Except(PresencesOf(login.State.Key).Select(presence => presence.Owner)).ToList())
                 RemoveOwner(login, unused);
             if (!_byOwner.TryGetValue(owner.Id, out var owned))
                 _byOwner[owner.Id] = owned = new OwnerLogins();
@@ -150,12 +150,15 @@ internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<
 
     /// <summary>Returns the presences of the key that an owner has on this node.</summary>
     public IEnumerable<Presence> TrackedBy(string owner, string key) =>
-        presencesOf(key)
-            .Where(presence => presence.IsOwnedBy(owner) && presence.Node.Incarnation.ProcessId == node.StartedAs.Incarnation.ProcessId);
+        listsOf(key)
+            .SelectMany(presences => presences.OwnedBy(owner))
+            .Where(presence => presence.Node.Incarnation.ProcessId == node.StartedAs.Incarnation.ProcessId);
 
     public IReadOnlyList<Login> LoginsOf(string key) => [.. Find(key).Select(login => login.State)];
 
-    public IEnumerable<Presence> PresencesOf(string key) => presencesOf(key);
+    /// <summary>Omits leases, which have no login, and of which a shared key can have thousands.</summary>
+    public IEnumerable<Presence> PresencesOf(string key) =>
+        listsOf(key).SelectMany(all => all.OwnedByKind(Owner.ConnectionOwner.Prefix).Concat(all.OwnedByKind(Owner.ActorOwner.Prefix)));
 
     public bool IsConnected(string owner)
     {
@@ -165,7 +168,7 @@ internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<
 
     private Login Begin(string key, int sessionsMax, LoginClaim claim, Action? closeSuperseded)
     {
-        Presence[] listed = sessionsMax == 0 ? [] : [.. presencesOf(key)];
+        Presence[] listed = sessionsMax == 0 ? [] : [.. PresencesOf(key)];
         var login = Issuer.Begin(key, sessionsMax, claim, listed, node.Clock.GetUtcNow().UtcTicks, Now);
         if (closeSuperseded is not null)
             _closeSuperseded[login] = closeSuperseded;

@@ -107,13 +107,15 @@ public abstract record Owner
 
     internal sealed record ActorOwner(IActorRef Ref) : Owner
     {
+        public const string Prefix = "actor:";
+
         public override string Id { get; } =
-            "actor:" + Ref.Path.ToStringWithoutAddress() + "#" + Ref.Path.Uid.ToString(CultureInfo.InvariantCulture);
+            Prefix + Ref.Path.ToStringWithoutAddress() + "#" + Ref.Path.Uid.ToString(CultureInfo.InvariantCulture);
     }
 
     internal sealed record ConnectionOwner(string ConnectionId) : Owner
     {
-        private const string Prefix = "connection:";
+        public const string Prefix = "connection:";
 
         public override string Id { get; } = Prefix + ConnectionId;
 

@@ -30,44 +30,62 @@ internal sealed class ShardViewPair(ShardView visible)
         return keys;
     }
 
-    /// <summary>Returns a key's visible and invisible presences. It does not miss one whose visibility changes during the call.</summary>
+    /// <summary>
+    /// Returns a key's visible and invisible presences without copying them, as one list for each topic and visibility that has any. It
+    /// does not miss a presence whose visibility changes during the call.
+    /// </summary>
     /// <param name="topic">Null for all topics of the shard.</param>
-    /// <param name="owner">Null for all owners. With an owner, the cost does not depend on the key's other presences.</param>
-    public List<Presence> GetByKey(string? topic, string key, string? owner = null)
+    public List<KeyPresences> ListsOf(string? topic, string key)
     {
         while (true)
         {
             var countBefore = Volatile.Read(ref _mixedBatchCount);
-            List<Presence> found = [];
-            AddPresences(found, visible, topic, key, owner);
-            AddPresences(found, Invisible, topic, key, owner);
+            List<KeyPresences> found = [];
+            AddLists(found, visible, topic, key);
+            AddLists(found, Invisible, topic, key);
             if (_mixedBatch is { } batch)
-                ApplyBatch(found, batch, topic, key, owner);
+            {
+                ApplyDiffs(found, batch.Diffs, isInvisible: false, topic, key);
+                ApplyDiffs(found, batch.InvisibleDiffs, isInvisible: true, topic, key);
+            }
+
             // Retry if a batch that changes both views was completed during the reads.
             if (Volatile.Read(ref _mixedBatchCount) == countBefore)
                 return found;
         }
     }
 
-    private static void AddPresences(List<Presence> found, ShardView view, string? topic, string key, string? owner)
+    /// <summary>Returns a copy of the presences in <see cref="ListsOf"/>.</summary>
+    /// <param name="owner">Null for all owners. With an owner, the cost does not depend on the key's other presences.</param>
+    public List<Presence> GetByKey(string? topic, string key, string? owner = null)
+    {
+        List<Presence> found = [];
+        foreach (var presences in ListsOf(topic, key))
+            found.AddRange(owner is null ? presences : presences.OwnedBy(owner));
+        return found;
+    }
+
+    private static void AddLists(List<KeyPresences> found, ShardView view, string? topic, string key)
     {
         if (view.TopicCount == 0)
             return;
 
         foreach (var name in topic is null ? view.Keys.TopicsOf(key, TopicsByKey.HashOf(key)) : [topic])
-            found.AddRange(Find(view.Topic(name), key, owner));
+            AddIfAny(found, view.Topic(name).GetByKey(key));
     }
 
-    private static void ApplyBatch(List<Presence> found, ChangeBatch batch, string? topic, string key, string? owner)
+    private static void ApplyDiffs(List<KeyPresences> found, ImmutableArray<TopicDiff> diffs, bool isInvisible, string? topic, string key)
     {
-        foreach (var diff in batch.AllDiffs.Where(diff => topic is null || diff.Topic == topic))
+        foreach (var diff in diffs.Where(diff => topic is null || diff.Topic == topic))
         {
-            var after = Find(diff.After, key, owner);
-            found.RemoveAll(Find(diff.Before, key, owner).Concat(after).ToHashSet().Contains);
-            found.AddRange(after);
+            found.RemoveAll(presences => presences[0].Topic == diff.Topic && presences[0].IsInvisible == isInvisible);
+            AddIfAny(found, diff.After.GetByKey(key));
         }
     }
 
-    private static KeyPresences Find(TopicView view, string key, string? owner) =>
-        owner is null ? view.GetByKey(key) : view.GetByKey(key).OwnedBy(owner);
+    private static void AddIfAny(List<KeyPresences> found, KeyPresences presences)
+    {
+        if (presences.Count > 0)
+            found.Add(presences);
+    }
 }

@@ -31,8 +31,8 @@ internal readonly record struct Collation(CompareInfo? Rules)
     // The alphabets of these languages have a place for letters such as ı and þ.
     private bool HasOwnLetters => Rules?.Name.Split('-')[0] is "ak" or "az" or "ee" or "ha" or "is" or "ln" or "se" or "tr";
 
-    // Likewise for forms of heh and yeh, which are one letter each in Arabic and Persian.
-    private bool HasOwnArabicLetters => Rules?.Name.Split('-')[0] is "ckb" or "ks" or "ps" or "sd" or "ug" or "ur";
+    // These have their own rules for Arabic script, which folding would break. In Arabic, a teh marbuta equals a teh instead of a heh.
+    private bool HasOwnArabicLetters => Rules?.Name.Split('-')[0] is "ar" or "ckb" or "fa" or "ks" or "ps" or "sd" or "ug" or "ur";
 
     /// <param name="culture">Null or empty for Unicode's default order.</param>
     /// <returns>Null if the culture is unknown, or if ICU is not in use.</returns>

@@ -10,16 +10,6 @@ internal readonly record struct IndexDefinition(string? SortBy, string? GroupBy,
 
     public bool ReadsMetas => SortBy is not null || GroupBy is not null;
 
-    /// <returns>The key's row, with the lowest sort value and the lowest group of its presences; null if it has none.</returns>
-    public IndexRow? RowOf(KeyPresences presences)
-    {
-        // Without fields, all presences of a key have the same row.
-        IndexRow? row = null;
-        for (var index = 0; index < (ReadsMetas ? presences.Count : Math.Min(presences.Count, 1)); index++)
-            row = RowOf(presences[index]).Merge(row);
-        return row;
-    }
-
     public IndexRow RowOf(Presence presence)
     {
         if (!ReadsMetas)
@@ -36,12 +26,6 @@ internal readonly record struct IndexDefinition(string? SortBy, string? GroupBy,
     /// <returns>The sort field; null if it is not text.</returns>
     public string? TextOf(Presence presence) =>
         Find(Read(presence), SortBy!) is { TokenType: JsonTokenType.String } value ? value.GetString() : null;
-
-    /// <summary>Whether a row of an earlier state has another sort value now.</summary>
-    public bool HasMoved(ViewEntry earlier, TopicView state) =>
-        state.GetByKey(earlier.Key) is var presences
-        && earlier.Presences != presences
-        && Nullable.Compare(RowOf(earlier.Presences), RowOf(presences)) != 0;
 
     private static Utf8JsonReader Read(Presence presence)
     {

@@ -12,12 +12,10 @@ internal readonly record struct IndexRow(string Key, ReadOnlyMemory<byte> Value,
     /// Combines two devices of a key. The lowest value and the lowest group win. Unlike the latest, they need no clock to be the same on
     /// all nodes.
     /// </summary>
-    public IndexRow Merge(IndexRow? otherDevice) =>
-        otherDevice is { } other
-            ? new(
-                Key,
-                CompareTo(other) <= 0 ? Value : other.Value,
-                string.CompareOrdinal(Group, other.Group) <= 0 ? Group ?? other.Group : other.Group ?? Group
-            )
-            : this;
+    public IndexRow Merge(IndexRow other) =>
+        new(
+            Key,
+            CompareTo(other) <= 0 ? Value : other.Value,
+            string.CompareOrdinal(Group, other.Group) <= 0 ? Group ?? other.Group : other.Group ?? Group
+        );
 }

@@ -3,13 +3,13 @@ using System.Runtime.InteropServices;
 namespace PresenceTracker.Views;
 
 /// <summary>
-/// The keys of one snapshot of a topic, sorted for paging. A row is a key with the value of the meta field that <c>definition</c> sorts by.
+/// The keys of one snapshot of a topic, sorted for paging. A row is a key with the value of the meta field that the index sorts by.
 /// There is one list of all rows, and one for each value of the field that it groups by. Immutable.
 /// </summary>
 /// <param name="allRows">Null for a whole topic that is sorted by key, because its state already has that order.</param>
 internal sealed class SortIndex(
     TopicView state,
-    IndexDefinition definition,
+    KeyRows keyRows,
     SortedRows<IndexRow>? allRows,
     ImmutableSortedDictionary<string, SortedRows<IndexRow>> rowsByGroup
 ) : ITopicIndex<SortIndex>
@@ -17,18 +17,19 @@ internal sealed class SortIndex(
     // The values of this many rows share one array, so that the garbage collector has few objects to move after the first sort.
     private const int RowsPerBlock = 256;
 
-    private readonly IndexDefinition _definition = definition;
+    private readonly KeyRows _keyRows = keyRows;
 
     public TopicView State { get; } = state;
 
     /// <summary>The groups that have keys, in ordinal order. Null if the index has no group field.</summary>
-    public IEnumerable<string>? Groups => _definition.GroupBy is null ? null : rowsByGroup.Keys;
+    public IEnumerable<string>? Groups => _keyRows.Definition.GroupBy is null ? null : rowsByGroup.Keys;
 
     /// <summary>Sorts all keys. O(n log n), or O(1) if the definition names no field.</summary>
     public static SortIndex Of(TopicView state, IndexDefinition definition)
     {
+        var keyRows = new KeyRows(definition, readsNames: false);
         if (!definition.ReadsMetas)
-            return new(state, definition, allRows: null, ImmutableSortedDictionary<string, SortedRows<IndexRow>>.Empty);
+            return new(state, keyRows, allRows: null, ImmutableSortedDictionary<string, SortedRows<IndexRow>>.Empty);
 
         var (rows, count) = (new IndexRow[state.KeyCount], 0);
         foreach (var presence in state)
@@ -45,11 +46,11 @@ internal sealed class SortIndex(
                 PackValues(rows.AsSpan(count - RowsPerBlock, RowsPerBlock));
         }
 
-        return Build(state, definition, rows, listsAllRows: definition.SortBy is not null);
+        return Build(state, keyRows, rows, listsAllRows: definition.SortBy is not null);
     }
 
     public SortIndex Subset(IEnumerable<string> keys) =>
-        Build(State, _definition, [.. keys.Select(RowOf).Where(row => row is not null).Select(row => row!.Value)], listsAllRows: true);
+        Build(State, _keyRows, [.. keys.Select(RowOf).Where(row => row is not null).Select(row => row!.Value)], listsAllRows: true);
 
     /// <summary>Returns the index of another state, given the keys that differ. For a subset, pass only its own keys.</summary>
     public SortIndex At(TopicView other, IEnumerable<string> changedKeys)
@@ -57,7 +58,7 @@ internal sealed class SortIndex(
         var (rows, groups) = (allRows, rowsByGroup.ToBuilder());
         foreach (var key in changedKeys)
         {
-            var (before, after) = (RowOf(key), _definition.RowOf(other.GetByKey(key)));
+            var (before, after) = (RowOf(key), _keyRows.RowOf(other.GetByKey(key)));
             if (Nullable.Compare(before, after) == 0 && before?.Group == after?.Group)
                 continue;
 
@@ -67,7 +68,7 @@ internal sealed class SortIndex(
                 Edit(added.Group, list => list.Add(added with { Group = null }));
         }
 
-        return new(other, _definition, rows, groups.ToImmutable());
+        return new(other, _keyRows, rows, groups.ToImmutable());
 
         void Edit(string? group, Func<SortedRows<IndexRow>, SortedRows<IndexRow>> edit)
         {
@@ -112,7 +113,7 @@ internal sealed class SortIndex(
     private static RowRange RangeOf(byte[] prefix, SortedRows<IndexRow> rows) =>
         new(~rows.BinarySearch(new("", prefix, Group: null)), ~rows.BinarySearch(new("", SortValue.After(prefix), Group: null)));
 
-    private static SortIndex Build(TopicView state, IndexDefinition definition, IndexRow[] rows, bool listsAllRows)
+    private static SortIndex Build(TopicView state, KeyRows keyRows, IndexRow[] rows, bool listsAllRows)
     {
         rows = RadixSort.Sorted(rows);
         Dictionary<string, List<IndexRow>> groups = [];
@@ -125,7 +126,7 @@ internal sealed class SortIndex(
 
         return new(
             state,
-            definition,
+            keyRows,
             listsAllRows ? SortedRows<IndexRow>.Of(rows) : null,
             groups.ToImmutableSortedDictionary(
                 group => group.Key,
@@ -135,14 +136,14 @@ internal sealed class SortIndex(
         );
     }
 
-    private IndexRow? RowOf(string key) => _definition.RowOf(State.GetByKey(key));
+    private IndexRow? RowOf(string key) => _keyRows.RowOf(State.GetByKey(key));
 
     /// <summary>Presents ascending ranges of the rows, one for each prefix of the filter, as one continuous list.</summary>
     private sealed class Matches(SortIndex sorted, SortedRows<IndexRow> rows, RowRange[] ranges) : KeyOrder(sorted.State)
     {
         public override int Count { get; } = ranges.Sum(range => range.Length);
 
-        public override bool HasMoved(ViewEntry earlier) => sorted._definition.HasMoved(earlier, State);
+        public override bool HasMoved(ViewEntry earlier) => sorted._keyRows.HasMoved(earlier, State);
 
         public override int? IndexOf(string key)
         {

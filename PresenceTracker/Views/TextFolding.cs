@@ -31,7 +31,8 @@ internal static class TextFolding
         "\u0648:\u0624", // Waw: with hamza.
         "\u064A:\u0626\u0649\u06CC\u06D2\u06D3\u08C9", // Yeh: with hamza, alef maksura, Farsi yeh and yeh barree.
         "\u0695:\u0692", // The Kurdish reh with a small v below: with it above.
-        ":\u0640\u064B\u064C\u064D\u064E\u064F\u0650\u0651\u0652\u0653\u0654\u0655\u0670" // Tatweel, vowel marks, madda and hamza marks.
+        ":\u0640\u064B\u064C\u064D\u064E\u064F\u0650\u0651\u0652\u0653\u0654\u0655\u0670", // Tatweel, vowel marks, madda and hamza marks.
+        "\u0635\u0644\u064A \u0627\u0644\u0644\u0647 \u0639\u0644\u064A\u0647 \u0648\u0633\u0644\u0645:\uFDFA" // A ligature of four words.
     );
 
     // Names are spelled with long or short vowels, and with or without a virama.

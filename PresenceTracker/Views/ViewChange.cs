@@ -63,7 +63,8 @@ internal readonly record struct RowChange(string Key, KeyPresences Before, KeyPr
         (one, other) => one!.RefUtf8.Span.SequenceEqual(other!.RefUtf8.Span)
     );
 
-    public bool IsEmpty => Before == After || (Before.Count == After.Count && Before.SequenceEqual(After, ByRef));
+    public bool IsEmpty =>
+        Before == After || (Before.Count == After.Count && Before.NotIn(After).SequenceEqual(After.NotIn(Before), ByRef));
 }
 
 /// <summary>A topic's size and preview (its first few keys) before and after a change. A first change has no earlier values.</summary>

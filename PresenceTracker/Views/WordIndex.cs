@@ -7,17 +7,17 @@ internal sealed class WordIndex : ITopicIndex<WordIndex>
 {
     private const int BlockBytes = 4 * 1024; // Records are packed into shared arrays of up to this size.
 
-    private readonly IndexDefinition _definition;
+    private readonly KeyRows _keyRows;
     private readonly SortedRows<WordRow> _rows;
 
-    private WordIndex(TopicView state, IndexDefinition definition, SortedRows<WordRow> rows) =>
-        (State, _definition, _rows) = (state, definition, RankedRows.Rank(rows));
+    private WordIndex(TopicView state, KeyRows keyRows, SortedRows<WordRow> rows) =>
+        (State, _keyRows, _rows) = (state, keyRows, RankedRows.Rank(rows));
 
     public TopicView State { get; }
 
-    public static WordIndex Of(TopicView state, IndexDefinition definition) => Build(state, definition, state.Keys);
+    public static WordIndex Of(TopicView state, IndexDefinition definition) => Build(state, new(definition, readsNames: true), state.Keys);
 
-    public WordIndex Subset(IEnumerable<string> keys) => Build(State, _definition, keys);
+    public WordIndex Subset(IEnumerable<string> keys) => Build(State, _keyRows, keys);
 
     /// <summary>Returns the index of another snapshot of the topic, by replacing the rows of the keys that differ.</summary>
     public WordIndex At(TopicView other, IEnumerable<string> changedKeys)
@@ -25,7 +25,7 @@ internal sealed class WordIndex : ITopicIndex<WordIndex>
         var rows = _rows;
         foreach (var key in changedKeys)
         {
-            var (before, after) = (WordRow.RecordOf(State.GetByKey(key), _definition), WordRow.RecordOf(other.GetByKey(key), _definition));
+            var (before, after) = (WordRow.RecordOf(State.GetByKey(key), _keyRows), WordRow.RecordOf(other.GetByKey(key), _keyRows));
             if (before.AsSpan().SequenceEqual(after))
                 continue;
 
@@ -33,7 +33,7 @@ internal sealed class WordIndex : ITopicIndex<WordIndex>
             rows = RowsOf(key, after).Aggregate(rows, (tree, row) => tree.Add(row));
         }
 
-        return new(other, _definition, rows);
+        return new(other, _keyRows, rows);
     }
 
     /// <param name="name">The sort value that the rows must have, if <paramref name="beginning"/> is a whole word; null for any.</param>
@@ -55,7 +55,7 @@ internal sealed class WordIndex : ITopicIndex<WordIndex>
     {
         var (rows, hasMore) = matches.Own.Merge();
         GroupCounts? groups = null;
-        if (_definition.GroupBy is not null)
+        if (_keyRows.Definition.GroupBy is not null)
         {
             // OfAllGroups is the same search without the group filter. Both are cut off, so Own can have more matches of this group.
             var names = matches.OfAllGroups.Merge().Rows.Select(row => row.Group).Where(name => name != group);
@@ -63,16 +63,16 @@ internal sealed class WordIndex : ITopicIndex<WordIndex>
             groups = new([.. counts.OrderBy(count => count.Key, StringComparer.Ordinal).Select(count => (count.Key, count.Value))]);
         }
 
-        return new(State, _definition, Array.ConvertAll(rows, row => row.Key), new(rows.Length, groups, hasMore));
+        return new(State, _keyRows, Array.ConvertAll(rows, row => row.Key), new(rows.Length, groups, hasMore));
     }
 
-    private static WordIndex Build(TopicView state, IndexDefinition definition, IEnumerable<string> keys)
+    private static WordIndex Build(TopicView state, KeyRows keyRows, IEnumerable<string> keys)
     {
         List<WordRow> rows = [];
         var (block, used) = (Array.Empty<byte>(), 0);
         foreach (var key in keys)
         {
-            if (WordRow.RecordOf(state.GetByKey(key), definition) is not { Length: > 0 } record) // Offline, or no words.
+            if (WordRow.RecordOf(state.GetByKey(key), keyRows) is not { Length: > 0 } record) // Offline, or no words.
                 continue;
 
             // Blocks grow with the index, so that a small topic wastes little.
@@ -83,7 +83,7 @@ internal sealed class WordIndex : ITopicIndex<WordIndex>
             used += record.Length;
         }
 
-        return new(state, definition, SortedRows<WordRow>.Of(RadixSort.Sorted(rows.ToArray())));
+        return new(state, keyRows, SortedRows<WordRow>.Of(RadixSort.Sorted(rows.ToArray())));
     }
 
     private static List<WordRow> RowsOf(string key, byte[] record)
@@ -96,13 +96,13 @@ internal sealed class WordIndex : ITopicIndex<WordIndex>
 }
 
 /// <summary>The first matches of a search that one viewer may see, with the best first.</summary>
-internal sealed class SearchResult(TopicView state, IndexDefinition definition, string[] keys, PageTotals totals) : KeyOrder(state)
+internal sealed class SearchResult(TopicView state, KeyRows keyRows, string[] keys, PageTotals totals) : KeyOrder(state)
 {
     public PageTotals Totals => totals;
 
     public override int Count => keys.Length;
 
-    public override bool HasMoved(ViewEntry earlier) => definition.HasMoved(earlier, State);
+    public override bool HasMoved(ViewEntry earlier) => keyRows.HasMoved(earlier, State);
 
     public override int? IndexOf(string key) => Array.IndexOf(keys, key) is >= 0 and var index ? index : null;
 

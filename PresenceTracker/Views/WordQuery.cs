@@ -5,11 +5,23 @@ namespace PresenceTracker.Views;
 /// <param name="Name">The <see cref="SortValue"/> that the name must have; null for any.</param>
 internal sealed record WordQuery(MatchKind Kind, byte[][] Beginnings, byte[]? Name = null)
 {
+    /// <summary>The most rows of the index that all queries of a search examine together.</summary>
+    public const int CandidatesMax = 50_000;
+
     // Shorter words are initials, and "d a" must not find every Dave.
     private const int JoinedLengthMin = 4;
 
-    /// <summary>The most rows of the index to examine.</summary>
-    public int CandidatesMax => Kind == MatchKind.Beginnings ? 50_000 : 10_000;
+    /// <summary>
+    /// This query's part of <see cref="CandidatesMax"/>. The query for beginnings also gets what the others do not need. A search has up to
+    /// two queries for the name, and four for whole words and for other spellings and spacings.
+    /// </summary>
+    public int CandidatesReserved =>
+        Kind switch
+        {
+            MatchKind.Name => 1_000,
+            MatchKind.Beginnings => 28_000,
+            _ => 5_000,
+        };
 
     /// <summary>Whether the query only moves some matches of a later query to the front.</summary>
     public bool OnlyRanks => Kind < MatchKind.Beginnings;
@@ -23,14 +35,17 @@ internal sealed record WordQuery(MatchKind Kind, byte[][] Beginnings, byte[]? Na
 
         // A name can end in what looks like an unfinished letter, or in a space.
         var allWords = AsWhole(Words.Encode(Words.Split(text), collation));
+        var byCulture = Words.EncodeByCulture(words, collation);
         List<WordQuery> queries =
         [
             .. new[] { text, text.Trim() }
                 .Distinct()
                 .Select(name => new WordQuery(MatchKind.Name, allWords, SortValue.OfText(name, collation))),
             new(MatchKind.WholeWords, AsWhole(beginnings)),
-            new(MatchKind.Beginnings, beginnings),
+            new(MatchKind.Beginnings, byCulture),
         ];
+        if (!byCulture.SequenceEqual(beginnings, Words.ByContent))
+            queries.Add(new(MatchKind.OtherSpelling, beginnings));
 
         // "dark knight" also finds darkknight, and "DarkKnight" finds Dark Knight. A symbol has no parts, and stays a word.
         var parts = words.SelectMany(word => WordParts.Split(word).Select(part => part.Text).DefaultIfEmpty(word)).ToList();
@@ -63,6 +78,9 @@ internal enum MatchKind
     Name,
     WholeWords,
     Beginnings,
+
+    /// <summary>The text matches after folding, but not by the rules of the sort culture.</summary>
+    OtherSpelling,
 
     /// <summary>The text matches once its words are joined, or split into their parts.</summary>
     OtherSpacing,

@@ -38,16 +38,12 @@ internal readonly struct WordRow : ISortedRow<WordRow>
     private int GroupStart => After(_recordStart);
 
     /// <returns>An empty array if the key is offline, or if its sort value has no words.</returns>
-    public static byte[] RecordOf(KeyPresences presences, IndexDefinition definition)
-    {
-        if (definition.RowOf(presences) is not { } row)
-            return [];
-
-        var name = presences.Count == 1 ? definition.TextOf(presences[0]) : LowestNameOf(presences, row, definition);
-        return name is not null && Words.OfName(name, definition.Collation) is { Length: > 0 } words
+    public static byte[] RecordOf(KeyPresences presences, KeyRows keyRows) =>
+        presences.Count > 0
+        && keyRows.Summarize(presences) is (var row, { } name)
+        && Words.OfName(name, keyRows.Definition.Collation) is { Length: > 0 } words
             ? Encode(row.Value.Span[..Math.Min(row.Value.Length, ValueBytesMax)], row.Group, words)
             : [];
-    }
 
     /// <summary>Adds a row for each word of the record that starts at a position of the block.</summary>
     public static void AddRows(List<WordRow> rows, string key, byte[] block, int recordStart)
@@ -81,10 +77,6 @@ internal readonly struct WordRow : ISortedRow<WordRow>
 
     public int CompareTo(WordRow other) =>
         SortBytes.SequenceCompareTo(other.SortBytes) is not 0 and var order ? order : PageRow.CompareTo(other.PageRow);
-
-    // Names with equal sort values can differ in case, and therefore in their parts. The choice must not depend on the order of devices.
-    private static string? LowestNameOf(KeyPresences presences, IndexRow row, IndexDefinition definition) =>
-        presences.Where(presence => definition.RowOf(presence).CompareTo(row) == 0).Select(definition.TextOf).Min(StringComparer.Ordinal);
 
     private static byte[] Encode(ReadOnlySpan<byte> value, string? group, byte[][] words)
     {

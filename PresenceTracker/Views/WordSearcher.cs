@@ -34,7 +34,7 @@ internal sealed class WordSearcher(WordIndex index, HiddenIndexes<WordIndex> hid
         query.Beginnings.Select(word => new WordRange(word, rows.RangeOf(word, query.Name))).MinBy(range => range.Rows.Length);
 
     private RankedMatches Find(PageFilter filter, HiddenKeys hidden) =>
-        new(Array.ConvertAll(filter.Search!, query => Find(new WordFilter(query, filter with { Search = null }, hidden))));
+        new(Array.ConvertAll(filter.Search!, query => Find(new WordFilter(query, filter, hidden))));
 
     private RankedMatches Update(RankedMatches known, WordIndex[] changes) =>
         new(Array.ConvertAll(known.ByQuery, matches => Update(matches, changes)));
@@ -83,20 +83,24 @@ internal sealed class WordSearcher(WordIndex index, HiddenIndexes<WordIndex> hid
         return matches;
     }
 
-    // Hidden rows do not count toward the limit. A filter of just one word needs no limit, because its first visible candidates all match.
+    // Hidden rows do not count toward the limit.
     private (WordRange Candidates, CutOff? CutOff) CandidatesOf(WordFilter filter)
     {
         var (query, scope, hidden) = filter;
         var candidates = RarestRange(index, query);
-        if (candidates.Rows.Length <= query.CandidatesMax || (query.Beginnings.Length == 1 && scope == default))
+        if (candidates.Rows.Length <= query.CandidatesReserved || filter.StopsEarly)
             return (candidates, null);
 
         // Hidden keys must neither choose the word nor use up the limit, because the result would reveal them.
         var hiddenIndex = hiddenIndexes.Get(hidden, index);
-        var rarest = query.Beginnings.MinBy(word => index.RangeOf(word, query.Name).Length - hiddenIndex.RangeOf(word, query.Name).Length)!;
+        var rarest = query.Beginnings.MinBy(word => CountVisible(query, word))!;
         var all = index.RangeOf(rarest, query.Name);
         var hiddenRows = hiddenIndex.RangeOf(rarest, query.Name);
-        if (all.Length - hiddenRows.Length <= query.CandidatesMax)
+        var candidatesMax =
+            query.Kind == MatchKind.Beginnings
+                ? WordQuery.CandidatesMax - scope.Search!.Where(other => other.Kind != MatchKind.Beginnings).Sum(CountNeeded)
+                : query.CandidatesReserved;
+        if (all.Length - hiddenRows.Length <= candidatesMax)
             return (new(rarest, all), null);
 
         // A binary search for the number of hidden rows that precede the last visible candidate.
@@ -105,11 +109,15 @@ internal sealed class WordSearcher(WordIndex index, HiddenIndexes<WordIndex> hid
         {
             var middle = (low + high) / 2;
             var visibleBefore = index.PositionOf(hiddenIndex.RowAt(hiddenRows.Start + middle)) - all.Start - middle;
-            (low, high) = visibleBefore < query.CandidatesMax ? (middle + 1, high) : (low, middle);
+            (low, high) = visibleBefore < candidatesMax ? (middle + 1, high) : (low, middle);
         }
 
-        var end = all.Start + query.CandidatesMax + low;
+        var end = all.Start + candidatesMax + low;
         return (new(rarest, all with { End = end }), new CutOff(rarest, index.RowAt(end)));
+
+        int CountVisible(WordQuery of, byte[] word) => index.RangeOf(word, of.Name).Length - hiddenIndex.RangeOf(word, of.Name).Length;
+
+        int CountNeeded(WordQuery other) => Math.Min(other.CandidatesReserved, other.Beginnings.Min(word => CountVisible(other, word)));
     }
 
     /// <param name="Rows">Rows whose word starts with <paramref name="Word"/>.</param>
@@ -117,4 +125,9 @@ internal sealed class WordSearcher(WordIndex index, HiddenIndexes<WordIndex> hid
 }
 
 /// <summary>Selects the keys that match a query, are in the group and have a prefix of <c>Scope</c>, and are not hidden.</summary>
-internal readonly record struct WordFilter(WordQuery Query, PageFilter Scope, HiddenKeys Hidden);
+/// <param name="Scope">The filter of the whole search, of which the query is a part.</param>
+internal readonly record struct WordFilter(WordQuery Query, PageFilter Scope, HiddenKeys Hidden)
+{
+    /// <summary>Whether all visible candidates match, so that the first 100 keys are sure to fit into the query's limit.</summary>
+    public bool StopsEarly => Query is { Beginnings.Length: 1, Kind: <= MatchKind.Beginnings } && Scope is { Group: null, Prefixes: null };
+}

@@ -11,6 +11,9 @@ internal static class Words
     /// <summary>The rest of a longer word is not compared.</summary>
     private const int BytesMax = 256;
 
+    /// <summary>Further words of a name are dropped. Only a crafted name has so many bytes.</summary>
+    private const int NameBytesMax = 48 * 1024;
+
     private const char Apostrophe = '\'';
 
     // The zero-width space and non-joiner. Users type a space or nothing in their place.
@@ -40,8 +43,11 @@ internal static class Words
         foreach (var parts in words.FindAll(word => word.Contains(Apostrophe)).Select(word => word.Split(Apostrophe)))
             words.AddRange([string.Concat(parts), .. parts.Skip(1)]);
 
-        words.AddRange(DerivedWords.Of(name, ranges));
-        return Array.ConvertAll(Encode(words, collation), Whole);
+        // A culture can equate letters that folding separates, so its words are indexed in both forms. See EncodeByCulture.
+        var folded = words.Concat(DerivedWords.Of(name, ranges)).Select(Fold);
+        var encoded = EncodeAsSpelled(collation.Rules is null ? folded : words.Union(folded), collation);
+        var bytes = 0;
+        return [.. encoded.TakeWhile(word => (bytes += word.Length) <= NameBytesMax).Select(Whole)];
     }
 
     /// <summary>A word is a run of letters and digits, which can have apostrophes inside, or one symbol such as an emoji.</summary>
@@ -55,12 +61,20 @@ internal static class Words
     public static byte[] Whole(byte[] word) => [.. word, 0];
 
     /// <summary>Omits duplicates, and words that consist of accents or invisible characters.</summary>
-    public static byte[][] Encode(IEnumerable<string> words, Collation collation)
+    public static byte[][] Encode(IEnumerable<string> words, Collation collation) => EncodeAsSpelled(words.Select(Fold), collation);
+
+    /// <summary>Like <see cref="Encode"/>, but if the collation has a culture, its rules decide which letters are equal.</summary>
+    public static byte[][] EncodeByCulture(IEnumerable<string> words, Collation collation) =>
+        collation.Rules is null ? Encode(words, collation) : EncodeAsSpelled(words, collation);
+
+    private static string Fold(string word) => TextFolding.FoldIndicVowels(TextFolding.FoldArabic(word));
+
+    private static byte[][] EncodeAsSpelled(IEnumerable<string> words, Collation collation)
     {
         List<byte[]> encoded = [];
         foreach (var word in words)
         {
-            var bytes = SortValue.OfText(Hangul.ToKeystrokes(TextFolding.FoldIndicVowels(TextFolding.FoldArabic(word))), collation);
+            var bytes = SortValue.OfText(Hangul.ToKeystrokes(word), collation);
             bytes = bytes.Length > BytesMax ? bytes[..BytesMax] : bytes;
 
             // The first byte is the type tag.

@@ -84,6 +84,37 @@ public sealed class SharedKeyWriteTests
         }
     }
 
+    [Fact]
+    public void Differences_owner_kinds_and_summaries_equal_a_scan_while_a_key_grows_to_thousands_and_shrinks()
+    {
+        var (random, summarizer) = (new Random(1), new DotSum());
+        string[] kinds = ["actor:", "connection:", "lease:"];
+        List<KeyPresences> states = [default];
+        for (var dot = 1; dot <= 3_200; dot++)
+        {
+            var id = new PresenceId(Room, "guest", $"{kinds[random.Next(3)]}{random.Next(2_000)}");
+            var last = states[^1];
+            var isShrinking = last.Count > 1 && random.Next(10) < (dot > 1_600 ? 10 : 1);
+            var presences = isShrinking
+                ? last.Without(last[random.Next(last.Count)])
+                : last.With(new(PeerReplica, (ulong)dot, id, "ref", Meta.Empty, Hour));
+            states.Add(presences);
+
+            var sum = summarizer.Summarize(presences);
+            if (presences.Count > 40 && dot % 50 != 0)
+                continue;
+
+            Assert.Equal(presences.Sum(presence => (long)presence.Dot), sum);
+            var (other, kind) = (states[Math.Max(0, dot - random.Next(100))], kinds[random.Next(3)]);
+            Assert.Equal(presences.Except(other), presences.NotIn(other));
+            Assert.Equal(other.Except(presences), other.NotIn(presences));
+            Assert.Equal(
+                presences.Where(presence => presence.Owner.StartsWith(kind, StringComparison.Ordinal)),
+                presences.OwnedByKind(kind).OrderBy(presence => presence.Dot)
+            );
+        }
+    }
+
     /// <param name="prepare">Given the key of each presence, returns the writes to measure.</param>
     private static void AssertSimilarWork(Func<Func<int, string>, Func<List<ReplicationEffect>>> prepare)
     {
@@ -130,5 +161,12 @@ public sealed class SharedKeyWriteTests
         core.Feed(new MembershipEffect.NodeDown(Other));
         core.Advance(TimeSpan.FromMinutes(1));
         return core;
+    }
+
+    private sealed class DotSum : KeySummarizer<long>
+    {
+        protected override long SummaryOf(Presence presence) => (long)presence.Dot;
+
+        protected override long Merge(long one, long other) => one + other;
     }
 }

@@ -123,6 +123,67 @@ public sealed class SearchTests : ViewTest
         await page.UntilAsync("0 1 of 100+");
     }
 
+    [Fact]
+    public async Task All_lookups_of_a_search_together_examine_50000_candidates()
+    {
+        var app = await StartSearchableAsync();
+        foreach (var keys in Enumerable.Range(0, 50_100).Chunk(1_000))
+            await NameAsync(app, [.. keys.Select(key => ($"{key}", "AnnLee", (string?)null))]);
+
+        // The text matches as the name, as a whole word, as a beginning and by its parts. The prefix then rejects every candidate.
+        var query = ViewQuery.ForPage(Room, 0, 1, "name").WithSearch("AnnLee").WithPrefix("z").Resolve(defaults: default);
+        var searcher = new WordSearcher(WordIndex.Of(app.Tracker.List(Room), query.Index), new());
+        var (rows, hasMore) = searcher.Search(query.ToFilter(), HiddenKeys.None).Own.Merge();
+
+        Assert.Equal((0, true, 50_000L), (rows.Length, hasMore, searcher.ExaminedRows));
+    }
+
+    [Fact]
+    public void The_text_with_the_most_lookups_reserves_all_candidates()
+    {
+        var queries = WordQuery.Of("सुनील DarkKnight ", new(System.Globalization.CultureInfo.InvariantCulture.CompareInfo))!;
+
+        Assert.Equal(Enum.GetValues<MatchKind>(), queries.Select(query => query.Kind).Distinct());
+        Assert.Equal(WordQuery.CandidatesMax, queries.Sum(query => query.CandidatesReserved));
+    }
+
+    [Fact]
+    public async Task Hidden_whole_words_take_no_candidates_from_the_lookup_of_beginnings()
+    {
+        Access.HiddenKeysByViewer["viewer"] = ["hidden"];
+        var app = await StartSearchableAsync();
+        foreach (var keys in Enumerable.Range(0, 49_999).Chunk(1_000))
+            await NameAsync(app, [.. keys.Select(key => ($"{key}", "Anna", (string?)null))]);
+        await NameAsync(app, ("hidden", "Ann", null), ("last", "Annika", "admin"));
+
+        Assert.Equal("last of 1", await GetAsync(app, "search=ann&group=admin"));
+    }
+
+    [Fact]
+    public async Task A_shared_key_is_found_by_its_lowest_name_as_its_presences_come_and_go()
+    {
+        var app = await StartSearchableAsync();
+        await app.Tracker.TrackManyAsync([
+            .. from number in Enumerable.Range(0, 2_000)
+            select new TrackRequest(Room, "guest", Owner.Connection($"{number}"), Metas.From(new { name = "Zoe", role = "user" })),
+        ]);
+        await NameAsync(app, ("bob", "Bob", "user"));
+        var client = await ConnectAsync(app);
+        var page = await client.OpenAsync("page", Page(0, 2));
+        var search = await client.OpenAsync("search", JsonNode.Parse("""{"topic":"room:1","limit":2,"search":"lee"}""")!);
+
+        await app.Tracker.UpdateAsync(Room, "guest", Owner.Connection("700"), new { name = "annlee", role = "user" });
+        await app.Tracker.UpdateAsync(Room, "guest", Owner.Connection("1200"), new { name = "AnnLee", role = "admin" });
+        await page.UntilAsync("guest bob of 2 admin:1 user:1");
+        await search.UntilAsync("guest of 1 admin:1");
+
+        await app.Tracker.UntrackAsync(Room, "guest", Owner.Connection("1200"));
+        await page.UntilAsync("guest bob of 2 user:2");
+        await search.UntilAsync(" of 0");
+        await app.Tracker.UntrackAsync(Room, "guest", Owner.Connection("700"));
+        await page.UntilAsync("bob guest of 2 user:2");
+    }
+
     [Theory]
     [InlineData("aB")]
     [InlineData("a1-")]
