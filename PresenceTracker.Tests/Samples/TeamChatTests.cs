@@ -159,10 +159,14 @@ public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITe
         var member = await TeamChatTab.OpenAsync(chromium, $"{Url}#engineering", stored[0]);
         await cat.OpenChannelAsync("engineering");
         await Expect(bob.MemberNames).ToHaveTextAsync(["bob", CatName, stored[0]]);
+        Assert.Equal("1", await bob.Page.EvaluateAsync<string>("[...window.rowCounts].join()"));
         await bob.Page.GetByText("Show more members").PressAsync("Enter");
         await Expect(absent).ToHaveTextAsync(stored[1..]);
 
+        // The present members had no rows while they were scrolled out of view.
         await bob.MemberList.PressAsync("Home");
+        await Expect(bob.MemberNames).ToHaveTextAsync(["bob", CatName, stored[0]]);
+        await bob.Page.EvaluateAsync("window.rowCounts.clear()");
         await member.ByLabel("Sign out").PressAsync("Enter");
         await cat.OpenChannelAsync("general");
         await Expect(bob.MemberNames).ToHaveTextAsync(["bob"]);
