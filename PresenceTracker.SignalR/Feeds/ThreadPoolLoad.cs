@@ -1,14 +1,15 @@
 namespace PresenceTracker.SignalR.Feeds;
 
 /// <summary>
-/// Detects whether the node is busy, from how long probes wait for a pool thread. Only <see cref="IsBusy"/> queues probes, so an idle node
+/// Detects whether the node is busy, from how long probes wait for a pool thread. Only <see cref="IsBusy"/> starts probes, so an idle node
 /// does no work. See decision 20 in docs/internals/decisions.md. Thread-safe.
 /// </summary>
-/// <param name="enqueue">Queues a probe behind the pool's other work.</param>
-internal sealed class ThreadPoolLoad(TimeProvider clock, Action<IThreadPoolWorkItem> enqueue) : IThreadPoolWorkItem
+internal sealed class ThreadPoolLoad : IThreadPoolWorkItem, IDisposable
 {
-    // Slow probes must outnumber quick ones by this many. A garbage collection delays only one, however long it takes.
-    private const int SlowProbesMax = 16;
+    // A quick probe lowers the score by one. A slow one raises it by its wait in probe intervals, but by so little that one garbage
+    // collection is not enough.
+    private const int BusyScore = 16;
+    private const int ProbeScoreMax = 4;
 
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan SlowDelay = TimeSpan.FromMilliseconds(1);
@@ -17,39 +18,61 @@ internal sealed class ThreadPoolLoad(TimeProvider clock, Action<IThreadPoolWorkI
     private static readonly TimeSpan SlowDelayWhileBusy = TimeSpan.FromMilliseconds(0.25);
     private static readonly TimeSpan BusyMin = TimeSpan.FromSeconds(1);
 
-    private readonly long _createdAt = clock.GetTimestamp();
+    private readonly TimeProvider _clock;
+    private readonly long _createdAt;
+    private readonly ITimer _timer;
     private readonly Lock _gate = new();
-    private TimeSpan _probedAt = -ProbeInterval;
+    private TimeSpan _queuedAt;
+    private TimeSpan _finishedAt;
     private TimeSpan _busyUntil;
     private bool _isProbing;
-    private int _slowProbes;
+    private int _score;
 
-    private TimeSpan Now => clock.GetElapsedTime(_createdAt);
+    /// <param name="enqueue">Queues a probe behind the pool's other work.</param>
+    public ThreadPoolLoad(TimeProvider clock, Action<IThreadPoolWorkItem> enqueue)
+    {
+        (_clock, _createdAt) = (clock, clock.GetTimestamp());
+        _timer = clock.CreateTimer(_ => Probe(), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
 
-    /// <summary>Returns whether work has kept waiting for a thread within the last second, and queues a probe if one is due.</summary>
+        void Probe()
+        {
+            lock (_gate)
+                _queuedAt = Now;
+            enqueue(this);
+        }
+    }
+
+    private TimeSpan Now => _clock.GetElapsedTime(_createdAt);
+
+    /// <summary>Returns whether work has kept waiting for a thread in the last second, and starts a probe if none is running.</summary>
     public bool IsBusy()
     {
         lock (_gate)
         {
             var now = Now;
-            if (!_isProbing && now - _probedAt >= ProbeInterval)
+            if (!_isProbing)
             {
-                (_isProbing, _probedAt) = (true, now);
-                enqueue(this);
+                // The caller is about to deliver a batch. On one core, a probe that was queued now would only measure that.
+                _timer.Change(ProbeInterval, Timeout.InfiniteTimeSpan);
+                (_isProbing, _score) = (true, now - _finishedAt < BusyMin ? _score : 0);
             }
 
-            return now < _busyUntil;
+            return _score == BusyScore || now < _busyUntil;
         }
     }
+
+    public void Dispose() => _timer.Dispose();
 
     void IThreadPoolWorkItem.Execute()
     {
         lock (_gate)
         {
             var now = Now;
-            var isSlow = now - _probedAt > (now < _busyUntil ? SlowDelayWhileBusy : SlowDelay);
-            (_slowProbes, _isProbing) = (Math.Clamp(_slowProbes + (isSlow ? 1 : -1), 0, SlowProbesMax), false);
-            if (_slowProbes == SlowProbesMax)
+            var delay = now - _queuedAt;
+            var isSlow = delay > (now < _busyUntil ? SlowDelayWhileBusy : SlowDelay);
+            _score = Math.Clamp(_score + (isSlow ? (int)Math.Clamp(delay / ProbeInterval, 1, ProbeScoreMax) : -1), 0, BusyScore);
+            (_isProbing, _finishedAt) = (false, now);
+            if (_score == BusyScore)
                 _busyUntil = now + BusyMin;
         }
     }

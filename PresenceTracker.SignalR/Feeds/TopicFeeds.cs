@@ -88,7 +88,11 @@ internal sealed partial class TopicFeeds : IDisposable
         LogFeedFailed(failure, LogText.Escape(topic));
     }
 
-    public void Dispose() => Metrics.Dispose();
+    public void Dispose()
+    {
+        Load.Dispose();
+        Metrics.Dispose();
+    }
 
     private async Task<IAsyncDisposable> FollowAsync(string topic, ViewGroup views)
     {

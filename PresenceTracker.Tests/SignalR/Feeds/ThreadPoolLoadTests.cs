@@ -25,14 +25,28 @@ public sealed class ThreadPoolLoadTests
     }
 
     [Theory]
-    [InlineData(1.5)]
-    [InlineData(10)]
-    public void A_saturated_node_becomes_busy_within_200_ms(double delayMs) =>
-        Assert.InRange(
-            Minute - new VirtualThreadPool().Run(Minute, () => delayMs),
-            TimeSpan.FromMilliseconds(50),
-            TimeSpan.FromMilliseconds(200)
-        );
+    [InlineData(1.5, 120)]
+    [InlineData(10, 130)]
+    [InlineData(200, 830)]
+    public void A_saturated_node_becomes_busy_quickly(double delayMs, int withinMs)
+    {
+        var pool = new VirtualThreadPool();
+
+        pool.Run(TimeSpan.FromMilliseconds(withinMs), () => delayMs);
+
+        Assert.True(pool.Load.IsBusy());
+    }
+
+    [Fact]
+    public void A_node_stays_busy_while_its_probe_waits_for_seconds()
+    {
+        var pool = VirtualThreadPool.Busy();
+        Assert.True(pool.Load.IsBusy());
+
+        pool.Advance(TimeSpan.FromSeconds(5));
+
+        Assert.True(pool.Load.IsBusy());
+    }
 
     [Fact]
     public void A_node_stays_busy_when_batching_only_shortens_the_delay() =>
@@ -40,15 +54,18 @@ public sealed class ThreadPoolLoadTests
 
     [Fact]
     public void A_node_stops_being_busy_a_second_after_the_load_ends() =>
-        Assert.Equal(1, VirtualThreadPool.Busy().Run(Minute, () => 0.1).TotalSeconds, tolerance: 0.01);
+        Assert.Equal(1, VirtualThreadPool.Busy().Run(Minute, () => 0.1).TotalSeconds, tolerance: 0.02);
 
     [Fact]
-    public void A_node_without_changes_stops_being_busy()
+    public void A_node_whose_changes_have_stopped_forgets_that_it_was_busy()
     {
         var pool = VirtualThreadPool.Busy();
+        pool.FinishProbe(delayMs: 5);
 
         pool.Advance(TimeSpan.FromSeconds(1));
 
+        Assert.False(pool.Load.IsBusy());
+        pool.FinishProbe(delayMs: 300);
         Assert.False(pool.Load.IsBusy());
     }
 

@@ -7,11 +7,9 @@ namespace PresenceTracker.Tests.SignalR.Feeds;
 internal sealed class VirtualThreadPool
 {
     private readonly FakeTimeProvider _time = new();
-    private readonly Queue<IThreadPoolWorkItem> _queued = new();
+    private IThreadPoolWorkItem? _queued;
 
-    public VirtualThreadPool() => Load = new ThreadPoolLoad(_time, _queued.Enqueue);
-
-    public ThreadPoolLoad Load { get; }
+    public ThreadPoolLoad Load => field ??= new ThreadPoolLoad(_time, probe => _queued = probe);
 
     public int Probes { get; private set; }
 
@@ -22,7 +20,7 @@ internal sealed class VirtualThreadPool
         return pool;
     }
 
-    /// <summary>Asks for the load about every millisecond, as the feeds of active topics do.</summary>
+    /// <summary>Asks for the load about every millisecond, as a node with many active topics does.</summary>
     /// <param name="delayMs">Returns how long the next probe waits.</param>
     /// <returns>For how much of the duration the node was busy.</returns>
     public TimeSpan Run(TimeSpan duration, Func<double> delayMs)
@@ -31,15 +29,24 @@ internal sealed class VirtualThreadPool
         for (var end = _time.GetUtcNow() + duration; _time.GetUtcNow() < end; )
         {
             var isBusy = Load.IsBusy();
-            var step = TimeSpan.FromMilliseconds(_queued.Count == 0 ? 1 : delayMs());
+            var probe = Interlocked.Exchange(ref _queued, null);
+            var step = TimeSpan.FromMilliseconds(probe is null ? 1 : delayMs());
             _time.Advance(step);
             busy += isBusy ? step : TimeSpan.Zero;
-            for (; _queued.TryDequeue(out var probe); Probes++)
-                probe.Execute();
+            Probes += probe is null ? 0 : 1;
+            probe?.Execute();
         }
 
         return busy;
     }
 
+    /// <summary>Lets time pass in which no feed asks, and no probe runs.</summary>
     public void Advance(TimeSpan duration) => _time.Advance(duration);
+
+    /// <summary>Continues until a probe has finished, and no other has started.</summary>
+    public void FinishProbe(double delayMs)
+    {
+        for (var before = Probes; Probes == before; )
+            Run(TimeSpan.FromTicks(1), () => delayMs);
+    }
 }
