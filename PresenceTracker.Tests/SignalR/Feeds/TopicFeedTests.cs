@@ -109,7 +109,8 @@ public sealed class TopicFeedTests : IAsyncLifetime
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
         {
             var timer = base.CreateTimer(callback, state, dueTime, period);
-            _dueTimes.Writer.TryWrite(dueTime);
+            if (dueTime != Timeout.InfiniteTimeSpan)
+                _dueTimes.Writer.TryWrite(dueTime);
             return timer;
         }
     }
