@@ -36,6 +36,7 @@ internal sealed class BackplaneClient : OutboxSource
         // With AddPresence, the connection's session has already created the outbox.
         _outbox = connection.Features.Get<Outbox>() ?? new Outbox(budget.ClientBytesMax, owner: null, budget.Time);
         budget.Add(this);
+        ClientActivity.Current?.Live?.Hub = connection;
     }
 
     public HubConnectionContext Connection { get; }

@@ -103,19 +103,12 @@ internal sealed class ConnectionGate(IServiceProvider services)
     public void CloseHubs()
     {
         var hubs = Array.FindAll(StopAdmitting(), connection => connection.HubClosed is not null);
-        Array.ForEach(hubs, hub => hub.Close());
 
         // Real time, because a blocked shutdown cannot advance a fake clock.
 #pragma warning disable RS0030
-        Task.WhenAll(hubs.Select(hub => WhenCanceledAsync(hub.HubClosed!.Value))).Wait(HubCloseTimeout);
+        Task.WhenAll(hubs.Select(hub => hub.CloseHubAsync())).Wait(HubCloseTimeout);
 #pragma warning restore RS0030
-
-        static Task WhenCanceledAsync(CancellationToken token)
-        {
-            var canceled = new TaskCompletionSource();
-            token.Register(canceled.SetResult);
-            return canceled.Task;
-        }
+        Array.ForEach(hubs, hub => hub.Close());
     }
 
     private async ValueTask<Refusal?> WaitForBansAsync(CancellationToken aborted)

@@ -1,3 +1,6 @@
+using Microsoft.AspNetCore.SignalR;
+using Microsoft.AspNetCore.SignalR.Protocol;
+
 namespace PresenceTracker.SignalR.Connections;
 
 /// <summary>An open client connection, which <see cref="Drain"/> moves to another node at shutdown. Dispose it when it has ended.</summary>
@@ -15,6 +18,9 @@ internal sealed class LiveConnection(ConnectionGate gate, Action close) : IDispo
     /// <summary>Canceled when SignalR's transport has ended. Null if the connection is not that of a hub.</summary>
     public CancellationToken? HubClosed { get; init; }
 
+    /// <summary>Set after SignalR's handshake, if the hub has presence or the backplane.</summary>
+    public HubConnectionContext? Hub { get; set; }
+
     public bool IsOpen => !_isClosed;
 
     /// <summary>The presences of the session's subscriptions (slots). The drain keeps them listed while the client moves.</summary>
@@ -31,6 +37,18 @@ internal sealed class LiveConnection(ConnectionGate gate, Action close) : IDispo
         {
             // The connection ended by itself at the same moment.
         }
+    }
+
+    /// <summary>Closes a hub's connection after the messages that were sent to it, and waits until its transport has ended.</summary>
+    public async Task CloseHubAsync()
+    {
+        // Closing discards a message that waits for another write. SignalR writes in order, so the ping completes after all of them.
+        if (Hub is { } hub)
+            await hub.WriteAsync(PingMessage.Instance).AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Close();
+        var ended = new TaskCompletionSource();
+        HubClosed!.Value.Register(ended.SetResult);
+        await ended.Task.ConfigureAwait(false);
     }
 
     public void Dispose()

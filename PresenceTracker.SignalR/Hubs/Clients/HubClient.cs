@@ -36,6 +36,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
 
         // Live is this connection's entry in the list that a stopping node uses to close connections, or to ask their clients to move.
         _activity?.Live?.Session = () => Session;
+        _activity?.Live?.Hub = context;
         if (bool.TryParse(http?.Request.Query["presence_move"], out var canMove) && canMove)
             _activity?.Live?.AskToMove = AskToMove;
     }

@@ -40,6 +40,28 @@ public sealed class LastMessageTests
         await Task.WhenAll(connections.Select(connection => connection.DisposeAsync().AsTask()));
     }
 
+    [Fact]
+    public async Task A_client_receives_it_after_a_write_that_was_in_progress()
+    {
+        IHubContext<PresenceHub> hub = null!;
+        SlowToSerialize slow = null!;
+        await using var app = await HubApp.StartAsync(map: app =>
+        {
+            (hub, slow) = (app.Services.GetRequiredService<IHubContext<PresenceHub>>(), new(app.Lifetime.ApplicationStopping));
+            app.Lifetime.ApplicationStopping.Register(() => hub.Clients.All.SendAsync("Restarting"));
+        });
+        await using var connection = Connect(app.Hub, n: 1);
+        var received = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        connection.On("Restarting", received.SetResult);
+        await JoinAsync(connection).InTime();
+        var writing = Task.Run(() => hub.Clients.Client(connection.ConnectionId!).SendAsync("Slow", slow));
+        await slow.Started.InTime();
+
+        await Task.Run(app.StopAsync).InTime();
+
+        await Task.WhenAll(writing, received.Task).InTime();
+    }
+
     private static HubConnection Connect(Uri hub, int n) =>
         new HubConnectionBuilder().WithUrl(hub, n % 10 == 0 ? HttpTransportType.ServerSentEvents : HttpTransportType.WebSockets).Build();
 
@@ -47,5 +69,24 @@ public sealed class LastMessageTests
     {
         await connection.StartAsync();
         await connection.InvokeAsync("Watch", "lobby");
+    }
+
+    /// <summary>Keeps the connection's write lock until just after the shutdown has begun.</summary>
+    private sealed class SlowToSerialize(CancellationToken stopping)
+    {
+        private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public int Value
+        {
+            get
+            {
+                _started.TrySetResult();
+                stopping.WaitHandle.WaitOne(Expect.WaitTimeout);
+                Thread.Sleep(50);
+                return 0;
+            }
+        }
+
+        internal Task Started => _started.Task;
     }
 }
