@@ -209,6 +209,8 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
         _leasing.Tell(call, ActorRefs.NoSender);
         try
         {
+            // Otherwise the result of a cancelled untrack would depend on whether the reply arrived before the wait began.
+            cancellationToken.ThrowIfCancellationRequested();
             return await call.Completion.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
