@@ -5,21 +5,18 @@ namespace PresenceTracker.Views;
 /// <param name="Name">The <see cref="SortValue"/> that the name must have; null for any.</param>
 internal sealed record WordQuery(MatchKind Kind, byte[][] Beginnings, byte[]? Name = null)
 {
-    /// <summary>The most rows of the index that all queries of a search examine together.</summary>
-    public const int CandidatesMax = 50_000;
-
     // Shorter words are initials, and "d a" must not find every Dave.
     private const int JoinedLengthMin = 4;
 
     /// <summary>
-    /// This query's part of <see cref="CandidatesMax"/>. The query for beginnings also gets what the others do not need. A search has up to
-    /// two queries for the name, and four for whole words and for other spellings and spacings.
+    /// The most rows of the index that the query examines. A search has one query for beginnings, up to two for the name, and up to four of
+    /// the other kinds.
     /// </summary>
-    public int CandidatesReserved =>
+    public int CandidatesMax =>
         Kind switch
         {
             MatchKind.Name => 1_000,
-            MatchKind.Beginnings => 28_000,
+            MatchKind.Beginnings => 50_000,
             _ => 5_000,
         };
 

@@ -86,20 +86,16 @@ internal sealed class WordSearcher(WordIndex index, HiddenIndexes<WordIndex> hid
     // Hidden rows do not count toward the limit.
     private (WordRange Candidates, CutOff? CutOff) CandidatesOf(WordFilter filter)
     {
-        var (query, scope, hidden) = filter;
-        var candidates = RarestRange(index, query);
-        if (candidates.Rows.Length <= query.CandidatesReserved || filter.StopsEarly)
+        var (query, _, hidden) = filter;
+        var (candidates, candidatesMax) = (RarestRange(index, query), query.CandidatesMax);
+        if (candidates.Rows.Length <= candidatesMax || filter.StopsEarly)
             return (candidates, null);
 
         // Hidden keys must neither choose the word nor use up the limit, because the result would reveal them.
         var hiddenIndex = hiddenIndexes.Get(hidden, index);
-        var rarest = query.Beginnings.MinBy(word => CountVisible(query, word))!;
+        var rarest = query.Beginnings.MinBy(CountVisible)!;
         var all = index.RangeOf(rarest, query.Name);
         var hiddenRows = hiddenIndex.RangeOf(rarest, query.Name);
-        var candidatesMax =
-            query.Kind == MatchKind.Beginnings
-                ? WordQuery.CandidatesMax - scope.Search!.Where(other => other.Kind != MatchKind.Beginnings).Sum(CountNeeded)
-                : query.CandidatesReserved;
         if (all.Length - hiddenRows.Length <= candidatesMax)
             return (new(rarest, all), null);
 
@@ -115,9 +111,7 @@ internal sealed class WordSearcher(WordIndex index, HiddenIndexes<WordIndex> hid
         var end = all.Start + candidatesMax + low;
         return (new(rarest, all with { End = end }), new CutOff(rarest, index.RowAt(end)));
 
-        int CountVisible(WordQuery of, byte[] word) => index.RangeOf(word, of.Name).Length - hiddenIndex.RangeOf(word, of.Name).Length;
-
-        int CountNeeded(WordQuery other) => Math.Min(other.CandidatesReserved, other.Beginnings.Min(word => CountVisible(other, word)));
+        int CountVisible(byte[] word) => index.RangeOf(word, query.Name).Length - hiddenIndex.RangeOf(word, query.Name).Length;
     }
 
     /// <param name="Rows">Rows whose word starts with <paramref name="Word"/>.</param>

@@ -124,27 +124,29 @@ public sealed class SearchTests : ViewTest
     }
 
     [Fact]
-    public async Task All_lookups_of_a_search_together_examine_50000_candidates()
+    public async Task Each_lookup_of_a_search_has_its_own_limit_of_candidates()
     {
         var app = await StartSearchableAsync();
         foreach (var keys in Enumerable.Range(0, 50_100).Chunk(1_000))
-            await NameAsync(app, [.. keys.Select(key => ($"{key}", "AnnLee", (string?)null))]);
+            await NameAsync(app, [.. keys.Select(key => ($"{key:d5}", "AnnLee", key is 49_999 or 50_000 ? "admin" : null))]);
 
-        // The text matches as the name, as a whole word, as a beginning and by its parts. The prefix then rejects every candidate.
-        var query = ViewQuery.ForPage(Room, 0, 1, "name").WithSearch("AnnLee").WithPrefix("z").Resolve(defaults: default);
+        // The text matches as the name, as a whole word, as a beginning and by its parts. The group then rejects most candidates.
+        var query = ViewQuery.ForPage(Room, 0, 1, "name").WithSearch("AnnLee").WithGroupBy("role").WithGroup("admin").Resolve(default);
         var searcher = new WordSearcher(WordIndex.Of(app.Tracker.List(Room), query.Index), new());
         var (rows, hasMore) = searcher.Search(query.ToFilter(), HiddenKeys.None).Own.Merge();
 
-        Assert.Equal((0, true, 50_000L), (rows.Length, hasMore, searcher.ExaminedRows));
+        // The search for the counts of all groups ends after 101 matches of each lookup, and rows are screened 32 at a time.
+        Assert.Equal((1, true), (rows.Length, hasMore));
+        Assert.InRange(searcher.ExaminedRows, 61_000, 61_000 + (4 * (101 + 32)));
     }
 
     [Fact]
-    public void The_text_with_the_most_lookups_reserves_all_candidates()
+    public void The_text_with_the_most_lookups_examines_at_most_72000_candidates()
     {
         var queries = WordQuery.Of("सुनील DarkKnight ", new(System.Globalization.CultureInfo.InvariantCulture.CompareInfo))!;
 
         Assert.Equal(Enum.GetValues<MatchKind>(), queries.Select(query => query.Kind).Distinct());
-        Assert.Equal(WordQuery.CandidatesMax, queries.Sum(query => query.CandidatesReserved));
+        Assert.Equal(72_000, queries.Sum(query => query.CandidatesMax));
     }
 
     [Fact]
