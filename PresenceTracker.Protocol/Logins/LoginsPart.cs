@@ -100,7 +100,7 @@ public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource sou
         // A login without a connection could not be notified. It is replaced when it resumes.
         var isActive = !login.IsSuperseded && listed[login.Id].Any(presence => source.IsConnected(presence.Owner));
         login.ActiveSince = isActive ? login.ActiveSince ?? context.Now : null;
-        if (!isActive || NewerThan(login, listed).DistinctBy(other => other.Session).Take(login.SessionsMax).Count() < login.SessionsMax)
+        if (!isActive || !IsOverLimit(login, listed))
         {
             login.Conflict = null;
             return;
@@ -223,6 +223,10 @@ public sealed class LoginsPart(ulong processId, int shardCount, ILoginSource sou
     /// <summary>A client is as new as its newest login, so it never replaces itself.</summary>
     private static IEnumerable<LoginId> NewerThan(Login login, ILookup<LoginId, Presence> listed) =>
         listed.Select(other => other.Key).TakeWhile(other => Replaces(other, login));
+
+    // The count comes first, so that a key below a large limit does not compare each login with all others.
+    private static bool IsOverLimit(Login login, ILookup<LoginId, Presence> listed) =>
+        listed.Count > login.SessionsMax && NewerThan(login, listed).DistinctBy(other => other.Session).Skip(login.SessionsMax - 1).Any();
 
     private static bool Replaces(LoginId other, Login login) => other.IsNewerThan(login.Id) && other.Session != login.Id.Session;
 

@@ -200,12 +200,20 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
     {
         var lists = tracker.ListsOf(key);
         if (lists.Select(list => list[0].Topic).Distinct(StringComparer.Ordinal).Count(other => other != topic) >= options.TopicsPerKeyMax)
-            return [.. lists.SelectMany(list => list)];
+            return [.. lists.SelectMany(WithOneLease)];
 
         return lists.Sum(list => list.Count) >= RejectAtConnections
             ? [.. lists.SelectMany(list => list.OwnedByKind(Owner.ConnectionOwner.Prefix))]
             : [];
     }
+
+    // A lease is neither closed nor replaced by a join, so one is enough to make its topic count.
+    private static IEnumerable<Presence> WithOneLease(KeyPresences list) =>
+        [
+            .. list.OwnedByKind(Owner.ConnectionOwner.Prefix),
+            .. list.OwnedByKind(Owner.ActorOwner.Prefix),
+            .. list.OwnedByKind(WriteOperation.LeasePrefix).Take(1),
+        ];
 
     /// <summary>The presences of the oldest devices, which CloseOldest will close for the new one. Their topics must not count.</summary>
     private HashSet<Presence> PresencesToBeReplaced(List<Presence> others)

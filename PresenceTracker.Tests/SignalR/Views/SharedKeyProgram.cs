@@ -24,6 +24,7 @@ internal static class SharedKeyProgram
         await MeasureLimitsAsync("closing the oldest", LeaseOf, options =>
             (options.ConnectionsPerKeyMax, options.ConnectionsPerKeyPolicy) = (2, ConnectionsPerKeyPolicy.CloseOldest)
         );
+        await MeasureRejectionAsync();
         return 0;
     }
 
@@ -79,6 +80,16 @@ internal static class SharedKeyProgram
             await using var client = await SignalRClient.ConnectAsync(app);
             await client.JoinAsync("lobby", key);
             await client.CallAsync("Leave", "lobby");
+        });
+    }
+
+    private static async Task MeasureRejectionAsync()
+    {
+        await using var app = await StartAsync(LeaseOf, options => options.TopicsPerKeyMax = 1);
+        await MeasureAsync("join over the topic limit", async (key, _) =>
+        {
+            await using var client = await SignalRClient.ConnectAsync(app);
+            await client.AssertRejectedAsync("TopicsPerKeyMax", "Join", "lobby", key, null);
         });
     }
 

@@ -13,7 +13,7 @@ public sealed class ViewProgramTests(ITestOutputHelper output)
 
         Assert.Contains($"ICU: {usesIcu}", lines);
         var costs = lines.Where(line => line.StartsWith('{')).Select(line => JsonSerializer.Deserialize<WriteCost>(line)!).ToList();
-        Assert.Equal(8, costs.Count);
+        Assert.Equal(9, costs.Count);
 
         // This is half of one copy of the references to the key's presences.
         Assert.All(costs, cost => Assert.InRange(cost.BytesWithMany, 1, cost.BytesWithFew + (SharedKeyProgram.Many * IntPtr.Size / 2)));
