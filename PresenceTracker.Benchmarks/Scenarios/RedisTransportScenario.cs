@@ -75,13 +75,29 @@ internal sealed class RedisTransportScenario : Scenario
 
         static async Task<(double Seconds, long Closed)> JoinAsync(Server? redis)
         {
+            await using var admin = redis is null ? null : await redis.ConnectAsync();
+            var closedBefore = await CountClosedConnectionsAsync(admin);
             await using var source = await NodeProcess.StartAsync(redis?.Url);
+
+            // Each node closes the sockets with which it has tested the server at startup.
+            var probes = await CountClosedConnectionsAsync(admin) - closedBefore;
             await source.PreloadAsync(SyncedPresences, SyncedTopics);
             var clock = Stopwatch.StartNew();
             await using var joining = await NodeProcess.StartAsync(redis?.Url ?? source.Address);
             await joining.WaitForCountAsync(SyncedPresences);
-            return (clock.Elapsed.TotalSeconds, redis is null ? 0 : await redis.CountClosedConnectionsAsync());
+            return (clock.Elapsed.TotalSeconds, await CountClosedConnectionsAsync(admin) - closedBefore - (2 * probes));
         }
+    }
+
+    private static async Task<long> CountClosedConnectionsAsync(ConnectionMultiplexer? admin)
+    {
+        if (admin is null)
+            return 0;
+
+        var info = (await admin.GetServers()[0].InfoAsync()).SelectMany(section => section).ToDictionary();
+        return Read("total_connections_received") - Read("connected_clients");
+
+        long Read(string name) => long.Parse(info[name], CultureInfo.InvariantCulture);
     }
 
     private static async Task<ScenarioLine> MeasureOutageAsync(Action<string> progress)
@@ -112,14 +128,7 @@ internal sealed class RedisTransportScenario : Scenario
 
         public string Url => $"redis://127.0.0.1:{port}";
 
-        public async Task<long> CountClosedConnectionsAsync()
-        {
-            await using var connection = await ConnectionMultiplexer.ConnectAsync($"127.0.0.1:{port},allowAdmin=true");
-            var info = (await connection.GetServers()[0].InfoAsync()).SelectMany(section => section).ToDictionary();
-            return Read("total_connections_received") - Read("connected_clients");
-
-            long Read(string name) => long.Parse(info[name], CultureInfo.InvariantCulture);
-        }
+        public Task<ConnectionMultiplexer> ConnectAsync() => ConnectionMultiplexer.ConnectAsync($"127.0.0.1:{port},allowAdmin=true");
 
         public void Dispose() => _process.Kill();
     }
