@@ -43,6 +43,9 @@ public sealed partial class Tracker
         }
     }
 
+    /// <summary>Lets no leave grace of this node run out in the next seconds, because clients are waiting to be admitted.</summary>
+    internal void HoldForAdmission() => _shards.ReportClientsWaiting();
+
     /// <summary>Marks presences as disconnected because their clients are about to move, with a grace that outlasts the drain.</summary>
     internal Task HoldForMoveAsync(IEnumerable<PresenceId> presences) =>
         _shards.WriteAsync(

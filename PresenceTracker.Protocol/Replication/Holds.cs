@@ -3,8 +3,8 @@ namespace PresenceTracker.Protocol.Replication;
 /// <summary>
 /// The presences whose leave is delayed ("held"): they stay listed until a deadline, unless the caller removes them earlier. A presence is
 /// held because its connection broke, because its replacement has not arrived yet, or because its node is gone. Only the last kind has
-/// <c>Hidden</c>, the state of that node's presences, and it differs in two ways. Its deadline can be extended while the node's users
-/// reconnect. And it leaves with <c>Hidden.Reason</c>, which can change during the hold: a node declared down may still announce a leave.
+/// <c>Hidden</c>, the state of that node's presences. It leaves with <c>Hidden.Reason</c>, which can change during the hold: a node
+/// declared down may still announce a leave. The deadline of the first and the last kind can be extended while users reconnect.
 /// </summary>
 internal sealed class Holds
 {
@@ -80,14 +80,15 @@ internal sealed class Holds
     }
 
     /// <summary>Removes and returns one presence whose deadline has passed, with the reason for its leave.</summary>
-    /// <param name="extension">Asked only if the presence's node is gone. Returns a later deadline, or null to let it leave.</param>
+    /// <param name="extension">Asked for a presence in its leave grace. Returns a later deadline, or null to let it leave.</param>
     public (Presence Presence, LeaveReason Reason)? TakeExpired(MonotonicTime now, Func<Presence, MonotonicTime?> extension)
     {
         while (NextDeadline <= now)
         {
             var presence = _byDeadline.Values.First();
-            if (_byPresence.TryGet(presence, out var hold) && hold.Hidden is { } hidden && extension(presence) is { } until && until > now)
-                Add(presence, until, hidden.Reason, hidden);
+            _byPresence.TryGet(presence, out var hold);
+            if (hold.Reason != LeaveReason.Replaced && extension(presence) is { } until && until > now)
+                Add(presence, until, hold.Hidden?.Reason ?? hold.Reason, hold.Hidden);
             else
                 return (presence, Remove(presence)!.Value);
         }

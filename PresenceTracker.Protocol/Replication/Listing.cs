@@ -26,6 +26,7 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
 
     private readonly ReadableState _readable = new(version); // The listed presences.
     private readonly Holds _holds = new();
+    private readonly AdmissionHold _admissionHold = new();
     private readonly ListedAttempts _attempts = new();
     private readonly SuppressedPresences _suppressed = new();
 
@@ -218,6 +219,13 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         _suppressed.TakeExpired(now).ForEach(Relist);
     }
 
+    /// <summary>Delays the leaves of lost local connections, because their clients may be among those that wait for admission.</summary>
+    public void OnClientsWaiting(MonotonicTime now)
+    {
+        CompleteDelayedLeaves(now);
+        _admissionHold.OnClientsWaiting(now);
+    }
+
     public ChangeBatch CompleteBatch() => _readable.CompleteBatch();
 
     private static bool IsSameProcess(Presence left, Presence right) => left.Node.Incarnation.ProcessId == right.Node.Incarnation.ProcessId;
@@ -263,10 +271,12 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     private bool IsListedElsewhere(Presence presence) =>
         _readable.SameKeyAs(presence).Take(PresencesPerUserMax).Any(other => !IsSameProcess(other, presence) && !_holds.Contains(other));
 
-    // Returns the time to which a DepartureHold extends the leave grace. Null for a lease, which has no client that reconnects, and for a
-    // user who is listed elsewhere, and so cannot appear offline.
+    // Returns the time to which a hold extends the leave grace. A DepartureHold extends none for a lease, which has no client that
+    // reconnects, or for a user who is listed elsewhere, and so cannot appear offline.
     private MonotonicTime? EndOfHold(Presence presence) =>
-        presence.Term == 0 && Arrivals.HoldOf(presence.Node)?.End is { } end && !IsListedElsewhere(presence) ? end : null;
+        presence.Replica == self ? _admissionHold.End
+        : presence.Term == 0 && Arrivals.HoldOf(presence.Node)?.End is { } end && !IsListedElsewhere(presence) ? end
+        : null;
 
     private void ExchangeListed(Presence previous, Presence presence)
     {

@@ -97,6 +97,10 @@ public sealed class ReplicationCore
             case ReplicationInput.EndedLeaseRenewed(var end):
                 _leases.ForgetEnd(end); // Stops resending the lease's end to other nodes.
                 break;
+            case ReplicationInput.ClientsWaiting:
+                Set.Listing.OnClientsWaiting(now);
+                CompleteBatch(now, effects);
+                break;
             case ReplicationInput.TimerFired(var timer):
                 OnTimer(timer, now, effects);
                 break;

@@ -62,6 +62,9 @@ public abstract record ReplicationInput : IPartMessage
     /// <summary>A lease that was ended through this node has since been tracked or renewed, so the shard forgets that end.</summary>
     public sealed record EndedLeaseRenewed(LeaseEnd End) : ReplicationInput;
 
+    /// <summary>New connections are waiting to be admitted to this node. Send it at least once a second while they do.</summary>
+    public sealed record ClientsWaiting : ReplicationInput;
+
     /// <summary>A timer of <see cref="ReplicationEffect.ScheduleTimer"/> is due.</summary>
     public sealed record TimerFired(ReplicationTimer Timer) : ReplicationInput;
 }

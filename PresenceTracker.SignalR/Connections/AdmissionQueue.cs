@@ -17,6 +17,15 @@ internal sealed class AdmissionQueue(int perRound, Func<Task> nextRound, TimePro
     private int _permits = Burst;
     private bool _isRefilling;
 
+    public bool HasWaiting
+    {
+        get
+        {
+            lock (_waiting)
+                return _waiting.Count > 0;
+        }
+    }
+
     /// <returns>False if the queue is full, the wait was too long or the client has gone.</returns>
     public ValueTask<bool> EnterAsync(CancellationToken aborted)
     {

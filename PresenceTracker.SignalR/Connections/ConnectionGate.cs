@@ -142,5 +142,8 @@ internal sealed class ConnectionGate(IServiceProvider services)
             await Task.Delay(RoundMin / 4, time).ConfigureAwait(false);
             await Task.Yield();
         }
+
+        if (Admission.HasWaiting)
+            Tracker.HoldForAdmission();
     }
 }

@@ -100,6 +100,16 @@ internal sealed class ShardCalls(NodeRuntime runtime)
         cancellationToken.ThrowIfCancellationRequested();
     }
 
+    /// <inheritdoc cref="ReplicationInput.ClientsWaiting"/>
+    public void ReportClientsWaiting()
+    {
+        if (!runtime.Shards.IsCompletedSuccessfully || runtime.Stopped.IsCompleted)
+            return;
+
+        foreach (var shard in runtime.Shards.Result)
+            shard.Tell(new ReplicationInput.ClientsWaiting(), ActorRefs.NoSender);
+    }
+
     public async ValueTask<IReadOnlyList<IActorRef>> GetShardsAsync(CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
