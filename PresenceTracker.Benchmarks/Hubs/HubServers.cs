@@ -12,20 +12,21 @@ internal sealed class HubServers(HubProcess first, HubProcess second, Process? r
     public TimeSpan ProcessorTime =>
         first.ProcessorTime + second.ProcessorTime + (redis is null ? TimeSpan.Zero : HubProcess.TimeOf(redis));
 
-    public static Task<HubServers> StartTrackerAsync(bool withOnlineList) =>
-        StartClusterAsync(withOnlineList ? PresenceHubProgram.OursWithOnlineList : HubProgram.Ours);
+    public static Task<HubServers> StartTrackerAsync(bool withOnlineList, bool usesPgo = false) =>
+        StartClusterAsync(withOnlineList ? PresenceHubProgram.OursWithOnlineList : HubProgram.Ours, usesPgo);
 
     /// <summary>Starts servers for rooms with the libraries of an archived release.</summary>
-    public static Task<HubServers> StartReleaseAsync(string version) => StartClusterAsync(HubProgram.Ours, version);
+    public static Task<HubServers> StartReleaseAsync(string version, bool usesPgo) => StartClusterAsync(HubProgram.Ours, usesPgo, version);
 
-    public static Task<HubServers> StartWithViewsAsync() => StartClusterAsync(PresenceHubProgram.OursWithViews);
+    public static Task<HubServers> StartWithViewsAsync() => StartClusterAsync(PresenceHubProgram.OursWithViews, usesPgo: false);
 
     /// <returns>Null if <c>redis-server</c> is not on the PATH.</returns>
-    public static Task<HubServers?> StartRedisAsync() => StartWithRedisAsync(port => [HubProgram.Redis, $"{port}"]);
+    public static Task<HubServers?> StartRedisAsync(bool usesPgo = false) =>
+        StartWithRedisAsync(port => [HubProgram.Redis, $"{port}"], usesPgo);
 
     /// <inheritdoc cref="StartRedisAsync"/>
     public static Task<HubServers?> StartTrackerOnRedisAsync() =>
-        StartWithRedisAsync(port => [HubProgram.Ours, $"redis://127.0.0.1:{port}"]);
+        StartWithRedisAsync(port => [HubProgram.Ours, $"redis://127.0.0.1:{port}"], usesPgo: false);
 
     /// <summary>Tracks members on the first server until the workload's room has its size, and waits until the second lists them.</summary>
     public async Task FillRoomAsync(HubWorkload workload)
@@ -50,7 +51,7 @@ internal sealed class HubServers(HubProcess first, HubProcess second, Process? r
         redis?.Dispose();
     }
 
-    private static async Task<HubServers?> StartWithRedisAsync(Func<int, string[]> argumentsFor)
+    private static async Task<HubServers?> StartWithRedisAsync(Func<int, string[]> argumentsFor, bool usesPgo)
     {
         var port = Ports.Free();
         if (RedisStore.StartServer(port) is not { } server)
@@ -58,7 +59,7 @@ internal sealed class HubServers(HubProcess first, HubProcess second, Process? r
 
         try
         {
-            return new HubServers(await StartAsync(argumentsFor(port)), await StartAsync(argumentsFor(port)), server);
+            return new HubServers(await StartAsync(argumentsFor(port), usesPgo), await StartAsync(argumentsFor(port), usesPgo), server);
         }
         catch
         {
@@ -68,12 +69,12 @@ internal sealed class HubServers(HubProcess first, HubProcess second, Process? r
         }
     }
 
-    private static async Task<HubServers> StartClusterAsync(string kind, string version = ReleaseContext.Current)
+    private static async Task<HubServers> StartClusterAsync(string kind, bool usesPgo, string version = ReleaseContext.Current)
     {
-        var seed = await StartAsync([kind], version);
-        return new HubServers(seed, await StartAsync([kind, seed.Node], version), redis: null);
+        var seed = await StartAsync([kind], usesPgo, version);
+        return new HubServers(seed, await StartAsync([kind, seed.Node], usesPgo, version), redis: null);
     }
 
-    private static Task<HubProcess> StartAsync(string[] arguments, string version = ReleaseContext.Current) =>
-        HubProcess.StartWithShortWarmUpAsync([PresenceHubProgram.Name, version, .. arguments]);
+    private static Task<HubProcess> StartAsync(string[] arguments, bool usesPgo, string version = ReleaseContext.Current) =>
+        HubProcess.StartWithShortWarmUpAsync([PresenceHubProgram.Name, version, .. arguments], usesPgo: usesPgo);
 }

@@ -39,12 +39,12 @@ internal sealed class HubProcess : IAsyncDisposable
 
     /// <summary>Starts one of this assembly's server programs with settings that complete JIT compilation within seconds.</summary>
     /// <param name="limitsGen0">Whether to collect garbage after 16 MiB per heap, as the manual recommends.</param>
-    public static Task<HubProcess> StartWithShortWarmUpAsync(string[] arguments, bool limitsGen0 = false) => StartAsync(arguments, start =>
+    /// <param name="usesPgo">Whether to keep .NET's dynamic PGO, with which the warm-up must last for about 20 s.</param>
+    public static Task<HubProcess> StartWithShortWarmUpAsync(string[] arguments, bool limitsGen0 = false, bool usesPgo = false) =>
+        StartAsync(arguments, start =>
         {
             WarmUpQuickly(start);
-
-            // With dynamic PGO, the JIT compiler would still be at work after the warm-up.
-            start.Environment["DOTNET_TieredPGO"] = "0";
+            start.Environment["DOTNET_TieredPGO"] = usesPgo ? "1" : "0";
             start.Environment[DotnetCommand.InvariantGlobalization] = "0";
             if (limitsGen0)
                 start.Environment["DOTNET_GCGen0MaxBudget"] = "0x1000000";

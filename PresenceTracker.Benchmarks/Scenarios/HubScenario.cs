@@ -6,9 +6,11 @@ namespace PresenceTracker.Benchmarks.Scenarios;
 /// <summary>Compares the presence hub and the online list with what a team would build on SignalR and Redis.</summary>
 internal sealed class HubScenario : Scenario
 {
-    public const int JitWarmUpIntervals = 5;
-
     private const string Redis = "Redis";
+
+    // Cursors nearly saturate two cores, where the median of a few intervals varies by half.
+    private const int CursorsIntervals = 10;
+    private const int PgoWarmUpIntervals = 8;
 
     // This release batches by the rate alone, so it shows what detecting the load costs a busy node.
     private const string AlwaysBatching = "0.6.0";
@@ -39,11 +41,13 @@ internal sealed class HubScenario : Scenario
             | {MassLogin.Name} | {MassLogin.Users:n0} users connect to `AddPresence<THub>`. Other topics have {Describe(OtherTopics)} |
 
             The alternative uses the Redis backplane and a Redis hash per list. It sends the same payloads without batching, and needs one
-            pipelined round trip per update. Both are minimal ASP.NET Core applications with the same runtime settings.
+            pipelined round trip per update. Both are minimal ASP.NET Core applications with the same runtime settings. The rooms
+            run with dynamic PGO, which is .NET's default.
 
-            The load alternates between the systems every {IntervalSeconds} s, for {MeasuredIntervals} intervals each after a warm-up. The rates
-            that saturate the machine also run on version {AlwaysBatching}, which batches whether or not a node is busy. The mass login runs
-            once, on new servers and without Redis. CPU time covers both servers and redis-server.
+            The load alternates between the systems every {IntervalSeconds} s, for {MeasuredIntervals} intervals each after a warm-up,
+            and {CursorsIntervals} for cursors. The rates that saturate the machine also run on version {AlwaysBatching}, which batches
+            whether or not a node is busy. The mass login runs once, on new servers and without Redis. CPU time covers both
+            servers and redis-server.
 
             Latency is measured for each change and each client, and the run fails if one is missing. An update that a batch replaces
             counts as delivered when its replacement arrives.
@@ -57,11 +61,11 @@ internal sealed class HubScenario : Scenario
 
     private static async Task<ScenarioLine[]> MeasureRoomsAsync(Action<string> progress)
     {
-        await using var ours = await HubServers.StartTrackerAsync(withOnlineList: false);
-        await using var redis = await HubServers.StartRedisAsync();
+        await using var ours = await HubServers.StartTrackerAsync(withOnlineList: false, usesPgo: true);
+        await using var redis = await HubServers.StartRedisAsync(usesPgo: true);
 
         // A high rate comes first, because it completes JIT compilation sooner.
-        var cursors = await CompareAsync(Cursors, ours, redis, progress, JitWarmUpIntervals);
+        var cursors = await CompareAsync(Cursors, ours, redis, progress, PgoWarmUpIntervals, CursorsIntervals);
         return
         [
             WithRatioTarget(cursors.Median, 1.2),
@@ -73,9 +77,9 @@ internal sealed class HubScenario : Scenario
 
     private static async Task<List<ScenarioLine>> MeasureCurveAsync(HubServers ours, HubServers? redis, Action<string> progress)
     {
-        await using var release = await HubServers.StartReleaseAsync(AlwaysBatching);
+        await using var release = await HubServers.StartReleaseAsync(AlwaysBatching, usesPgo: true);
         await using var releaseClients = new HubClientsProcess(Curve, release);
-        await WarmUpAsync([releaseClients], JitWarmUpIntervals + MeasuredIntervals);
+        await WarmUpAsync([releaseClients], PgoWarmUpIntervals + MeasuredIntervals);
         await using var ourClients = new HubClientsProcess(Curve, ours);
         await using var redisClients = redis is null ? null : new HubClientsProcess(Curve, redis);
         List<(string Name, HubClientsProcess Clients)> systems = [("ours", ourClients)];
@@ -137,7 +141,8 @@ internal sealed class HubScenario : Scenario
         HubServers ours,
         HubServers? redis,
         Action<string> progress,
-        int warmUpIntervals = WarmUpIntervals
+        int warmUpIntervals = WarmUpIntervals,
+        int intervals = MeasuredIntervals
     )
     {
         progress(workload.Name);
@@ -145,7 +150,7 @@ internal sealed class HubScenario : Scenario
         await using var redisClients = redis is null ? null : new HubClientsProcess(workload, redis);
         HubClientsProcess[] systems = redisClients is null ? [ourClients] : [ourClients, redisClients];
         await WarmUpAsync(systems, warmUpIntervals);
-        return Comparison.Of(workload.Name, await MeasureAsync(systems), [Redis]);
+        return Comparison.Of(workload.Name, await MeasureAsync(systems, intervals), [Redis]);
     }
 
     private static ScenarioLine WithRatioTarget(ScenarioLine line, double limit, string of = Redis) =>

@@ -8,6 +8,7 @@ namespace PresenceTracker.Benchmarks.Scenarios;
 /// <summary>Compares nodes that connect through Redis with nodes that connect directly, and with presence that is kept in Redis.</summary>
 internal sealed class RedisTransportScenario : Scenario
 {
+    private const int JitWarmUpIntervals = 5;
     private const string Direct = "direct links";
     private const int SyncedPresences = 1_000_000;
     private const int SyncedTopics = 10_000;
@@ -44,7 +45,7 @@ internal sealed class RedisTransportScenario : Scenario
             return null;
 
         await using var direct = await HubServers.StartTrackerAsync(withOnlineList: false);
-        var cursors = await CompareAsync(HubScenario.Cursors, HubScenario.JitWarmUpIntervals);
+        var cursors = await CompareAsync(HubScenario.Cursors, JitWarmUpIntervals);
         var quiet = await CompareAsync(QuietRooms, WarmUpIntervals);
         return [quiet with { Targets = [Target.AtMost($"of {Direct}", quiet.Ours / quiet.Peers[0].Value, 1.15)] }, cursors];
 
