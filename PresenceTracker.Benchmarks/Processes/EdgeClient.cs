@@ -28,6 +28,11 @@ internal sealed class EdgeClient(EdgeClients clients, Uri server, int user) : ID
     /// <summary>The number of users in this client's list.</summary>
     public int Listed { get; private set; }
 
+    public bool IsClosed => _socket?.State != WebSocketState.Open;
+
+    /// <summary>The server's latest error reply; null if there was none.</summary>
+    public string? LastError { get; private set; }
+
     /// <summary>Connects, joins the room, and starts reading in the background.</summary>
     public async Task JoinAsync(int change)
     {
@@ -118,6 +123,10 @@ internal sealed class EdgeClient(EdgeClients clients, Uri server, int user) : ID
             var leaves = frame.IndexOf("\"leaves\":{"u8);
             Apply(frame[..leaves], delta: 1, isDiff: true);
             Apply(frame[leaves..], delta: -1, isDiff: true);
+        }
+        else if (frame.IndexOf("error\""u8) >= 0)
+        {
+            LastError = Encoding.UTF8.GetString(frame);
         }
     }
 

@@ -151,9 +151,17 @@ internal sealed class EdgeClients : IDisposable
         for (var since = Stopwatch.StartNew(); !_changes.IsEmpty; )
         {
             if (since.Elapsed > WaitTimeout)
-                throw new TimeoutException($"{_changes.Count} changes did not reach all clients.");
+                throw new TimeoutException(DescribeMissingChanges());
             await Task.Delay(TimeSpan.FromMilliseconds(1));
         }
+    }
+
+    private string DescribeMissingChanges()
+    {
+        var ages = _changes.Values.Select(change => Stopwatch.GetElapsedTime(change.At).TotalSeconds).DefaultIfEmpty().ToList();
+        return $"{ages.Count} changes did not reach all clients. They were sent {ages.Min():f1} to {ages.Max():f1} s ago. "
+            + $"Closed connections: {_clients.Count(client => client.IsClosed)}. "
+            + $"Rejected call: {_clients.Select(client => client.LastError).FirstOrDefault(error => error is not null) ?? "none"}";
     }
 
     private sealed class Change(int audience)

@@ -79,8 +79,7 @@ internal sealed class HubProcess : IAsyncDisposable
         {
             if (line.Split([" serves ", "; it is node ", " of cluster "], StringSplitOptions.None) is [_, var url, var node, _])
             {
-                // A full pipe would block the Host's logger.
-                _ = process.StandardOutput.BaseStream.CopyToAsync(Stream.Null);
+                _ = PrintWarningsAsync(process.StandardOutput);
                 return new HubProcess(process, url + BaselineSocketProgram.Path, node);
             }
         }
@@ -99,6 +98,16 @@ internal sealed class HubProcess : IAsyncDisposable
         _process.Kill();
         await _process.WaitForExitAsync();
         _process.Dispose();
+    }
+
+    // Reads all of the log, because a full pipe would block the Host's logger.
+    private static async Task PrintWarningsAsync(StreamReader log)
+    {
+        while (await log.ReadLineAsync() is { } line)
+        {
+            if (line.Contains("warn:", StringComparison.Ordinal) || line.Contains("fail:", StringComparison.Ordinal))
+                await Console.Error.WriteLineAsync(line);
+        }
     }
 
     // As in the Host. Spinning threads would count as CPU time.
