@@ -265,8 +265,8 @@ public sealed partial class Tracker
 
     /// <summary>
     /// Reports that a connection was lost. Its presences stay listed for their leave grace, which gives the user time to reconnect, and are
-    /// then removed. If the same key rejoins sooner, the new presence replaces the old one. Returns without waiting for the change to be
-    /// applied.
+    /// then removed. If the same key rejoins sooner, the new presence replaces the old one. While clients wait for admission to this node's
+    /// hubs or sockets, the grace is extended by up to 60 seconds. Returns without waiting for the change to be applied.
     /// </summary>
     /// <remarks>
     /// <para>Call this method after the connection's own calls have completed, failed or been canceled. A presence from a canceled call is

@@ -6,8 +6,9 @@ namespace PresenceTracker.Protocol.Replication;
 /// </summary>
 internal sealed class AdmissionHold
 {
-    // Covers the interval between two reports, and the time that the last admitted clients need to join.
-    private static readonly TimeSpan Margin = TimeSpan.FromSeconds(2);
+    // Covers the interval between two reports, and the time that the last admitted clients need to join. It equals the default leave
+    // grace, so a burst of connections does not delay the leave of a user who goes after it.
+    private static readonly TimeSpan Margin = TimeSpan.FromSeconds(3);
 
     // As for a DepartureHold. A flood of connections must not keep those listed who have left.
     private static readonly TimeSpan DurationMax = TimeSpan.FromSeconds(60);

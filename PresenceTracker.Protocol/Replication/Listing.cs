@@ -268,15 +268,20 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
         _suppressed.AddReplaced(presence);
     }
 
+    // The presences of a departed node all end together, but another connection to this node stays.
     private bool IsListedElsewhere(Presence presence) =>
-        _readable.SameKeyAs(presence).Take(PresencesPerUserMax).Any(other => !IsSameProcess(other, presence) && !_holds.Contains(other));
+        _readable
+            .SameKeyAs(presence)
+            .Take(PresencesPerUserMax)
+            .Any(other => (presence.Replica == self || !IsSameProcess(other, presence)) && !_holds.Contains(other));
 
-    // Returns the time to which a hold extends the leave grace. A DepartureHold extends none for a lease, which has no client that
-    // reconnects, or for a user who is listed elsewhere, and so cannot appear offline.
-    private MonotonicTime? EndOfHold(Presence presence) =>
-        presence.Replica == self ? _admissionHold.End
-        : presence.Term == 0 && Arrivals.HoldOf(presence.Node)?.End is { } end && !IsListedElsewhere(presence) ? end
-        : null;
+    // Returns the time to which a hold extends the leave grace. Null for a lease, which has no client that reconnects, and for a user who
+    // is listed elsewhere, and so cannot appear offline.
+    private MonotonicTime? EndOfHold(Presence presence)
+    {
+        var end = presence.Replica == self ? _admissionHold.End : Arrivals.HoldOf(presence.Node)?.End;
+        return presence.Term == 0 && end is not null && !IsListedElsewhere(presence) ? end : null;
+    }
 
     private void ExchangeListed(Presence previous, Presence presence)
     {

@@ -15,7 +15,7 @@ public sealed class ReconnectStormTimeTests : VirtualNodesTest
         await FloodUntilAsync(app, elapsed => elapsed >= Seconds(9));
         await app.Tracker.TrackAsync(Room, "ann", Owner.Connection("second")).InTime();
 
-        Assert.InRange(await Time.UntilAsync(() => !app.Tracker.IsOnline("absent")), Seconds(1.9), Seconds(2.2));
+        Assert.InRange(await Time.UntilAsync(() => !app.Tracker.IsOnline("absent")), Seconds(2.9), Seconds(3.2));
         Assert.Equal("absent", await room.Diffs().SelectMany(diff => diff.KeysLeft).FirstAsync().AsTask().InTime());
     }
 
