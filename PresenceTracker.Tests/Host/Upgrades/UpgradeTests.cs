@@ -22,8 +22,8 @@ public sealed class UpgradeTests(ITestOutputHelper output)
     {
         using var older = HostFolder.OfRelease(Releases.Previous);
 
-        // Two Hosts use the full mesh and three use the overlay, so each replacement tests both. An older Host does not drain so few
-        // clients, so the leave grace must cover their reconnects. The long form has the machine to itself, and keeps the default.
+        // Two Hosts use the full mesh and three use the overlay, so each replacement tests both. The short form shares the machine with
+        // other tests, so its reconnects need a longer leave grace. The long form keeps the default.
         var grace = LongTests.AreOn ? "" : ", leave-grace = 6 s";
         await File.WriteAllTextAsync(older.PathOf("node.conf"), $"presence {{ overlay.full-mesh-limit = 2{grace} }}");
         await using var cluster = await HostCluster.StartAsync(3, older, "--config", older.PathOf("node.conf"));
