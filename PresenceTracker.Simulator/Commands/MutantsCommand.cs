@@ -61,21 +61,31 @@ internal static class MutantsCommand
             return UsageError;
         }
 
-        List<(Mutant Mutant, MutantFinding? Finding)> results = [];
-        foreach (var mutant in mutants)
+        List<(Mutant Mutant, MutantFinding? Finding)> results = mutants.ConvertAll(mutant => (mutant, Hunt(hunt, mutant, seeds, output)));
+        Write(output, results);
+        return results.TrueForAll(entry => entry.Finding is not null) ? 0 : 1;
+    }
+
+    /// <returns>Null if the bug was not found, or its patch is outdated.</returns>
+    private static MutantFinding? Hunt(MutantHunt hunt, Mutant mutant, int seeds, TextWriter output)
+    {
+        var watch = Stopwatch.StartNew();
+        try
         {
-            var watch = Stopwatch.StartNew();
             var finding = hunt.Run(mutant, seeds, done => output.WriteLine($"{mutant.Name}: {done} seeds, not found"));
-            results.Add((mutant, finding));
             output.WriteLine(
                 finding is null
                     ? Text($"{mutant.Name}: NOT FOUND in {seeds} seeds, {watch.Elapsed.TotalSeconds:f1} s")
                     : Text($"{mutant.Name}: seed {finding.Seed}, {watch.Elapsed.TotalSeconds:f1} s, {FirstLine(finding.Message)}")
             );
+            return finding;
         }
-
-        Write(output, results);
-        return results.TrueForAll(entry => entry.Finding is not null) ? 0 : 1;
+        catch (InvalidOperationException outdated)
+        {
+            // One run then shows all patches that need an update.
+            output.WriteLine($"{mutant.Name}: NOT PLANTED. {outdated.Message}");
+            return null;
+        }
     }
 
     private static void Write(TextWriter output, List<(Mutant Mutant, MutantFinding? Finding)> results)
