@@ -4,14 +4,13 @@ namespace PresenceTracker.Simulator;
 
 /// <summary>The settings of one run, generated from its seed.</summary>
 /// <remarks>
-/// A quarter of the seeds use the overlay, and about half report events to a receiver that can fail. Every tenth seed has few faults,
-/// because a reset event would erase earlier errors in reporting. Every twentieth is a rolling restart without faults, which must lose no
-/// last-seen time and cause no notice of missed messages.
+/// A quarter of the seeds are <see cref="FocusedDraws"/>. Of the others, a quarter use the overlay, and half report events to a receiver
+/// that can fail.
 /// </remarks>
 internal sealed record SwarmOptions
 {
     // The smallest message limit that fits one presence of the workload.
-    private const int MessageBytesMin = 700;
+    public const int MessageBytesMin = 700;
 
     private const double OverlayShare = 0.25;
 
@@ -20,10 +19,8 @@ internal sealed record SwarmOptions
     private const ulong LimitsSalt = 0x6c696d697473;
 
     private const double LimitsShare = 0.2;
-    private const ulong FewFaultsEvery = 10;
     private const ulong InvisibleEvery = 3;
     private const ulong SlowLinksEvery = 4;
-    private const ulong RollingRestartEvery = 20;
 
     public required ulong Seed { get; init; }
 
@@ -133,10 +130,8 @@ internal sealed record SwarmOptions
     public static SwarmOptions Draw(ulong seed)
     {
         var prng = new Prng(seed).Fork();
-        if (seed % FewFaultsEvery == 0)
-            return ReportingDraws.WithClockSkews(DrawFewFaults(seed, prng));
-        if (seed % RollingRestartEvery == 3)
-            return DrawRollingRestart(seed, prng);
+        if (FocusedDraws.TryDraw(seed, prng) is { } focused)
+            return focused;
 
         var faults = DrawFaults(prng);
         if (seed % SlowLinksEvery == 2)
@@ -230,49 +225,6 @@ internal sealed record SwarmOptions
                 + $"clock skews [{string.Join(", ", ClockSkews.Select(skew => (long)skew.TotalMilliseconds))}] ms, "
                 + $"faults {(Faults.IsEmpty ? "none" : string.Join(", ", Faults))}"
         );
-
-    /// <summary>Among many faults, one almost always causes a reset, which hides every earlier mistake of the reporters.</summary>
-    private static SwarmOptions DrawFewFaults(ulong seed, Prng prng)
-    {
-        var options = Default(seed, nodes: prng.Between(3, 4), shards: 2);
-        ImmutableArray<FaultKind>[] faults =
-        [
-            [FaultKind.Partition],
-            [FaultKind.Partition, FaultKind.AsymmetricPartition, FaultKind.Pause],
-            [FaultKind.GracefulLeave],
-            [FaultKind.GracefulLeave, FaultKind.RestartLate],
-            [FaultKind.GracefulLeave, FaultKind.Partition],
-        ];
-        return options with
-        {
-            Faults = prng.Pick(faults),
-            HasTables = true,
-            FaultPhaseDuration = TimeSpan.FromSeconds(45),
-            FaultGap = TimeSpan.FromSeconds(15),
-            OperationsPerSecond = prng.Between(0.5, 4),
-            Topics = 4,
-            Keys = prng.Between(5, 30),
-            Membership = options.Membership with { RemovedAfter = TimeSpan.FromSeconds(30) },
-            Reporting = SimulatedReporter.OptionsOf(options),
-        };
-    }
-
-    /// <summary>Has so many keys that most leave only once. A later leave would replace a last-seen time that was lost.</summary>
-    private static SwarmOptions DrawRollingRestart(ulong seed, Prng prng)
-    {
-        var options = Default(seed, nodes: prng.Between(2, 4), shards: 2);
-        return options with
-        {
-            Faults = [FaultKind.RollingRestart],
-            HasTables = true,
-            FaultPhaseDuration = TimeSpan.FromSeconds(20),
-            FaultGap = prng.Between(TimeSpan.FromMilliseconds(300), TimeSpan.FromSeconds(2)),
-            OperationsPerSecond = prng.Between(2.0, 6.0),
-            Topics = 4,
-            Keys = 1_000,
-            Membership = options.Membership with { RemovedAfter = TimeSpan.FromSeconds(30) },
-        };
-    }
 
     private static TopologyOptions DrawTopology(Prng prng) =>
         new()
