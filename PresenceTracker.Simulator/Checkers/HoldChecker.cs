@@ -48,9 +48,12 @@ internal sealed class HoldChecker : Checker
         if (other?.Incarnation.ProcessId is not { } process)
             return;
 
+        // A shard that restarts while a node is down learns of the departure only from the return.
+        if (hasDeparted || effect is MembershipEffect.NodeReturned)
+            state.EverDeparted.Add(process);
+
         if (hasDeparted)
         {
-            state.EverDeparted.Add(process);
             state.DepartedAt.TryAdd(process, now);
             if (effect is not MembershipEffect.NodeSuspected)
                 state.HiddenAt.TryAdd(process, now);

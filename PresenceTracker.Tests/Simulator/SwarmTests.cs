@@ -26,6 +26,10 @@ public sealed class SwarmTests
     [Fact]
     public void Messages_arrive_after_many_nodes_have_joined_and_left() => Run(from: 12105, seeds: 1);
 
+    // In this seed, a shard restarts while a node is down. That node returns with a user who has a second tab on a suspect node.
+    [Fact]
+    public void Presence_of_a_returning_node_is_no_arrival_for_a_restarted_shard() => Run(from: 521, seeds: 1);
+
     // A full webhook backlog merges a topic's events into one net change. In this seed, that omitted a key which another node had reported.
     [Fact]
     public void Node_corrects_a_key_it_reported_to_a_webhook_when_another_nodes_merged_events_omit_it() => Run(from: 41000244, seeds: 1);
