@@ -9,7 +9,7 @@ public abstract class WebServerTest : IAsyncLifetime
 {
     private protected const string Room = "room:1";
 
-    private readonly Stack<IAsyncDisposable> _resources = new();
+    private readonly ConcurrentStack<IAsyncDisposable> _resources = new();
 
     /// <summary>Set it before the servers start, in a test that is about sockets or has a client in another process.</summary>
     private protected bool UsesSockets { get; set; }
@@ -27,7 +27,7 @@ public abstract class WebServerTest : IAsyncLifetime
         }
     }
 
-    /// <summary>Registers a resource for disposal. Resources are disposed in reverse order.</summary>
+    /// <summary>Registers a resource for disposal, from any thread. Resources are disposed in reverse order.</summary>
     private protected T DisposeAfterTest<T>(T resource)
         where T : IAsyncDisposable
     {
