@@ -14,7 +14,7 @@ public abstract class VirtualNodesTest : IAsyncLifetime
 
     private protected static readonly Owner LongLease = Owner.Lease(TimeSpan.FromHours(1));
 
-    private readonly Stack<IAsyncDisposable> _resources = new();
+    private readonly ConcurrentStack<IAsyncDisposable> _resources = new();
 
     private protected VirtualTime Time { get; } = VirtualAkka.Time = new VirtualTime();
 
