@@ -27,9 +27,5 @@ internal sealed class ConsoleLogger : DefaultLogger
     }
 
     private static bool IsRemotingNoise(LogEvent log) =>
-        HostLogger.IsConnectionNoise(log)
-        || (
-            log.LogLevel() < LogLevel.ErrorLevel
-            && HostLogger.CategoryOf(log).StartsWith($"{nameof(Akka)}.{nameof(Akka.Remote)}", StringComparison.Ordinal)
-        );
+        HostLogger.IsConnectionNoise(log) || (log.LogLevel() < LogLevel.ErrorLevel && HostLogger.IsFromRemoting(log));
 }

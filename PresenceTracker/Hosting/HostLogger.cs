@@ -18,6 +18,15 @@ internal sealed class HostLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
         akka.stdout-logger-class = "{typeof(SilentLogger).FullName}, {typeof(SilentLogger).Assembly.GetName().Name}"
         """;
 
+    // The beginnings of the messages that Akka.Remote logs for each failed connection attempt.
+    private static readonly string[] AttemptMessages =
+    [
+        "No response from remote",
+        "Tried to associate with unreachable remote address",
+        "Connection was reset by the remote peer",
+        "Removing receive buffers",
+    ];
+
     private readonly RejectedConnectionLog _rejections = new(ClockSetup.SystemClockOf(Context.System));
 
     public HostLogger()
@@ -36,12 +45,10 @@ internal sealed class HostLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
             var level = warning is null ? LevelOf(log) : LogLevel.Warning;
 
             // A failed start throws one exception with the cause. Akka.Remote would also log it several times, with stack traces.
-            var category = CategoryOf(log);
-            var isRemotingError = log is Error && category.StartsWith("Akka.Remote", StringComparison.Ordinal);
-            if (!setup.HasStarted && (isRemotingError || log.LogClass == typeof(CoordinatedShutdown)))
+            if (!setup.HasStarted && ((log is Error && IsFromRemoting(log)) || log.LogClass == typeof(CoordinatedShutdown)))
                 level = LogLevel.Debug;
 
-            var logger = setup.Loggers!.CreateLogger(category);
+            var logger = setup.Loggers!.CreateLogger(CategoryOf(log));
 #pragma warning disable CA1848 // The event id differs with each entry.
             logger.Log(level, AkkaLogger.EventIdOf(log), log.Cause, "{Source}: {Message}", log.LogSource, log.Message);
 #pragma warning restore CA1848
@@ -53,15 +60,17 @@ internal sealed class HostLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
     }
 
     // Some Akka.NET components log with a string source instead of a type. That of Akka.Remote starts with "remoting".
-    internal static string CategoryOf(LogEvent log) =>
+    private static string CategoryOf(LogEvent log) =>
         log.LogClass != typeof(DummyClassForStringSources) ? log.LogClass.FullName!
         : log.LogSource.StartsWith("remoting", StringComparison.Ordinal) ? $"{nameof(Akka)}.{nameof(Akka.Remote)}"
         : nameof(Akka);
 
+    internal static bool IsFromRemoting(LogEvent log) => CategoryOf(log).StartsWith("Akka.Remote", StringComparison.Ordinal);
+
     private static LogLevel LevelOf(LogEvent log) =>
         log.LogLevel() switch
         {
-            AkkaLevel.ErrorLevel or AkkaLevel.WarningLevel when IsConnectionNoise(log) => LogLevel.Debug,
+            not AkkaLevel.DebugLevel when IsConnectionNoise(log) => LogLevel.Debug,
             AkkaLevel.ErrorLevel => LogLevel.Error,
             AkkaLevel.WarningLevel => LogLevel.Warning,
             AkkaLevel.InfoLevel => LogLevel.Information,
@@ -74,9 +83,14 @@ internal sealed class HostLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
     /// </summary>
     internal static bool IsConnectionNoise(LogEvent log) =>
         (log.LogClass == typeof(OneForOneStrategy) && log.LogSource.Contains("/system/endpointManager/", StringComparison.Ordinal))
-        || (log.LogClass.Name == "ProtocolStateActor" && $"{log.Message}".StartsWith("No response from remote", StringComparison.Ordinal))
+        || IsFailedAttempt(log)
         || RejectedConnectionLog.IsRejection(log)
         || IsHandshakeToWrongAlias(log);
+
+    private static bool IsFailedAttempt(LogEvent log) =>
+        IsFromRemoting(log)
+        && $"{log.Message}" is var text
+        && AttemptMessages.Any(start => text.StartsWith(start, StringComparison.Ordinal));
 
     // A node cannot know whether a seed advertises its name or its IP address, so it tries both, and Akka.Remote drops one of the two.
     // If neither is right, the node that connects logs that the seed does not answer.

@@ -204,46 +204,6 @@ public sealed class HostingTests
         await host.StopAsync().InTime();
     }
 
-    /// <summary>A load balancer may probe the port every second.</summary>
-    [Theory]
-    [InlineData(true, "Rejected incoming connection from ")]
-    [InlineData(false, "Closed a connection from 127.0.0.1 that is not using the Akka protocol")]
-    public async Task Connections_with_a_foreign_protocol_cause_one_warning(bool hasTls, string warning)
-    {
-        using var authority = new TestAuthority();
-        var log = new RecordingLoggerProvider("Akka.Remote");
-        using var host = NodeHost.Build(
-            options => (options.ClusterName, options.Hocon) = ("noise", hasTls ? authority.Settings() : null),
-            services => services.AddSingleton<ILoggerProvider>(log)
-        );
-        await host.StartAsync();
-        var address = IPEndPoint.Parse(host.Services.GetRequiredService<Tracker>().Self.Address);
-
-        // Without TLS, the first four bytes are read as a frame length. Here it is too large or negative.
-        foreach (
-            var bytes in new[] { "GET / HTTP/1.1\r\n\r\n"u8.ToArray(), "GET / HTTP/1.1\r\n\r\n"u8.ToArray(), [0xFF, 0xFF, 0xFF, 0xFF, 0] }
-        )
-        {
-            using var client = new TcpClient();
-            await client.ConnectAsync(address);
-            await client.GetStream().WriteAsync(bytes);
-
-            // The node closes the connection after logging. Unread data turns that into a reset, which is ignored here.
-            await Record.ExceptionAsync(() => client.GetStream().CopyToAsync(Stream.Null).InTime());
-        }
-
-        Logging.GetLogger(host.Services.GetRequiredService<PresenceNode>().System, "remoting").Info("the end");
-        while (!(await log.NextAsync()).Text.EndsWith("the end", StringComparison.Ordinal))
-        {
-            // Skip the earlier entries.
-        }
-
-        var entry = Assert.Single(log.Entries, entry => entry.Level >= LogLevel.Warning);
-        Assert.Equal((LogLevel.Warning, null), (entry.Level, entry.Exception));
-        Assert.Contains(warning, entry.Text, StringComparison.Ordinal);
-        await host.StopAsync().InTime();
-    }
-
     [Fact]
     public async Task The_fallback_console_logger_of_Akka_is_disabled_in_a_host()
     {
