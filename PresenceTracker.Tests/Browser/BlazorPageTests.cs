@@ -120,7 +120,18 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
     }
 
     private static ConsoleProcess Start(string leaveGrace, params string[] arguments) =>
-        SampleProcess.Start("BlazorServer", ["--urls", "http://127.0.0.1:0", "--Presence:LeaveGrace", leaveGrace, .. arguments]);
+        SampleProcess.Start(
+            "BlazorServer",
+            [
+                "--urls",
+                "http://127.0.0.1:0",
+                "--Presence:NodePort",
+                $"{FreePorts.Take()}",
+                "--Presence:LeaveGrace",
+                leaveGrace,
+                .. arguments,
+            ]
+        );
 
     private static async Task<(string Address, string Node)> StartedAsync(ConsoleProcess server)
     {

@@ -51,6 +51,7 @@ public sealed class InspectionPageTests(Chromium chromium) : InspectionTest, ICl
         await ExpectAsync(page, "bob", "Cannot see cat", "Banned");
         await page.Locator("#inspection").ScreenshotAsync(new() { Path = Path.Combine(Screenshots.Folder, "inspect-user.png") });
         await Screenshots.TakeAsync(page, "inspection");
+        await chromium.ClosePagesAsync();
     }
 
     [BrowserFact]

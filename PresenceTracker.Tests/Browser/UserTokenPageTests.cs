@@ -6,8 +6,12 @@ namespace PresenceTracker.Tests.Browser;
 
 [Trait(Suite.Name, Suite.Integration)]
 [Collection(PageCollection.Name)]
-public sealed class UserTokenPageTests(Chromium chromium) : IClassFixture<Chromium>
+public sealed class UserTokenPageTests(Chromium chromium) : IClassFixture<Chromium>, IAsyncLifetime
 {
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => chromium.ClosePagesAsync();
+
     [BrowserFact]
     public async Task A_user_joins_with_a_token_and_an_operator_bans_and_unbans_them()
     {

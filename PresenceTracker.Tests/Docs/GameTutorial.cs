@@ -27,6 +27,6 @@ internal static class GameTutorial
         await secondBob.KillAsync();
         await ann.PrintsAsync("^bob is offline$");
 
-        ConsoleProcess StartBob() => start(["bob", "ann", "0", $"127.0.0.1:{port}"]);
+        ConsoleProcess StartBob() => start(["bob", "ann", $"{FreePorts.Take()}", $"127.0.0.1:{port}"]);
     }
 }

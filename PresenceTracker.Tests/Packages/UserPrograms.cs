@@ -93,7 +93,7 @@ internal sealed partial class UserPrograms
             program,
             [
                 "--urls",
-                "http://127.0.0.1:0",
+                $"http://127.0.0.1:{FreePorts.Take()}",
                 "--Presence:NodePort",
                 port,
                 .. seeds,

@@ -100,7 +100,7 @@ internal class ChildProcess : IAsyncDisposable
     public bool HasGroup() => Kill(-Process.Id, 0) == 0;
 
     /// <returns>The exit code.</returns>
-    public async Task<int> ExitedAsync()
+    public virtual async Task<int> ExitedAsync()
     {
         await Process.WaitForExitAsync().WaitAsync(ExitTimeout);
         return Process.ExitCode;

@@ -3,8 +3,8 @@ using System.Net.Sockets;
 namespace PresenceTracker.Tests.Cluster.Processes;
 
 /// <summary>
-/// Allocates ports that must be known before a node starts, or be reused after a restart. They are below the ephemeral range, so outgoing
-/// connections cannot take them in the meantime. Everything else binds port 0.
+/// Allocates ports that must be known before a node starts, or that are still contacted after their listener has ended. They are below the
+/// ephemeral range, so no other test and no outgoing connection takes them in the meantime. Everything else binds port 0.
 /// </summary>
 internal static class FreePorts
 {

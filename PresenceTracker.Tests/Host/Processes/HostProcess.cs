@@ -177,6 +177,14 @@ internal sealed partial class HostProcess : ChildProcess
         return series.Sum(line => double.Parse(line[(line.LastIndexOf(' ') + 1)..], CultureInfo.InvariantCulture));
     }
 
+    /// <summary>Also waits until the log is complete.</summary>
+    public override async Task<int> ExitedAsync()
+    {
+        var exitCode = await base.ExitedAsync();
+        await _reading.InTime();
+        return exitCode;
+    }
+
     public override async ValueTask DisposeAsync()
     {
         Http.Dispose();

@@ -24,7 +24,11 @@ public sealed class UnsupportedReleaseTests
     public async Task A_current_Host_that_joins_an_old_cluster_leaves_it_and_stops()
     {
         using var folder = HostFolder.OfRelease(Releases.Fifth);
-        await using var cluster = await HostCluster.StartAsync(1, folder);
+
+        // On a busy machine, the old Host could otherwise declare the new one down while that is still starting.
+        var config = folder.PathOf("node.conf");
+        await File.WriteAllTextAsync(config, "presence.membership.suspicion-alpha = 60");
+        await using var cluster = await HostCluster.StartAsync(1, folder, "--config", config);
 
         var current = cluster.Add();
 

@@ -15,7 +15,7 @@ public sealed class ConsoleLogTests
         await using var node = await PresenceNode.StartAsync(
             new PresenceTrackerOptions
             {
-                NodePort = 0,
+                NodePort = FreePorts.Take(),
                 Hocon =
                     $"presence.membership.preset = local, akka.stdout-logger-class = \"{typeof(RecordingConsole).AssemblyQualifiedName}\"",
             }
@@ -24,12 +24,15 @@ public sealed class ConsoleLogTests
         using var program = new CompiledProgram(
             """
             using PresenceTracker;
-            await using var node = await PresenceNode.StartAsync(new PresenceTrackerOptions { NodePort = 0, Seeds = { args[0] } });
+            var options = new PresenceTrackerOptions { NodePort = int.Parse(args[1]), Seeds = { args[0] } };
+            await using var node = await PresenceNode.StartAsync(options);
             Console.WriteLine("ready");
             await node.Tracker.Stopped;
             """
         );
-        await using var process = program.Start(node.Tracker.Self.Address);
+
+        // The node keeps contacting this port after the kill, so no other test may receive it.
+        await using var process = program.Start(node.Tracker.Self.Address, $"{FreePorts.Take()}");
         await process.PrintsAsync("^ready$");
         var lost = node.Tracker.Nodes.Single(other => other.Node != node.Tracker.Self).Node.Address;
         var before = console.Lines.Count;

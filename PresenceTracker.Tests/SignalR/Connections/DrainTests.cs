@@ -24,6 +24,7 @@ public sealed class DrainTests : IAsyncLifetime
         _stopping = await HubApp.StartAsync(
             "presence.leave-grace = 1 ms",
             _staying,
+            url: $"http://127.0.0.1:{FreePorts.Take()}",
             add: services => services.AddSingleton<ILoggerProvider>(_log),
             configure: options => (options.DrainClock, options.DrainTimeout) = (_time, null)
         );

@@ -22,7 +22,7 @@ public sealed class KilledNodeTests
             add: services => UsersHub.AddTo(services, options => options.Topic = Room)
         );
         using var probe = new MeterProbe(app.Tracker.Self.Address);
-        await using var node = NodeProcess.Launch(new NodeProcessOptions(Port: 0, [app.Tracker.Self.Address], Settings));
+        await using var node = NodeProcess.Launch(new NodeProcessOptions(FreePorts.Take(), [app.Tracker.Self.Address], Settings));
         await node.StartNodeAsync();
         await node.AskAsync(it => it.AwaitReady());
         var ban = new PresenceBan(DateTimeOffset.UtcNow.AddHours(1), "spam", Topic: null);
