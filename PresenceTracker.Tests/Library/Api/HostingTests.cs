@@ -1,4 +1,3 @@
-using System.Net.Sockets;
 using Akka.Event;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
