@@ -18,11 +18,12 @@ internal sealed class HostLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
         akka.stdout-logger-class = "{typeof(SilentLogger).FullName}, {typeof(SilentLogger).Assembly.GetName().Name}"
         """;
 
-    // The beginnings of the messages that Akka.Remote logs for each failed connection attempt.
+    // The beginnings of the message templates that Akka.Remote logs for each failed connection attempt.
     private static readonly string[] AttemptMessages =
     [
         "No response from remote",
         "Tried to associate with unreachable remote address",
+        "Association to [{0}] with unknown UID is reported as quarantined",
         "Connection was reset by the remote peer",
         "Removing receive buffers",
     ];
@@ -42,7 +43,7 @@ internal sealed class HostLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
         {
             var warning = _rejections.ThrottledWarningFor(log);
             log = warning ?? log;
-            var level = warning is null ? LevelOf(log) : LogLevel.Warning;
+            var level = warning is null ? LevelOf(log, setup.Settings.IsInAkkaCluster) : LogLevel.Warning;
 
             // A failed start throws one exception with the cause. Akka.Remote would also log it several times, with stack traces.
             if (!setup.HasStarted && ((log is Error && IsFromRemoting(log)) || log.LogClass == typeof(CoordinatedShutdown)))
@@ -67,9 +68,11 @@ internal sealed class HostLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
 
     internal static bool IsFromRemoting(LogEvent log) => CategoryOf(log).StartsWith("Akka.Remote", StringComparison.Ordinal);
 
-    private static LogLevel LevelOf(LogEvent log) =>
+    private static LogLevel LevelOf(LogEvent log, bool isInAkkaCluster) =>
         log.LogLevel() switch
         {
+            // Akka.Cluster contacts its seed nodes itself, and does not log why that fails.
+            AkkaLevel.WarningLevel when isInAkkaCluster && IsFailedAttempt(log) => LogLevel.Warning,
             not AkkaLevel.DebugLevel when IsConnectionNoise(log) => LogLevel.Debug,
             AkkaLevel.ErrorLevel => LogLevel.Error,
             AkkaLevel.WarningLevel => LogLevel.Warning,
@@ -89,8 +92,8 @@ internal sealed class HostLogger : ReceiveActor, IRequiresMessageQueue<ILoggerMe
 
     private static bool IsFailedAttempt(LogEvent log) =>
         IsFromRemoting(log)
-        && $"{log.Message}" is var text
-        && AttemptMessages.Any(start => text.StartsWith(start, StringComparison.Ordinal));
+        && ((log.Message as LogMessage)?.Format ?? $"{log.Message}") is var template
+        && AttemptMessages.Any(start => template.StartsWith(start, StringComparison.Ordinal));
 
     // A node cannot know whether a seed advertises its name or its IP address, so it tries both, and Akka.Remote drops one of the two.
     // If neither is right, the node that connects logs that the seed does not answer.

@@ -31,7 +31,7 @@ public sealed class ConsoleLogTests
             """
         );
 
-        // The node keeps contacting this port after the kill, so no other test may receive it.
+        // The node keeps contacting the program's port after the kill, so no other test may receive it.
         await using var process = program.Start(node.Tracker.Self.Address, $"{FreePorts.Take()}");
         await process.PrintsAsync("^ready$");
         var lost = node.Tracker.Nodes.Single(other => other.Node != node.Tracker.Self).Node.Address;

@@ -77,8 +77,16 @@ public sealed class ForeignProtocolTests
         while (true)
         {
             var client = await server.AcceptTcpClientAsync();
-            if (await client.GetStream().ReadAsync(new byte[1]) > 0)
-                return client;
+            try
+            {
+                if (await client.GetStream().ReadAsync(new byte[1]) > 0)
+                    return client;
+            }
+            catch (IOException)
+            {
+                // A check that timed out resets its connection.
+            }
+
             client.Dispose();
         }
     }

@@ -204,6 +204,30 @@ public sealed class HostingTests
     }
 
     [Fact]
+    public async Task An_unreachable_seed_node_of_an_Akka_Cluster_is_logged_with_the_cause()
+    {
+        var log = new RecordingLoggerProvider("Akka.Remote");
+        using var loggers = LoggerFactory.Create(logging => logging.AddProvider(log));
+        var seed = $"akka.tcp://presence@127.0.0.1:{FreePorts.Take()}";
+
+        await using var node = PresenceNode.Start(
+            new PresenceTrackerOptions
+            {
+                NodePort = 0,
+                LoggerFactory = loggers,
+                Hocon = $$"""akka { actor.provider = cluster, cluster.seed-nodes = ["{{seed}}"] }""",
+            }
+        );
+
+        await Eventually.HoldsAsync("the warning", Expect.WaitTimeout, async () =>
+            await log.NextAsync() is (LogLevel.Warning, var text)
+            && text.Contains($"unreachable remote address [{seed}]", StringComparison.Ordinal)
+                ? null
+                : "something else"
+        );
+    }
+
+    [Fact]
     public async Task The_fallback_console_logger_of_Akka_is_disabled_in_a_host()
     {
         using var host = NodeHost.Build(_ => { });
