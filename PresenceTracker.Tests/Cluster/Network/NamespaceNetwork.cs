@@ -80,6 +80,8 @@ internal sealed class NamespaceNetwork : IAsyncDisposable
     // Parts may be missing if the creation failed.
     public async ValueTask DisposeAsync() =>
         await RunAsync([
+            // A deleted namespace releases its link later, and the next test needs the name at once.
+            .. All.Select(machine => $"ip link delete {machine.Name} || true"),
             .. All.Select(machine => $"rm -rf /etc/netns/{machine.Name}; ip netns delete {machine.Name} || true"),
             $"ip link delete {_bridge} || true",
         ]);

@@ -74,7 +74,7 @@ internal sealed class Listener : IDisposable
                 await listener.SendFrameAsync(["1", "1", topic, "phx_join", parameters]);
             }
 
-            Assert.True(await listener.ReadUntilAsync("presence_state"));
+            Assert.True(await listener.ReadUntilAsync("presence_state"), $"The {transport} connection ended while it joined {topic}.");
         }
 
         if (transport == Transport.EventStream)
