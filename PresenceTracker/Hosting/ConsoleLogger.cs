@@ -27,5 +27,5 @@ internal sealed class ConsoleLogger : DefaultLogger
     }
 
     private static bool IsRemotingNoise(LogEvent log) =>
-        HostLogger.IsConnectionNoise(log) || (log.LogLevel() < LogLevel.ErrorLevel && HostLogger.IsFromRemoting(log));
+        AkkaLogEvents.IsConnectionNoise(log) || (log.LogLevel() < LogLevel.ErrorLevel && AkkaLogEvents.IsFromRemoting(log));
 }
