@@ -87,10 +87,10 @@ internal sealed class EventStreamWriter(HttpContext context, Outbox outbox, Time
                         await outbox
                             .WatchForStallAsync(new ValueTask(write.AsTask().WaitAsync(WriteTimeout, time, cancellationToken)))
                             .ConfigureAwait(false);
+                    else if (write.Result.IsCompleted)
+                        return; // The client is gone, and the token follows. See ResponseBody.TryFlushAsync.
                 }
             }
-
-            Volatile.Write(ref _writtenAt, time.GetTimestamp());
         }
         catch
         {
@@ -101,6 +101,7 @@ internal sealed class EventStreamWriter(HttpContext context, Outbox outbox, Time
         }
         finally
         {
+            Volatile.Write(ref _writtenAt, time.GetTimestamp());
             _writeLock.Release();
         }
     }

@@ -46,8 +46,12 @@ internal static class TopicEndpoints
 
         async Task WriteChunksAsync(Stream body)
         {
-            foreach (var chunk in PhoenixJson.StateChunks(view, format).TakeWhile(_ => !request.Aborted.IsCancellationRequested))
+            foreach (var chunk in PhoenixJson.StateChunks(view, format))
+            {
                 await body.WriteAsync(chunk).ConfigureAwait(false);
+                if (!await ResponseBody.TryFlushAsync(request.Context.Response).ConfigureAwait(false))
+                    return;
+            }
         }
     }
 
@@ -98,8 +102,12 @@ internal static class TopicEndpoints
                 // Many JSON parsers lose the order of an object's members, so each row of a page states its position.
                 int? index = query.Kind == ViewKind.Page ? query.Offset + row : null;
                 PhoenixJson.WriteEntry(json, key, presences, extras, fields.GetValueOrDefault(key), index);
-                if (json.BytesPending > BufferedListBytesMax)
-                    await json.FlushAsync().ConfigureAwait(false);
+                if (json.BytesPending <= BufferedListBytesMax)
+                    continue;
+
+                await json.FlushAsync().ConfigureAwait(false);
+                if (!await ResponseBody.TryFlushAsync(request.Context.Response).ConfigureAwait(false))
+                    return;
             }
 
             json.WriteEndObject();

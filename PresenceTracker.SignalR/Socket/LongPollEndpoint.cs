@@ -239,7 +239,8 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
                 foreach (var frame in Frames ?? [])
                 {
                     json.WriteStringValueSegment(frame.Start.Span, isFinalSegment: false);
-                    await WriteRestAsync(json, frame.Rest, response).ConfigureAwait(false);
+                    if (!await TryWriteRestAsync(json, frame.Rest, response).ConfigureAwait(false))
+                        return;
                 }
 
                 json.WriteEndArray();
@@ -248,17 +249,19 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
             json.WriteEndObject();
         }
 
-        // In chunks, so that a response never holds a copy of a large frame.
-        private static async Task WriteRestAsync(Utf8JsonWriter json, ReadOnlyMemory<byte> rest, HttpResponse response)
+        // In chunks, so that a response never holds a copy of a large frame. Returns false if the request was aborted.
+        private static async Task<bool> TryWriteRestAsync(Utf8JsonWriter json, ReadOnlyMemory<byte> rest, HttpResponse response)
         {
             for (; rest.Length > ChunkBytes; rest = rest[ChunkBytes..])
             {
                 json.WriteStringValueSegment(rest.Span[..ChunkBytes], isFinalSegment: false);
                 json.Flush();
-                await response.BodyWriter.FlushAsync().ConfigureAwait(false);
+                if (!await ResponseBody.TryFlushAsync(response).ConfigureAwait(false))
+                    return false;
             }
 
             json.WriteStringValueSegment(rest.Span, isFinalSegment: true);
+            return true;
         }
     }
 }
