@@ -83,14 +83,16 @@ internal sealed class EventStreamWriter(HttpContext context, Outbox outbox, Time
                 {
                     var part = chunk.Slice(offset, Math.Min(chunk.Length - offset, WriteBytesMax));
                     var write = context.Response.BodyWriter.WriteAsync(part, cancellationToken);
-                    if (!write.IsCompletedSuccessfully)
+                    if (write.IsCompletedSuccessfully)
+                        ResponseBody.ThrowIfDisconnected(write.Result);
+                    else
                         await outbox
                             .WatchForStallAsync(new ValueTask(write.AsTask().WaitAsync(WriteTimeout, time, cancellationToken)))
                             .ConfigureAwait(false);
-                    else if (write.Result.IsCompleted)
-                        return; // The client is gone, and the token follows. See ResponseBody.TryFlushAsync.
                 }
             }
+
+            Volatile.Write(ref _writtenAt, time.GetTimestamp());
         }
         catch
         {
@@ -101,7 +103,6 @@ internal sealed class EventStreamWriter(HttpContext context, Outbox outbox, Time
         }
         finally
         {
-            Volatile.Write(ref _writtenAt, time.GetTimestamp());
             _writeLock.Release();
         }
     }

@@ -1,16 +1,39 @@
+using System.IO.Pipelines;
+
 namespace PresenceTracker.SignalR.Http;
 
+/// <summary>
+/// Ends a large response when its request is aborted. Writes then complete at once, so an endpoint that kept encoding would hold its
+/// thread, and many clients that disconnect together would starve the thread pool.
+/// </summary>
 internal static class ResponseBody
 {
-    /// <summary>
-    /// Flushes a chunk of a large response. Writes to an aborted response complete at once, so a caller that kept encoding would hold its
-    /// thread, and many clients that disconnect together would starve the thread pool.
-    /// </summary>
-    /// <returns>False if the request was aborted.</returns>
-    public static async ValueTask<bool> TryFlushAsync(HttpResponse response)
+    /// <exception cref="OperationCanceledException">The request was aborted.</exception>
+    public static async ValueTask FlushAsync(HttpContext context) =>
+        ThrowIfDisconnected(await context.Response.BodyWriter.FlushAsync(context.RequestAborted).ConfigureAwait(false));
+
+    /// <summary>Kestrel cancels <c>RequestAborted</c> on the thread pool, which can be long after a flush has failed.</summary>
+    /// <exception cref="OperationCanceledException">The client has disconnected.</exception>
+    public static void ThrowIfDisconnected(FlushResult flush)
     {
-        // Kestrel reports the abort in the result first, and cancels the token later, on the thread pool. Streams have only the token.
-        var flush = await response.BodyWriter.FlushAsync().ConfigureAwait(false);
-        return !flush.IsCompleted && !response.HttpContext.RequestAborted.IsCancellationRequested;
+        if (flush.IsCompleted)
+            throw new OperationCanceledException("The client has disconnected.");
+    }
+
+    /// <summary>Awaits the writing of a body. As in ASP.NET Core's file results, a cancellation is not an error.</summary>
+    /// <returns>False if the request was aborted.</returns>
+    public static async Task<bool> TryFinishAsync(HttpContext context, Task writing)
+    {
+        try
+        {
+            await writing.ConfigureAwait(false);
+            return !context.RequestAborted.IsCancellationRequested;
+        }
+        catch (OperationCanceledException)
+        {
+            // After a request timeout, the client is still connected, and must not take this for a complete response.
+            context.Abort();
+            return false;
+        }
     }
 }

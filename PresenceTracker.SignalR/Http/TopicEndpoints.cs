@@ -41,16 +41,15 @@ internal static class TopicEndpoints
         var view = hidden.Filter(request.Tracker.List(name));
         var format = new ListFormat(await request.Feeds.Enricher.FetchAsync(view.Topic, view.Keys).ConfigureAwait(false), extras);
         return PhoenixJson.EstimateBytes(view) > BufferedListBytesMax
-            ? TypedResults.Stream(WriteChunksAsync, "application/json")
+            ? StreamJson(request, WriteChunksAsync)
             : TypedResults.Bytes(JsonText.Of(json => PhoenixJson.WriteState(json, view, format)), "application/json");
 
         async Task WriteChunksAsync(Stream body)
         {
             foreach (var chunk in PhoenixJson.StateChunks(view, format))
             {
-                await body.WriteAsync(chunk).ConfigureAwait(false);
-                if (!await ResponseBody.TryFlushAsync(request.Context.Response).ConfigureAwait(false))
-                    return;
+                await body.WriteAsync(chunk, request.Aborted).ConfigureAwait(false);
+                await ResponseBody.FlushAsync(request.Context).ConfigureAwait(false);
             }
         }
     }
@@ -90,7 +89,7 @@ internal static class TopicEndpoints
             request.Context.Response.Headers["X-Total-Count"] = $"{total}";
         if (query.Search is not null)
             request.Context.Response.Headers["X-Has-More"] = view.HasMore ? "true" : "false";
-        return TypedResults.Stream(WriteAsync, "application/json");
+        return StreamJson(request, WriteAsync);
 
         async Task WriteAsync(Stream body)
         {
@@ -102,17 +101,19 @@ internal static class TopicEndpoints
                 // Many JSON parsers lose the order of an object's members, so each row of a page states its position.
                 int? index = query.Kind == ViewKind.Page ? query.Offset + row : null;
                 PhoenixJson.WriteEntry(json, key, presences, extras, fields.GetValueOrDefault(key), index);
-                if (json.BytesPending <= BufferedListBytesMax)
-                    continue;
-
-                await json.FlushAsync().ConfigureAwait(false);
-                if (!await ResponseBody.TryFlushAsync(request.Context.Response).ConfigureAwait(false))
-                    return;
+                if (json.BytesPending > BufferedListBytesMax)
+                {
+                    await json.FlushAsync(request.Aborted).ConfigureAwait(false);
+                    await ResponseBody.FlushAsync(request.Context).ConfigureAwait(false);
+                }
             }
 
             json.WriteEndObject();
         }
     }
+
+    private static PushStreamHttpResult StreamJson(ApiRequest request, Func<Stream, Task> write) =>
+        TypedResults.Stream(body => ResponseBody.TryFinishAsync(request.Context, write(body)), "application/json");
 
     // Rejects an invalid topic, because an empty result would hide the mistake.
     private static string NameOf(PathName topic, Tracker tracker)

@@ -82,17 +82,18 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
         var reply = frames is null
             ? Reply.Reconnect(NoSession, token)
             : new Reply(frames is [] ? StatusCodes.Status204NoContent : StatusCodes.Status200OK, Token: token, Frames: frames);
+        var isDelivered = false;
         try
         {
             // Abort a large response when the session times out (Abandoned), or a client that does not read would keep it in memory.
             var isLarge = frames?.Sum(frame => frame.Length) > SharedPayload.LargeBytes;
             using var stalled = isLarge ? socket.Abandoned.Register(context.Abort) : default;
-            await reply.WriteAsync(context.Response).ConfigureAwait(false);
+            isDelivered = await ResponseBody.TryFinishAsync(context, reply.WriteAsync(context.Response)).ConfigureAwait(false);
         }
         finally
         {
             // The frames of an aborted response are lost, so the client has to start a new session.
-            if (context.RequestAborted.IsCancellationRequested)
+            if (!isDelivered)
                 socket.Drop();
             socket.Written(frames ?? []); // Releases their buffer space, even if the write failed.
         }
@@ -239,8 +240,7 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
                 foreach (var frame in Frames ?? [])
                 {
                     json.WriteStringValueSegment(frame.Start.Span, isFinalSegment: false);
-                    if (!await TryWriteRestAsync(json, frame.Rest, response).ConfigureAwait(false))
-                        return;
+                    await WriteRestAsync(json, frame.Rest, response).ConfigureAwait(false);
                 }
 
                 json.WriteEndArray();
@@ -249,19 +249,17 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
             json.WriteEndObject();
         }
 
-        // In chunks, so that a response never holds a copy of a large frame. Returns false if the request was aborted.
-        private static async Task<bool> TryWriteRestAsync(Utf8JsonWriter json, ReadOnlyMemory<byte> rest, HttpResponse response)
+        // In chunks, so that a response never holds a copy of a large frame.
+        private static async Task WriteRestAsync(Utf8JsonWriter json, ReadOnlyMemory<byte> rest, HttpResponse response)
         {
             for (; rest.Length > ChunkBytes; rest = rest[ChunkBytes..])
             {
                 json.WriteStringValueSegment(rest.Span[..ChunkBytes], isFinalSegment: false);
                 json.Flush();
-                if (!await ResponseBody.TryFlushAsync(response).ConfigureAwait(false))
-                    return false;
+                await ResponseBody.FlushAsync(response.HttpContext).ConfigureAwait(false);
             }
 
             json.WriteStringValueSegment(rest.Span, isFinalSegment: true);
-            return true;
         }
     }
 }

@@ -16,7 +16,7 @@ internal static class AkkaLogEvents
         "Removing receive buffers",
     ];
 
-    // Some Akka.NET components log with a string source instead of a type. That of Akka.Remote starts with "remoting".
+    // Some Akka.NET components log with a string source instead of a type. Akka.Remote's source starts with "remoting".
     public static string CategoryOf(LogEvent log) =>
         log.LogClass != typeof(DummyClassForStringSources) ? log.LogClass.FullName!
         : log.LogSource.StartsWith("remoting", StringComparison.Ordinal) ? $"{nameof(Akka)}.{nameof(Akka.Remote)}"
