@@ -23,6 +23,9 @@ internal sealed class LoginsActor(NodeRuntime runtime) : PartActor(runtime, Part
                 Runtime.Background.Observe(nameof(LoginsActor), _channel!.SendAsync(LoginCodec.Encode(message), to));
                 break;
             case LoginEffect.NotifyOwner(var replaced):
+                // The part has seen the presences leave the lists. The owner must not find them with TopicsOf or IsOnline either.
+                foreach (var views in Runtime.ViewPairs)
+                    views.WaitForPublish();
                 Runtime.Logins.Find(replaced.Key).FirstOrDefault(login => login.State == replaced)?.NotifyReplaced();
                 break;
             // Not over the limit: the same client has reconnected, so its previous connection is closed.

@@ -5,6 +5,8 @@ namespace PresenceTracker.Reading;
 /// <summary>The visible and the invisible presences of one shard. Only the shard writes; any thread can read without a lock.</summary>
 internal sealed class ShardViewPair(ShardView visible)
 {
+    private readonly Lock _publishLock = new();
+
     // Set while a batch that changes both views is being published. A presence that changes its visibility is briefly in neither view.
     private volatile ChangeBatch? _mixedBatch;
     private int _mixedBatchCount;
@@ -18,6 +20,7 @@ internal sealed class ShardViewPair(ShardView visible)
     /// <returns>The result of <see cref="ShardView.Publish(ChangeBatch)"/> for the visible presences.</returns>
     public IReadOnlyList<(string Key, bool IsPresent)> Publish(ChangeBatch batch)
     {
+        using var publishing = _publishLock.EnterScope();
         if (batch.InvisibleDiffs.IsEmpty)
             return visible.Publish(batch);
 
@@ -29,6 +32,9 @@ internal sealed class ShardViewPair(ShardView visible)
         _mixedBatch = null;
         return keys;
     }
+
+    /// <summary>Blocks while a batch is being published. Its changes appear in the lists first, and then in the key index.</summary>
+    public void WaitForPublish() => _publishLock.EnterScope().Dispose();
 
     /// <summary>
     /// Returns a key's visible and invisible presences without copying them, as one list for each topic and visibility that has any. It

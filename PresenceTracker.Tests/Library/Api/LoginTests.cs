@@ -174,6 +174,37 @@ public sealed class LoginTests : WebServerTest
     }
 
     /// <summary>Tracks without a leave grace, which could otherwise cover a gap between two sessions.</summary>
+    [Fact]
+    [Trait(Suite.Name, Suite.Integration)]
+    public async Task Replaced_waits_until_TopicsOf_omits_the_topics_of_the_old_session()
+    {
+        var clock = new InterceptedClock();
+        var options = new PresenceTrackerOptions
+        {
+            NodePort = 0,
+            Hocon = "akka.loglevel = OFF",
+            TimeProvider = clock,
+        };
+        var tracker = DisposeAfterTest(PresenceNode.Start(options)).Tracker;
+        using var old = await LogInAsync(tracker, "old", "ann", "laptop");
+        var wasEarly = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        // The shard reads the clock for the last-seen time, after it has updated the list and before it updates the key's topics.
+        // The pause there outlasts the periodic check of the login.
+        clock.OnRead = () =>
+        {
+            if (IsHalfRemoved())
+                wasEarly.TrySetResult(old.Replaced.Wait(TimeSpan.FromSeconds(2)) && IsHalfRemoved());
+        };
+        using var newer = await LogInAsync(tracker, "new", "ann", "phone");
+
+        Assert.False(await wasEarly.Task.InTime());
+        await old.Replaced.InTime();
+        Assert.Equal(["new"], tracker.TopicsOf("ann"));
+
+        bool IsHalfRemoved() => !tracker.List("old").Contains("ann") && tracker.TopicsOf("ann").Contains("old");
+    }
+
     private static async Task<PresenceLogin> LogInAsync(Tracker tracker, string topic, string key, string? connectionId = null)
     {
         var owner = Owner.Connection(connectionId ?? key);
@@ -228,5 +259,16 @@ public sealed class LoginTests : WebServerTest
         var tracker = DisposeAfterTest(PresenceNode.Start(options)).Tracker;
         await tracker.Ready.InTime();
         return tracker;
+    }
+
+    private sealed class InterceptedClock : TimeProvider
+    {
+        public Action? OnRead { get; set; }
+
+        public override DateTimeOffset GetUtcNow()
+        {
+            OnRead?.Invoke();
+            return base.GetUtcNow();
+        }
     }
 }
