@@ -8,6 +8,7 @@ namespace PresenceTracker.SignalR.Http;
 /// </summary>
 internal static class ResponseBody
 {
+    /// <summary>Flushes the body. Also call this after a write to the response stream, which does not report a disconnect.</summary>
     /// <exception cref="OperationCanceledException">The request was aborted.</exception>
     public static async ValueTask FlushAsync(HttpContext context) =>
         ThrowIfDisconnected(await context.Response.BodyWriter.FlushAsync(context.RequestAborted).ConfigureAwait(false));

@@ -173,7 +173,6 @@ public sealed class LoginTests : WebServerTest
         Assert.Equal(json, PresenceTracker.Wire.LoginCodec.Encode(PresenceTracker.Wire.LoginCodec.Decode(json)!));
     }
 
-    /// <summary>Tracks without a leave grace, which could otherwise cover a gap between two sessions.</summary>
     [Fact]
     [Trait(Suite.Name, Suite.Integration)]
     public async Task Replaced_waits_until_TopicsOf_omits_the_topics_of_the_old_session()
@@ -205,6 +204,7 @@ public sealed class LoginTests : WebServerTest
         bool IsHalfRemoved() => !tracker.List("old").Contains("ann") && tracker.TopicsOf("ann").Contains("old");
     }
 
+    /// <summary>Tracks without a leave grace, which could otherwise cover a gap between two sessions.</summary>
     private static async Task<PresenceLogin> LogInAsync(Tracker tracker, string topic, string key, string? connectionId = null)
     {
         var owner = Owner.Connection(connectionId ?? key);
