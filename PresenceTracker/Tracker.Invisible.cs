@@ -62,8 +62,7 @@ public sealed partial class Tracker
         if (GetAllByKey(topic, key, id.Owner) is not [var lease, ..])
             return new TrackResult(TrackStatus.NotTracked, null);
 
-        // A renewal lets this node take the lease over if the node that holds it does not respond, or runs a release without invisible
-        // presences.
+        // A renewal lets this node take the lease over if the node that holds it does not respond.
         var renewal = TrackAsync(topic, key, owner, lease.Meta, lease.LeaveGrace, orUpdate: false, cancellationToken, isInvisible);
         var result = await renewal.ConfigureAwait(false);
         return result with { Status = result.Status == TrackStatus.AlreadyTracked ? TrackStatus.Unchanged : TrackStatus.Updated };

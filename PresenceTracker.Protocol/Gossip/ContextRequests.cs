@@ -5,7 +5,7 @@ namespace PresenceTracker.Protocol.Gossip;
 /// again once it has caught up to that number. Only an answer is known to be current: other gossip may have waited in a buffer since before
 /// the outage, and a third node may be behind too. The direct link may stay broken, so a retry also goes through other peers, as in SWIM.
 /// All messages are <c>DigestContexts</c>, whose <c>AnswerTo</c> repeats the request's <c>Question</c>. The owner gets the ordinary gossip
-/// request to compare the bucket (group of contexts) that has its own, which every release answers. Relay messages name no bucket.
+/// request to compare the bucket (group of contexts) that has its own. Relay messages name no bucket.
 /// An open request is stored with the owner's <c>Peer</c>, both on the node that needs the answer and on each node that relays it.
 /// </summary>
 internal sealed class ContextRequests(GossipState state, SyncRule sync)

@@ -175,8 +175,7 @@ public sealed class Presence
     }
 
     /// <summary>
-    /// When the presence was tracked, in Unix seconds on its node's clock. An update does not change it. 0 if that node runs a release that
-    /// does not send this value.
+    /// When the presence was tracked, in Unix seconds on its node's clock. An update does not change it. 0 if it is unknown.
     /// </summary>
     public long SinceUnixSeconds
     {

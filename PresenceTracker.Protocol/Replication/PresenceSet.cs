@@ -279,8 +279,8 @@ public sealed class PresenceSet
     }
 
     /// <summary>
-    /// Logs an untrack and a track instead of an update, so that peers of every release see an ordinary leave or join. The join time is
-    /// new, because the old one would reveal that the user was there before.
+    /// Logs an untrack and a track instead of an update, so that peers see an ordinary leave or join. The join time is new, because the
+    /// old one would reveal that the user was there before.
     /// </summary>
     private TrackResult ToggleVisibility(Presence existing, string @ref, Meta meta, TimeSpan leaveGrace, long since)
     {

@@ -5,7 +5,7 @@ namespace PresenceTracker;
 /// </summary>
 /// <param name="Count">The number of presences that were removed or refreshed.</param>
 /// <param name="Unanswered">
-/// The nodes that hold matching presences but did not respond within 1 second, possibly including this node. Such a node is down, has a
-/// shard that is down, or runs a release that does not support the call. Its presences may stay listed.
+/// The nodes that hold matching presences but did not respond within 1 second, possibly including this node. Such a node is down, or has a
+/// shard that is down. Its presences may stay listed.
 /// </param>
 public sealed record HoldersResult(int Count, IReadOnlyList<NodeId> Unanswered);

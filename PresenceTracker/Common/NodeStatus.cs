@@ -35,9 +35,7 @@ public sealed record NodeStatus(
     /// </summary>
     public bool IsLinkBroken { get; init; }
 
-    /// <summary>
-    /// The last memory usage that the node reported, in bytes. Null if it has not reported any, or its release does not report it.
-    /// </summary>
+    /// <summary>The last memory usage that the node reported, in bytes. Null if it has not reported any.</summary>
     public long? MemoryBytes { get; init; }
 }
 
