@@ -5,6 +5,7 @@ namespace PresenceTracker.Tests.Samples;
 
 /// <summary>The sample is not in the solution, because its first build downloads Aspire's orchestrator and dashboard.</summary>
 [Trait(Suite.Name, Suite.Integration)]
+[Collection(ProcessCollection.Name)]
 public sealed class AspireTests
 {
     [LongFact]
@@ -17,30 +18,31 @@ public sealed class AspireTests
             "dotnet",
             ["run", "--no-build", "--project", project, "--", "--port", $"{port}", "--ConnectionStrings:redis", redis.Url]
         );
-        try
-        {
-            await AssertClusterAsync(port);
-        }
-        finally
-        {
-            // Killing `dotnet run` would leave the replicas running.
-            appHost.Terminate();
-            await appHost.ReadToEndAsync(TimeSpan.FromMinutes(1));
-        }
+        var failure = await Record.ExceptionAsync(() => AssertClusterAsync(port));
+
+        // Killing `dotnet run` would leave the replicas running.
+        appHost.Terminate();
+        var log = await appHost.ReadToEndAsync(TimeSpan.FromMinutes(1));
+        Assert.True(failure is null, $"{failure}\n{log}");
     }
 
     private static async Task AssertClusterAsync(int port)
     {
-        // The proxy chooses a replica for each connection.
+        // The proxy chooses a replica for each connection. Polls become rare after a slow start, so each makes many connections.
+        const int ConnectionsPerPoll = 30;
         using var http = new HttpClient { BaseAddress = new Uri($"http://localhost:{port}") };
         http.DefaultRequestHeaders.ConnectionClose = true;
-        var sizes = new Dictionary<string, int>();
         await Eventually.HoldsAsync("three replicas that list three nodes", TimeSpan.FromMinutes(2), async () =>
         {
             try
             {
-                var replica = (await http.GetFromJsonAsync<Replica>("/nodes"))!;
-                sizes[replica.Self] = replica.Nodes.Length;
+                var sizes = new Dictionary<string, int>();
+                for (var n = 0; n < ConnectionsPerPoll; n++)
+                {
+                    var replica = (await http.GetFromJsonAsync<Replica>("/nodes"))!;
+                    sizes[replica.Self] = replica.Nodes.Length;
+                }
+
                 return sizes.Values.ToList() is [3, 3, 3] ? null : string.Join(", ", sizes);
             }
             catch (HttpRequestException notListening)
