@@ -270,7 +270,10 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner, TimePro
                 return;
 
             _isRunning = true;
-            ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+            if (Array.Exists(_lanes, static lane => lane?.Count > 0 && lane.Peek().Payload is { IsLarge: true }))
+                LargeWriteQueue.Enqueue(this);
+            else
+                ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
         }
     }
 
