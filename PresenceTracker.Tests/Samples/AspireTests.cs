@@ -21,7 +21,8 @@ public sealed class AspireTests
         var failure = await Record.ExceptionAsync(() => AssertClusterAsync(port));
 
         // Killing `dotnet run` would leave the replicas running.
-        appHost.Terminate();
+        if (!appHost.HasExited)
+            appHost.Terminate();
         var log = await appHost.ReadToEndAsync(TimeSpan.FromMinutes(1));
         Assert.True(failure is null, $"{failure}\n{log}");
     }

@@ -27,6 +27,7 @@ public sealed class InMemoryTransport : Akka.Remote.Transport.Transport
     private readonly TaskCompletionSource<IAssociationEventListener> _listener = new();
     private readonly ConcurrentDictionary<End, bool> _ends = new();
     private readonly ConcurrentDictionary<InMemoryTransport, bool> _unreachable = new();
+    private ByteString? _handshake;
 
     public InMemoryTransport(ActorSystem system, Config config)
     {
@@ -37,6 +38,9 @@ public sealed class InMemoryTransport : Akka.Remote.Transport.Transport
 
     /// <summary>Whether the frames that this node writes are silently dropped.</summary>
     public bool LosesFrames { get; set; }
+
+    /// <summary>This node's ends of its open connections.</summary>
+    public IReadOnlySet<object> Connections => _ends.Keys.ToHashSet<object>();
 
     public static InMemoryTransport Of(Tracker tracker) => Listening[tracker.Self.Address];
 
@@ -51,6 +55,14 @@ public sealed class InMemoryTransport : Akka.Remote.Transport.Transport
             end.Close();
             end.Peer.Close();
         }
+    }
+
+    /// <summary>Delivers a connection attempt that has already timed out, as a node finds it in its accept queue after a pause.</summary>
+    public async Task DeliverAbandonedAttemptAsync(InMemoryTransport other)
+    {
+        var end = (End)await Associate(other._address);
+        end.Write(_handshake ?? throw new InvalidOperationException("This node has never had a connection."));
+        end.Close();
     }
 
     public void Heal(InMemoryTransport other)
@@ -121,7 +133,8 @@ public sealed class InMemoryTransport : Akka.Remote.Transport.Transport
 
         public override bool Write(ByteString payload)
         {
-            // The sender may reuse its buffer.
+            // The sender may reuse its buffer. Each connection begins with the same handshake.
+            _local._handshake ??= ByteString.CopyFrom(payload.Span);
             if (!_isClosed && !_local.LosesFrames)
                 Peer.Receive(new InboundPayload(ByteString.CopyFrom(payload.Span)));
             return !_isClosed;

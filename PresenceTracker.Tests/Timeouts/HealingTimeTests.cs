@@ -33,6 +33,35 @@ public sealed class HealingTimeTests : VirtualNodesTest
             Assert.InRange(await PartitionAndHealAsync(nodes, Seconds(tenths / 10.0), closesConnections: true), TimeSpan.Zero, Seconds(1));
     }
 
+    /// <summary>Akka.Remote stops reading the working connection in favor of the abandoned one.</summary>
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(1, 0)]
+    public async Task An_abandoned_connection_attempt_interrupts_a_link_for_at_most_2_s(int from, int to)
+    {
+        var nodes = await StartClusterAsync(count: 4);
+        var (sender, receiver) = (nodes[from].Tracker, nodes[to].Tracker);
+
+        await InMemoryTransport.Of(sender).DeliverAbandonedAttemptAsync(InMemoryTransport.Of(receiver));
+
+        Assert.InRange(RetryGate + await UntilReceivedAsync(sender, receiver), TimeSpan.Zero, Seconds(2));
+    }
+
+    [Fact]
+    public async Task A_connection_that_replaces_a_closed_one_stays_open()
+    {
+        var nodes = await StartClusterAsync(count: 2);
+        var transport = InMemoryTransport.Of(nodes[0].Tracker);
+
+        transport.Disconnect(InMemoryTransport.Of(nodes[1].Tracker));
+        await UntilReceivedAsync(nodes[1].Tracker, nodes[0].Tracker);
+        var connections = transport.Connections;
+        await Time.AdvanceAsync(Seconds(20));
+
+        Assert.NotEmpty(connections);
+        Assert.Equal(connections, transport.Connections);
+    }
+
     [Fact]
     public async Task Nodes_that_start_together_form_one_cluster_within_10_s_of_becoming_discoverable()
     {
@@ -68,6 +97,24 @@ public sealed class HealingTimeTests : VirtualNodesTest
 
         Array.ForEach(transports[1..], transports[0].Heal);
         return await Time.UntilAsync(() => nodes.All(node => node.Tracker.List(Room).KeyCount == keys));
+    }
+
+    /// <summary>Tracks a presence on the sender every 100 ms, so that it always has something to send.</summary>
+    /// <returns>The time until the next message arrives directly from the sender.</returns>
+    private async Task<TimeSpan> UntilReceivedAsync(Tracker sender, Tracker receiver)
+    {
+        long Received() => receiver.Nodes.Single(node => node.Node.Address == sender.Self.Address).Received.Messages;
+
+        await Time.AdvanceAsync(TimeSpan.Zero);
+        var (before, began) = (Received(), Time.GetTimestamp());
+        for (var n = 0; Received() == before; n++)
+        {
+            Assert.True(n < 600, "No message arrived within a minute.");
+            await sender.TrackAsync(Room, $"{n}", LongLease).InTime();
+            await Time.AdvanceAsync(Seconds(0.1));
+        }
+
+        return Time.GetElapsedTime(began);
     }
 
     private static Task TrackOnEachAsync(PresenceNode[] nodes, string name) =>

@@ -28,6 +28,10 @@ internal sealed class ReplicaMonitorActor : PartActor
     // allowed for the first contact.
     private static readonly TimeSpan AliasDelay = TimeSpan.FromMilliseconds(700);
 
+    // When a peer connects again, Akka.Remote stops reading the older connection, and does not resume if the newer one closes. The peer
+    // may still write to the older one, so it is closed unless the peer is heard or connects within this time (decision 14).
+    private static readonly TimeSpan UnreadConnectionDelay = TimeSpan.FromMilliseconds(1500);
+
     private readonly RemotePeers _peers;
     private readonly TrackerProbe? _trackerProbe; // Asks an Akka.Cluster member whether it runs a tracker, before the handshake.
     private readonly MonitorPart _part;
@@ -123,6 +127,7 @@ internal sealed class ReplicaMonitorActor : PartActor
                 Runtime.Metrics.MembershipReceived(envelope.Message);
                 Runtime.Ports.OnReceived(envelope.FromAddress); // Ports tests a peer's port before a send, unless it is known to be open.
                 _silentPeers.OnReceived(envelope.FromAddress, envelope.Message);
+                Timers.Cancel(new ReconnectDue(envelope.FromAddress));
                 if (envelope.Message is MembershipMessage.Welcome welcome)
                     Tell(Part.Delivery, new DeliveryCommand.Expect(welcome.Members)); // A new node's sends wait for these members.
                 Handle(new MembershipInput.MessageReceived(envelope.FromAddress, envelope.Message));
@@ -130,11 +135,11 @@ internal sealed class ReplicaMonitorActor : PartActor
             case ActorIdentity answer:
                 _trackerProbe?.OnIdentity(answer);
                 break;
-            case AssociatedEvent opened:
-                Runtime.Ports.Connected($"{opened.RemoteAddress.Host}:{opened.RemoteAddress.Port}");
+            case AssociationEvent { RemoteAddress: { Host: { } host, Port: { } port } } change:
+                OnConnectionChanged($"{host}:{port}", change);
                 break;
-            case DisassociatedEvent or AssociationErrorEvent:
-                OnDisassociated(((AssociationEvent)message).RemoteAddress);
+            case ReconnectDue(var address):
+                _peers.Reconnect(address);
                 break;
             case ThisActorSystemQuarantinedEvent:
                 Handle(new MembershipInput.AddressTakenOver());
@@ -229,9 +234,18 @@ internal sealed class ReplicaMonitorActor : PartActor
             MemoryMib = message is MembershipMessage.Ack ? (int)(Environment.WorkingSet >> 20) : 0,
         };
 
-    private void OnDisassociated(Address? remote)
+    private void OnConnectionChanged(string address, AssociationEvent change)
     {
-        if (remote is { Host: { } host, Port: { } port } && $"{host}:{port}" is var address)
+        if (change is not AssociatedEvent && change.IsInbound)
+            Schedule(new ReconnectDue(address), UnreadConnectionDelay);
+        else
+            Timers.Cancel(new ReconnectDue(address));
+
+        if (change is AssociatedEvent)
+        {
+            Runtime.Ports.Connected(address);
+        }
+        else
         {
             Runtime.Ports.Disconnected(address);
             Handle(new MembershipInput.PeerUnreachable(address));
@@ -254,6 +268,8 @@ internal sealed class ReplicaMonitorActor : PartActor
     private sealed record AliasesDue(SeedResolver.Resolved Seed);
 
     private sealed record LinkCheckDue(INodeLink Link);
+
+    private sealed record ReconnectDue(string Address);
 
     private sealed record ResolveSeedsDue;
 }
