@@ -133,8 +133,10 @@ public sealed class InMemoryTransport : Akka.Remote.Transport.Transport
 
         public override bool Write(ByteString payload)
         {
-            // The sender may reuse its buffer. Each connection begins with the same handshake.
+            // A node's first frame is its handshake, which is the same on every connection.
             _local._handshake ??= ByteString.CopyFrom(payload.Span);
+
+            // The sender may reuse its buffer.
             if (!_isClosed && !_local.LosesFrames)
                 Peer.Receive(new InboundPayload(ByteString.CopyFrom(payload.Span)));
             return !_isClosed;

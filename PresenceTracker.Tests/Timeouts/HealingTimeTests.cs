@@ -44,7 +44,7 @@ public sealed class HealingTimeTests : VirtualNodesTest
 
         await InMemoryTransport.Of(sender).DeliverAbandonedAttemptAsync(InMemoryTransport.Of(receiver));
 
-        Assert.InRange(RetryGate + await UntilReceivedAsync(sender, receiver), TimeSpan.Zero, Seconds(2));
+        Assert.InRange(RetryGate + await UntilReceivedAsync(sender, receiver), Seconds(1), Seconds(2));
     }
 
     [Fact]

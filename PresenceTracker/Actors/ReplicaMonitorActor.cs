@@ -28,15 +28,15 @@ internal sealed class ReplicaMonitorActor : PartActor
     // allowed for the first contact.
     private static readonly TimeSpan AliasDelay = TimeSpan.FromMilliseconds(700);
 
-    // When a peer connects again, Akka.Remote stops reading the older connection, and does not resume if the newer one closes. The peer
-    // may still write to the older one, so it is closed unless the peer is heard or connects within this time (decision 14).
-    private static readonly TimeSpan UnreadConnectionDelay = TimeSpan.FromMilliseconds(1500);
+    // A displaced connection is closed after this time, unless a message or a new connection shows that the peer can reach this node.
+    private static readonly TimeSpan ReconnectDelay = TimeSpan.FromMilliseconds(1500);
 
     private readonly RemotePeers _peers;
     private readonly TrackerProbe? _trackerProbe; // Asks an Akka.Cluster member whether it runs a tracker, before the handshake.
     private readonly MonitorPart _part;
     private readonly SeedAliases _seeds;
     private readonly SilentPeers _silentPeers; // Decides when a peer has not answered for so long that its connection is replaced.
+    private readonly DisplacedConnections _displaced = new();
     private readonly ImmutableArray<IDiscovery> _discoveries;
     private readonly int _addressesMax;
     private readonly SeedResolver _seedResolver;
@@ -127,7 +127,8 @@ internal sealed class ReplicaMonitorActor : PartActor
                 Runtime.Metrics.MembershipReceived(envelope.Message);
                 Runtime.Ports.OnReceived(envelope.FromAddress); // Ports tests a peer's port before a send, unless it is known to be open.
                 _silentPeers.OnReceived(envelope.FromAddress, envelope.Message);
-                Timers.Cancel(new ReconnectDue(envelope.FromAddress));
+                if (envelope.Message is not MembershipMessage.Announcement) // Other nodes may have relayed an announcement.
+                    Timers.Cancel(new ReconnectDue(envelope.FromAddress));
                 if (envelope.Message is MembershipMessage.Welcome welcome)
                     Tell(Part.Delivery, new DeliveryCommand.Expect(welcome.Members)); // A new node's sends wait for these members.
                 Handle(new MembershipInput.MessageReceived(envelope.FromAddress, envelope.Message));
@@ -139,6 +140,7 @@ internal sealed class ReplicaMonitorActor : PartActor
                 OnConnectionChanged($"{host}:{port}", change);
                 break;
             case ReconnectDue(var address):
+                _displaced.OnReconnecting(address);
                 _peers.Reconnect(address);
                 break;
             case ThisActorSystemQuarantinedEvent:
@@ -236,17 +238,16 @@ internal sealed class ReplicaMonitorActor : PartActor
 
     private void OnConnectionChanged(string address, AssociationEvent change)
     {
-        if (change is not AssociatedEvent && change.IsInbound)
-            Schedule(new ReconnectDue(address), UnreadConnectionDelay);
-        else
-            Timers.Cancel(new ReconnectDue(address));
-
+        Timers.Cancel(new ReconnectDue(address));
         if (change is AssociatedEvent)
         {
+            _displaced.OnOpened(address, change.IsInbound);
             Runtime.Ports.Connected(address);
         }
         else
         {
+            if (_displaced.OnClosed(address, change.IsInbound))
+                Schedule(new ReconnectDue(address), ReconnectDelay);
             Runtime.Ports.Disconnected(address);
             Handle(new MembershipInput.PeerUnreachable(address));
             Tell(Part.Overlay, new TopologyInput.PeerUnreachable(address));
