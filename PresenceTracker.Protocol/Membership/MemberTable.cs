@@ -278,6 +278,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
             return;
 
         Change(member, MemberState.Up, suspicion: null, step);
+        step.Schedule(new MembershipTimer.MissedFailuresDue(Token: 0, member.Node), options.ContactInterval);
         step.Emit(
             before == MemberState.Down ? new MembershipEffect.NodeReturned(member.Record) : new MembershipEffect.NodeTrusted(member.Node)
         );

@@ -185,6 +185,9 @@ public sealed class MembershipCore
             case MembershipTimer.SuspicionOver over:
                 _suspicions.OnTimer(over, step);
                 break;
+            case MembershipTimer.MissedFailuresDue due:
+                _suspicions.OnTimer(due, step);
+                break;
             // This periodic timer also drives the housekeeping. OnContactDue returns false if the timer is outdated.
             case MembershipTimer.ContactDue when _contacts.OnContactDue(timer.Token, step):
                 _state.Members.RemoveOverdue(step);

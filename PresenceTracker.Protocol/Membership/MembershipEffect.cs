@@ -98,6 +98,9 @@ public abstract record MembershipTimer(ulong Token)
     /// <summary>A suspicion has timed out.</summary>
     public sealed record SuspicionOver(ulong Token, NodeId Node) : MembershipTimer(Token);
 
+    /// <summary>Time to send the latest failures to a member that has refuted a suspicion.</summary>
+    public sealed record MissedFailuresDue(ulong Token, NodeId Node) : MembershipTimer(Token);
+
     /// <summary>Time to contact the addresses that have not answered or are lost.</summary>
     public sealed record ContactDue(ulong Token) : MembershipTimer(Token);
 

@@ -77,6 +77,12 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
         }
     }
 
+    public void OnTimer(MembershipTimer.MissedFailuresDue timer, MembershipStep step)
+    {
+        if (state.Members.Find(timer.Node) is { } member)
+            SendMissedFailures(member, step);
+    }
+
     /// <summary>
     /// Runs periodically. Notifies a member of its suspicion if this node accuses it, or if the suspicion is older than its shortest
     /// timeout. A live member answers with its refutation, which must have been lost on its way here.
@@ -90,26 +96,12 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
         }
     }
 
-    /// <summary>
-    /// Sends the latest failures to each member that has refuted a suspicion, and so may have missed them in a network partition. No other
-    /// node would confirm its own suspicions of the dead. Waits <c>ContactInterval</c> after the refutation, so that the nodes that were
-    /// partitioned with the member have returned too. Deviation: SWIM §4.1 reports a failure only for a while.
-    /// </summary>
+    /// <summary>Runs periodically, for members that their timer skipped, as after a pause of this node or a change of neighbors.</summary>
     public void SendMissedFailures(MembershipStep step)
     {
-        var returned = state
-            .Members.All.Where(member =>
-                member.MayHaveMissedFailures && state.GossipsTo(member.Address) && step.Now - member.Since >= state.Options.ContactInterval
-            )
-            .ToArray();
-        if (returned.Length == 0)
-            return;
-
-        var last = DownMembers.Take(MembershipOptions.UpdatesPerMessageMax).ToArray();
-        foreach (var member in returned)
+        foreach (var member in state.Members.All)
         {
-            member.MayHaveMissedFailures = false;
-            SendAccusations(last, member, step);
+            SendMissedFailures(member, step);
         }
     }
 
@@ -119,6 +111,18 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
     /// </summary>
     public void SendFailuresToNewNeighbor(Member neighbor, MembershipStep step) =>
         SendAccusations(DownMembers.TakeWhile(dead => dead.Since > neighbor.JoinedAt), neighbor, step);
+
+    // A member that has refuted a suspicion may have missed the latest failures in a network partition, and no other node would confirm
+    // its own suspicions of the dead. Waits ContactInterval after the refutation, so that the nodes that were partitioned with the member
+    // have returned too. Deviation: SWIM §4.1 reports a failure only for a while.
+    private void SendMissedFailures(Member member, MembershipStep step)
+    {
+        if (!member.MayHaveMissedFailures || !state.GossipsTo(member.Address) || step.Now - member.Since < state.Options.ContactInterval)
+            return;
+
+        member.MayHaveMissedFailures = false;
+        SendAccusations(DownMembers.Take(MembershipOptions.UpdatesPerMessageMax), member, step);
+    }
 
     private void SendAccusations(IEnumerable<Member> dead, Member to, MembershipStep step)
     {

@@ -143,6 +143,29 @@ public sealed class SuspicionTests
         Assert.Equal([new MemberUpdate(members[0], 2, UpdateKind.Alive)], announced.Updates.AsEnumerable());
     }
 
+    /// <summary>The member lists the dead node's presences until this report and its own suspicion timeout have passed.</summary>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(300)]
+    [InlineData(700)]
+    public void Missed_failures_are_sent_one_contact_interval_after_a_refutation(int offsetMilliseconds)
+    {
+        var driver = WithMembersAndNoPendingUpdates(B, C, D);
+        driver.MarkDown(reporter: D, member: C);
+        driver.MarkDown(reporter: D, member: B);
+        driver.AdvanceAcking((10 * Second) + (offsetMilliseconds * Millisecond), D);
+        driver.Receive(Announcement(B, refutation: 2));
+
+        var before = driver.AdvanceAcking(Second - Millisecond, B, D);
+        var after = driver.AdvanceAcking(2 * Millisecond, B, D);
+
+        Assert.DoesNotContain(before.Sent<MembershipMessage.Announcement>(), ReportsFailureToB);
+        Assert.Contains(after.Sent<MembershipMessage.Announcement>(), ReportsFailureToB);
+
+        static bool ReportsFailureToB((string To, MembershipMessage.Announcement Message) sent) =>
+            sent.To == B.Address && sent.Message.Updates.Any(update => update.Node == C);
+    }
+
     [Fact]
     public void Refutation_is_not_resent_for_a_member_that_has_since_gone_down()
     {
