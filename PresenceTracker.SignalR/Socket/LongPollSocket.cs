@@ -16,11 +16,15 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
     // The slowest download rate that the idle timeout allows for.
     private const int BytesPerSecondMin = 10_000;
 
-    // The idle timeout between two polls, not counting the download. It is short, because a client polls again right after a response.
-    private static readonly TimeSpan PollGapMax = TimeSpan.FromSeconds(5);
+    // The idle timeout between two polls, not counting the download, as in SignalR. A client polls again right after a response, but
+    // that response can wait for seconds behind the downloads of other clients.
+    private static readonly TimeSpan PollGapMax = TimeSpan.FromSeconds(15);
+
+    // How long the client has to fetch the last frames of a closed session.
+    private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(5);
 
     // The longest download. With PollGapMax, it equals the WebSocket idle timeout. By default, phoenix.js abandons a response after 20 s.
-    private static readonly TimeSpan ReadTimeMax = TimeSpan.FromSeconds(55);
+    private static readonly TimeSpan ReadTimeMax = TimeSpan.FromSeconds(45);
 
     private const int PostsMax = 4;
     private const int OutgoingFramesMax = 64;
@@ -32,7 +36,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
     private readonly Channel<PostedFrame> _posted = Channel.CreateBounded<PostedFrame>(PostedFramesMax);
     private readonly Channel<PolledFrame> _outbox = Channel.CreateBounded<PolledFrame>(OutgoingFramesMax);
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TimeoutSource _idle = new(Window, time);
+    private readonly TimeoutSource _idle = new(PollGapMax, time);
     private (ReadOnlyMemory<byte> Frame, WebSocketMessageType Type) _reading;
     private int _outgoingBytes;
     private long _pooledBytes;
@@ -119,7 +123,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
     public Task CloseAndDrainAsync()
     {
         Abort();
-        return Abandoned.IsCancellationRequested ? Task.CompletedTask : _outbox.Reader.Completion.WaitAsync(PollGapMax, time);
+        return Abandoned.IsCancellationRequested ? Task.CompletedTask : _outbox.Reader.Completion.WaitAsync(CloseTimeout, time);
     }
 
     /// <returns>False if the connection has ended.</returns>
@@ -200,7 +204,7 @@ internal sealed class LongPollSocket(TimeProvider time, BytePool pool) : WebSock
 
         // The timer is not disposed: it still ends a last response that the client does not read.
         Abort();
-        _idle.Restart(PollGapMax);
+        _idle.Restart(CloseTimeout);
     }
 
     public override Task<WebSocketReceiveResult> ReceiveAsync(ArraySegment<byte> buffer, CancellationToken cancellationToken) =>

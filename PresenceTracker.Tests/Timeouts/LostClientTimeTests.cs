@@ -137,10 +137,10 @@ public sealed class LostClientTimeTests : VirtualNodesTest
     }
 
     [Theory]
-    [InlineData(0, 8)]
-    [InlineData(100, 18)]
+    [InlineData(0, 18)]
+    [InlineData(100, 28)]
     [InlineData(700, 63)]
-    public async Task A_long_polling_client_that_stops_polling_leaves_after_8_to_63_s(int responseKilobytes, int seconds)
+    public async Task A_long_polling_client_that_stops_polling_leaves_after_18_to_63_s(int responseKilobytes, int seconds)
     {
         await StartAsync();
         var meta = Metas.From(new { text = new string('x', 4_000) });
