@@ -8,6 +8,12 @@ namespace PresenceTracker.Tests.Samples;
 /// <summary>A browser tab of the TeamChat sample. All actions use the keyboard.</summary>
 internal sealed class TeamChatTab
 {
+    /// <summary>
+    /// The timeout for a view that makes a node index 100,000 names. In a debug build, that takes several seconds of CPU time, which a busy
+    /// machine multiplies.
+    /// </summary>
+    public const float IndexingTimeoutMs = 120_000;
+
     private readonly ConcurrentQueue<IWebSocket> _sockets = new();
 
     private TeamChatTab(IPage page, string userName)
@@ -61,7 +67,7 @@ internal sealed class TeamChatTab
         await Expect(tab.ByLabel("Your name")).ToBeFocusedAsync();
         await page.Keyboard.InsertTextAsync(userName);
         await page.Keyboard.PressAsync("Enter");
-        await Expect(tab.ChannelCounts.First).Not.ToBeEmptyAsync();
+        await Expect(tab.ChannelCounts.First).Not.ToBeEmptyAsync(new() { Timeout = IndexingTimeoutMs });
         return tab;
     }
 

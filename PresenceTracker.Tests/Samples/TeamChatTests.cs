@@ -187,7 +187,7 @@ public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITe
     {
         await ada.OpenChannelAsync("community");
         await Expect(bob.ChannelCounts).ToHaveTextAsync(["3", "100,001", "0", "0"]);
-        await Expect(ada.Page.Locator("#members .count")).ToHaveTextAsync("100,001");
+        await Expect(ada.Page.Locator("#members .count")).ToHaveTextAsync("100,001", new() { Timeout = TeamChatTab.IndexingTimeoutMs });
         await Expect(ada.MemberNames).ToContainTextAsync(["Ada", "Agile Amber Alpaca", "Agile Amber Badger"]);
         Assert.InRange(await ada.MemberList.GetByText("Simulated").CountAsync(), 29, 69);
 
@@ -213,7 +213,9 @@ public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITe
 
         var groups = ada.Page.Locator(".groups button");
         await ada.ByLabel("Find a member").PressSequentiallyAsync("amber ÁGILE e ");
-        await Expect(ada.MemberNames).ToHaveTextAsync(["Agile Amber Eagle", "Agile Amber Elk"]);
+        await Expect(ada.MemberNames)
+            .ToHaveTextAsync(["Agile Amber Eagle", "Agile Amber Elk"], new() { Timeout = TeamChatTab.IndexingTimeoutMs });
+        await Expect(ada.PresentMembers).ToHaveAttributeAsync("aria-busy", "false");
         await Expect(groups).ToHaveTextAsync(["1 Online", "1 Away", "0 Do not disturb"]);
         await groups.Nth(1).PressAsync("Enter");
         await Expect(ada.MemberNames).ToHaveTextAsync(["Agile Amber Eagle"]);
@@ -302,6 +304,7 @@ public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITe
         await Library.Api.Expect.UntilAsync(() => oneTabPerNode.Any(tab => tab.Sockets.Last().IsClosed), "a tab to lose its connection");
         var (disconnected, connected) = bob.Sockets.Last().IsClosed ? (bob, cat) : (cat, bob);
         await Expect(disconnected.Banner).ToHaveTextAsync("Connection lost. Reconnecting…");
+        await Expect(disconnected.PresentMembers).ToHaveAttributeAsync("aria-busy", "true");
         await connected.SendAsync("Sent during the outage");
         mayReconnect.SetResult();
         await Expect(disconnected.Messages.Last).ToHaveTextAsync("Sent during the outage");

@@ -18,7 +18,7 @@ const GROUP_LABELS = { here: STATUS_LABELS.online, idle: STATUS_LABELS.away, bus
 export function MemberList({ channel, onSelect }: { channel: Channel; onSelect: (person: Person) => void }) {
   const [search, setSearch] = useState("");
   const [group, setGroup] = useState<string>();
-  const { scrollRef, users, offset, rows, height, total, hasMore, groups, isLoading, error } =
+  const { scrollRef, users, offset, rows, height, total, hasMore, groups, isLoading, status, error } =
     usePresenceList<MemberMeta>(channel.topic, { rowHeight: ROW_HEIGHT, search, group });
   const stored = useStoredMembers(channel, search);
   return (
@@ -48,7 +48,7 @@ export function MemberList({ channel, onSelect }: { channel: Channel; onSelect: 
       <ErrorText error={error} />
       <section className="scroll" aria-label="Member list" ref={scrollRef}>
         {height === 0 && !isLoading && !error && <p className="hint">No matching members are here now.</p>}
-        <ul className="present" aria-label="Present members" style={{ height }}>
+        <ul className="present" aria-label="Present members" aria-busy={status !== "active"} style={{ height }}>
           {rows.map(({ id, index, top, user }) => (
             <li key={id} style={{ top }} aria-posinset={index + 1} aria-setsize={hasMore ? -1 : total} aria-busy={!user}>
               {user ? <Member user={user} onSelect={onSelect} /> : <div className="person placeholder" />}
