@@ -94,7 +94,7 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
         await Expect(Row(bob, "ann")).ToBeVisibleAsync();
     }
 
-    [BrowserFact]
+    [LongFact]
     public async Task A_page_reports_a_killed_server_and_rejoins_when_the_server_restarts()
     {
         await using var first = Start("00:00:00.5", LocalPreset);

@@ -125,7 +125,7 @@ public sealed class PackageTests(PackageFolder packages)
     }
 
     /// <summary>Packing the Host publishes it, which can remove the static web assets from a package that is being built.</summary>
-    [Fact]
+    [LongFact]
     public async Task SignalR_package_keeps_its_scripts_when_the_Host_is_packed_concurrently()
     {
         _packed = await packages.BuildInOrderAsync(

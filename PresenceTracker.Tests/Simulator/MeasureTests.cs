@@ -37,7 +37,7 @@ public sealed class MeasureTests
         Assert.Equal(1, await wrong.ExitedAsync());
     }
 
-    [Fact]
+    [LongFact]
     [Trait(Suite.Name, Suite.Integration)]
     public void Parallel_measurements_return_the_same_reports_in_the_requested_order()
     {

@@ -5,11 +5,9 @@ namespace PresenceTracker.Tests.Simulator;
 /// <summary>Tests the simulator's command line, and that a seed reproduces its run.</summary>
 public sealed class ReplayTests
 {
-    public static TheoryData<ulong> Seeds => LongTests.AreOn ? [3, 18] : [18];
-
-    [Theory]
-    [MemberData(nameof(Seeds))]
-    [HasLongForm]
+    [LongTheory]
+    [InlineData(3)]
+    [InlineData(18)]
     [Trait(Suite.Name, Suite.Integration)]
     public async Task Same_seed_produces_the_same_trace_in_any_process_and_another_seed_does_not(ulong seed)
     {

@@ -8,17 +8,23 @@ public sealed class SwarmCommandTests(ITestOutputHelper output)
 {
     /// <summary>From 300 seeds on, the command also fails if a kind of fault had no effect, or if convergence was too slow.</summary>
     [Fact]
-    public async Task The_first_300_seeds_pass_every_checker_converge_and_cover_every_fault()
+    [HasLongForm]
+    public async Task The_first_seeds_pass_every_checker()
     {
+        var seeds = LongTests.AreOn ? 300 : 100;
+
         var printed = await ConsoleProcess.ExecuteWhenIdleAsync(
             "dotnet",
             typeof(SwarmOptions).Assembly.Location,
             "swarm",
             "--seeds",
-            "300"
+            $"{seeds}"
         );
 
-        Assert.Contains("150 of 300 seeds, 0 failed", printed, StringComparison.Ordinal);
-        Figures.Print(output, Assert.Single(printed.Split('\n'), line => line.StartsWith("300 seeds, 0 failed", StringComparison.Ordinal)));
+        Assert.Contains($"{seeds / 2} of {seeds} seeds, 0 failed", printed, StringComparison.Ordinal);
+        Figures.Print(
+            output,
+            Assert.Single(printed.Split('\n'), line => line.StartsWith($"{seeds} seeds, 0 failed", StringComparison.Ordinal))
+        );
     }
 }

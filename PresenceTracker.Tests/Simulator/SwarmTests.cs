@@ -23,7 +23,7 @@ public sealed class SwarmTests
             seeds: LongTests.AreOn ? 500 : 12
         );
 
-    [Fact]
+    [LongFact]
     public void Messages_arrive_after_many_nodes_have_joined_and_left() => Run(from: 12105, seeds: 1);
 
     // In this seed, a shard restarts while a node is down. That node returns with a user who has a second tab on a suspect node.

@@ -5,7 +5,7 @@ namespace PresenceTracker.Tests.Host.Api;
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class OpenApiClientTests
 {
-    [NodeFact]
+    [LongFact]
     public async Task A_TypeScript_client_generated_from_the_OpenAPI_document_compiles_and_runs()
     {
         await ThirdPartyClients.InstalledAsync();

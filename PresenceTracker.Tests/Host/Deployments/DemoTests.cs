@@ -70,7 +70,7 @@ public sealed class DemoTests
         Assert.False(demo.HasGroup(), "something that the demo has started still runs");
     }
 
-    [Fact]
+    [LongFact]
     public async Task The_chat_demo_keeps_working_and_reports_the_leave_when_a_server_is_killed()
     {
         var http = FreePorts.TakeRange(2);

@@ -47,7 +47,7 @@ public sealed class SecretRotationTests : IAsyncLifetime
         _folder.Dispose();
     }
 
-    [Fact]
+    [LongFact]
     public async Task Every_secret_is_rotated_on_three_Hosts_under_traffic_without_a_401_or_a_leave()
     {
         // The third Host starts with both generations, as in a rolling restart, and joins Hosts that have only the old one.

@@ -4,7 +4,7 @@ namespace PresenceTracker.Tests.SignalR.Views;
 [Trait(Suite.Name, Suite.Integration)]
 public sealed class ViewProgramTests(ITestOutputHelper output)
 {
-    [Theory]
+    [LongTheory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_write_allocates_no_more_when_its_key_has_thousands_of_presences(bool usesIcu)
