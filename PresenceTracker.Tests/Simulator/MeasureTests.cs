@@ -38,7 +38,6 @@ public sealed class MeasureTests
     }
 
     [LongFact]
-    [Trait(Suite.Name, Suite.Integration)]
     public void Parallel_measurements_return_the_same_reports_in_the_requested_order()
     {
         Measurement[] asked = [new ClockMeasurement(), new PauseMeasurement(), new ClockMeasurement()];

@@ -8,7 +8,6 @@ public sealed class ReplayTests
     [LongTheory]
     [InlineData(3)]
     [InlineData(18)]
-    [Trait(Suite.Name, Suite.Integration)]
     public async Task Same_seed_produces_the_same_trace_in_any_process_and_another_seed_does_not(ulong seed)
     {
         var first = PresenceTracker.Simulator.Simulation.Run(seed, isTraced: true);

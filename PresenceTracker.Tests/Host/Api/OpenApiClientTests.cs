@@ -2,7 +2,6 @@ using PresenceTracker.Tests.Clients;
 
 namespace PresenceTracker.Tests.Host.Api;
 
-[Trait(Suite.Name, Suite.Integration)]
 public sealed class OpenApiClientTests
 {
     [LongFact]

@@ -8,7 +8,6 @@ using Microsoft.Extensions.Logging;
 namespace PresenceTracker.Tests.Host.Security;
 
 /// <summary>Rotates the API key, the cluster token and the webhook secret as the manual describes it, one Host after another.</summary>
-[Trait(Suite.Name, Suite.Integration)]
 [Collection(SlowProcessCollection.Name)]
 public sealed class SecretRotationTests : IAsyncLifetime
 {
