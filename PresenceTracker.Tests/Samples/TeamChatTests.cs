@@ -7,9 +7,11 @@ using static Microsoft.Playwright.Assertions;
 namespace PresenceTracker.Tests.Samples;
 
 /// <summary>Builds the TeamChat sample outside the repository, and uses it as three users. Each step continues from the last.</summary>
-[Collection(UserProgramCollection.Name)]
-[Trait(Suite.Name, Suite.Integration)]
-public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITestOutputHelper output) : IClassFixture<Chromium>
+/// <remarks>It runs alone, because a tab that stalls for 12 s misses a token renewal, and its user leaves.</remarks>
+[Collection(ProcessCollection.Name)]
+public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITestOutputHelper output)
+    : IClassFixture<PackageFolder>,
+        IClassFixture<Chromium>
 {
     private const string CatName = "Cat <img src=x onerror=injected()>";
     private const string Markup = "<b>bold</b> &amp; <script>injected()</script>";
@@ -30,8 +32,7 @@ public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITe
 
     private string Url => $"http://127.0.0.1:{_port}/";
 
-    [BrowserAndNpmFact]
-    [HasLongForm]
+    [LongFact]
     public async Task Three_users_can_use_every_feature_and_their_pages_recover_when_a_node_is_killed()
     {
         using var folder = new TestFolder();
@@ -271,7 +272,7 @@ public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITe
         Assert.False(Assert.Single(tab.Sockets).IsClosed);
     }
 
-    /// <summary>Kills node 1. With long tests on, also restarts node 1 and kills node 2.</summary>
+    /// <summary>Kills node 1, restarts it, and kills node 2.</summary>
     private async Task CheckFailoverAsync(
         ConsoleProcess launcher,
         TeamChatTab ada,
@@ -311,14 +312,11 @@ public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITe
 
         await AssertRecoveredAsync(adaMovesTo: "random", expectedCounts: ["1", "100,001", "0", "1"]);
 
-        if (LongTests.AreOn)
-        {
-            await launcher.WriteLineAsync("1");
-            await launcher.PrintsAsync("Node 1 is up", StartTimeout);
-            await launcher.WriteLineAsync("2");
-            await launcher.PrintsAsync("Node 2 is down");
-            await AssertRecoveredAsync(adaMovesTo: "engineering", expectedCounts: ["1", "100,001", "1", "0"]);
-        }
+        await launcher.WriteLineAsync("1");
+        await launcher.PrintsAsync("Node 1 is up", StartTimeout);
+        await launcher.WriteLineAsync("2");
+        await launcher.PrintsAsync("Node 2 is down");
+        await AssertRecoveredAsync(adaMovesTo: "engineering", expectedCounts: ["1", "100,001", "1", "0"]);
 
         // Ada's first tab was on the killed node. Her previous channel counts her until the other node has detected the crash.
         async Task AssertRecoveredAsync(string adaMovesTo, string[] expectedCounts)
