@@ -18,7 +18,7 @@ public sealed class TwoProcessesTests
             (Tracker, ".WithPresenceTracker(presence => presence.Seeds.Add($\"127.0.0.1:{seed}\"))")
         );
 
-    [Theory]
+    [LongTheory]
     [InlineData(".WithExtension<PresenceTrackerExtensionProvider>()")]
     [InlineData(
         ".AddHocon(\"akka.extensions = [\\\"PresenceTracker.PresenceTrackerExtensionProvider, PresenceTracker\\\"]\", HoconAddMode.Prepend)"

@@ -69,7 +69,7 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
         await Expect(bob.Locator("strong")).ToHaveTextAsync("1");
     }
 
-    [BrowserFact]
+    [LongFact]
     public async Task A_user_is_listed_again_after_a_network_outage_and_after_a_back_navigation()
     {
         await using var server = Start(leaveGrace: "00:00:00.5");

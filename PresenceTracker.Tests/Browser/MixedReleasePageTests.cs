@@ -5,7 +5,6 @@ using static Microsoft.Playwright.Assertions;
 namespace PresenceTracker.Tests.Browser;
 
 /// <summary>A page without a build step, behind a load balancer that sends each request for a script to either of two releases.</summary>
-[Trait(Suite.Name, Suite.Integration)]
 public sealed class MixedReleasePageTests(Chromium chromium) : IClassFixture<Chromium>
 {
     private const string Scripts = "/lib/presence-tracker-client";
@@ -37,7 +36,7 @@ public sealed class MixedReleasePageTests(Chromium chromium) : IClassFixture<Chr
         </script>
         """;
 
-    [BrowserAndNpmFact]
+    [LongFact]
     public async Task A_page_lists_its_users_whichever_release_serves_each_script()
     {
         await JavaScriptClient.BuiltAsync();

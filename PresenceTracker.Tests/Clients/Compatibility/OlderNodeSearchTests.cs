@@ -2,12 +2,11 @@ using PresenceTracker.SignalR.Client;
 
 namespace PresenceTracker.Tests.Clients.Compatibility;
 
-[Trait(Suite.Name, Suite.Integration)]
 public sealed class OlderNodeSearchTests
 {
     private const string ReleaseWithoutSearch = "0.5.0";
 
-    [NodeFact]
+    [LongFact]
     public async Task Both_clients_show_that_an_older_node_rejects_a_search_and_recover_without_it()
     {
         using var release = HostFolder.OfRelease(ReleaseWithoutSearch);

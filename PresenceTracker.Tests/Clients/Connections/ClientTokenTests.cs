@@ -59,8 +59,7 @@ public sealed class ClientTokenTests : WebServerTest
         await Expect.UntilAsync(() => host.Tracker.List(Room).Contains("bob"), "bob to be listed");
     }
 
-    [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
+    [LongFact]
     public async Task Rooms_messages_friends_and_token_expiry_work_with_a_Host_of_0_3()
     {
         using var release = HostFolder.OfRelease("0.3.0");

@@ -91,7 +91,7 @@ public sealed class JavaScriptClientTests
     }
 
     /// <summary>The build is committed, so that installing it needs no compiler.</summary>
-    [NodeFact]
+    [LongFact]
     public async Task Npm_installs_the_client_from_the_Git_URL()
     {
         using var folder = new TestFolder();

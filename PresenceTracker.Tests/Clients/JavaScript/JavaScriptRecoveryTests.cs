@@ -12,7 +12,7 @@ public sealed class JavaScriptRecoveryTests(ITestOutputHelper output)
     [NodeFact]
     public Task The_client_converges_after_random_calls_and_faults() => RunOnCurrentHostAsync("model");
 
-    [NodeFact]
+    [LongFact]
     public async Task The_client_converges_and_survives_a_token_expiry_on_a_server_of_0_3()
     {
         using var release = HostFolder.OfRelease("0.3.0");

@@ -127,7 +127,7 @@ public sealed class SortOrderTests
         }
     }
 
-    [Fact]
+    [LongFact]
     public async Task Turkish_keeps_its_dotless_i_as_a_letter_of_its_own()
     {
         await using var host = await HostProcess.StartAsync("--hub-sort-by", "name", "--hub-sort-culture", "tr-TR");
@@ -137,7 +137,7 @@ public sealed class SortOrderTests
         Assert.Equal(["Yılmaz"], await SearchAsync(host, "YI", "search"));
     }
 
-    [Fact]
+    [LongFact]
     public async Task A_culture_changes_the_order_and_which_letters_match()
     {
         await using var host = await HostProcess.StartAsync("--hub-sort-by", "name", "--hub-sort-culture", "sv-SE");
