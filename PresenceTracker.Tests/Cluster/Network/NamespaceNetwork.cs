@@ -6,6 +6,10 @@ namespace PresenceTracker.Tests.Cluster.Network;
 /// Linux network namespaces on one bridge, between which nftables can drop packets silently. The tests can always reach every namespace.
 /// Needs root, <c>ip</c> and <c>nft</c>. Disposing it removes the namespaces and the bridge.
 /// </summary>
+/// <remarks>
+/// Use it only in a collection that long runs execute alone, such as <see cref="TimeoutCollection"/>. When the machine's addresses change,
+/// Chromium aborts the requests of every browser test with <c>ERR_NETWORK_CHANGED</c>.
+/// </remarks>
 internal sealed class NamespaceNetwork : IAsyncDisposable
 {
     /// <summary>The address at which the namespaces reach the tests.</summary>

@@ -3,8 +3,7 @@ using PresenceTracker.Tests.Cluster.Network;
 namespace PresenceTracker.Tests.Host.Clusters;
 
 /// <summary>Two Hosts that listen on 0.0.0.0, as the container image does, in IPv6-only and dual-stack networks.</summary>
-[Collection(SlowProcessCollection.Name)]
-[Trait(Suite.Name, Suite.Integration)]
+[Collection(TimeoutCollection.Name)]
 public sealed class Ipv6ClusterTests(ITestOutputHelper output)
 {
     private static readonly string[] Names = ["first.test", "second.test"];

@@ -7,8 +7,7 @@ namespace PresenceTracker.Tests.Host.Webhooks;
 
 /// <summary>Three Hosts with moving clients and a webhook receiver. After each fault, the receiver must agree with the lists.</summary>
 /// <remarks>A reset event tells the receiver to discard its list, and is followed by a join for every presence.</remarks>
-[Collection(SlowProcessCollection.Name)]
-[Trait(Suite.Name, Suite.Integration)]
+[Collection(TimeoutCollection.Name)]
 public sealed class WebhookConvergenceTests(ITestOutputHelper output)
 {
     private const int Users = 60;
@@ -30,7 +29,7 @@ public sealed class WebhookConvergenceTests(ITestOutputHelper output)
 
     private string[] Arguments => [.. _backend.Arguments, "--api-key", ApiKey];
 
-    [Fact]
+    [LongFact]
     public async Task Receiver_is_correct_after_a_partition_without_a_reset()
     {
         var network = new ProxyNetwork();
