@@ -3675,7 +3675,7 @@ var ScrollingList = class extends Unproxied {
 };
 
 // <stdin>
-var VERSION = "0.7.0";
+var VERSION = "0.8.0";
 export {
   ConnectionLostError,
   CountsView,
