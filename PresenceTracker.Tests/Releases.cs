@@ -18,15 +18,18 @@ internal static class Releases
 
     public const string Fifth = "0.5.0";
 
-    /// <summary>The latest release, which must form one cluster with the current code.</summary>
-    public const string Previous = "0.6.0";
+    /// <summary>Its nodes must be rejected.</summary>
+    public const string BeforePrevious = "0.6.0";
 
-    public static IReadOnlyList<string> All { get; } = [First, Second, Third, Fourth, Fifth, Previous];
+    /// <summary>The latest release, which must form one cluster with the current code.</summary>
+    public const string Previous = "0.7.0";
+
+    public static IReadOnlyList<string> All { get; } = [First, Second, Third, Fourth, Fifth, BeforePrevious, Previous];
 
     /// <summary>The releases whose samples are built. That is slow, so only <c>.ci/long</c> builds all of them.</summary>
     public static IReadOnlyList<string> WithSamples { get; } = LongTests.AreOn ? All : [Previous];
 
-    /// <returns>A tar stream of the Host's assemblies. Only the Hosts that a test or a benchmark runs are kept.</returns>
+    /// <returns>A tar stream of the Host's assemblies. Only the Hosts of the last two releases are kept.</returns>
     public static Stream OpenHost(string version) => Open($"{version}-host.tar.gz");
 
     /// <returns>A tar stream of the samples' sources.</returns>

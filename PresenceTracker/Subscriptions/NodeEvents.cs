@@ -49,19 +49,17 @@ internal sealed class NodeEvents
     /// </summary>
     public void RemoveConnections(HolderCall call)
     {
-        HashSet<string> signedOut = [];
         foreach (var id in call.Ids)
         {
             if (UserConnections.SignInIdOf(id) is { } signInId)
             {
-                signedOut.Add(id.Key);
                 Raise(SignedOut, nameof(SignedOut), id.Key, signInId);
             }
         }
 
         // Kick users before connections: a client whose connection is closed may reconnect at once, and must not be kicked again by its
-        // user id. Release 0.6 adds a kick of the whole user to each sign-out, which must be ignored.
-        foreach (var id in call.Ids.Where(id => UserConnections.IsDisconnect(id) && !signedOut.Contains(id.Key)))
+        // user id.
+        foreach (var id in call.Ids.Where(UserConnections.IsDisconnect))
         {
             RemoveUser(id.Key, call.Text);
         }

@@ -49,11 +49,6 @@ internal static class MembershipCodec
             Node = NamesCodec.Encode(record.Node),
             Refutation = record.Refutation,
             Release = record.Release,
-            // Release 0.6 treats a node without these flags as one that lacks the features.
-            TakesMessages = true,
-            ReplicatesTables = true,
-            StoresInvisible = true,
-            EndsStreams = true,
             Epochs =
             {
                 record.Epochs.Select(epoch => new Schema.ShardEpoch
@@ -85,16 +80,9 @@ internal static class MembershipCodec
             epochs
         )
         {
-            Release = DecodeRelease(record),
+            Release = (uint)record.Number(Schema.NodeRecord.ReleaseFieldNumber, 0, int.MaxValue, "a release"),
         };
     }
-
-    // Records have the number from release 0.7 on. Before that, only those of 0.6 have ends_streams.
-    private static uint DecodeRelease(in FieldIndex record) =>
-        record.Has(Schema.NodeRecord.ReleaseFieldNumber)
-            ? (uint)record.Number(Schema.NodeRecord.ReleaseFieldNumber, 0, int.MaxValue, "a release")
-        : record.Flag(Schema.NodeRecord.EndsStreamsFieldNumber) ? 6u
-        : 0u;
 
     // The node has the same field number in Leaving and RemovalNotice.
     private static NodeId DecodeNode(in FieldIndex fields, string name) =>

@@ -6,12 +6,12 @@ namespace PresenceTracker.Tests.Host.Upgrades;
 public sealed class UnsupportedReleaseTests
 {
     private const string Room = "room:1";
-    private const string Advice = "Upgrade through 0.6, or restart all nodes";
+    private const string Advice = "Upgrade through 0.7, or restart all nodes";
 
     [Fact]
     public async Task An_old_Host_that_joins_is_rejected_and_stops()
     {
-        using var folder = HostFolder.OfRelease(Releases.Fifth);
+        using var folder = HostFolder.OfRelease(Releases.BeforePrevious);
         await using var cluster = await HostCluster.StartAsync(1);
 
         var old = cluster.Add(folder.Program);
@@ -23,7 +23,7 @@ public sealed class UnsupportedReleaseTests
     [Fact]
     public async Task A_current_Host_that_joins_an_old_cluster_leaves_it_and_stops()
     {
-        using var folder = HostFolder.OfRelease(Releases.Fifth);
+        using var folder = HostFolder.OfRelease(Releases.BeforePrevious);
 
         // On a busy machine, the old Host could otherwise declare the new one down while that is still starting.
         var config = folder.PathOf("node.conf");
@@ -39,7 +39,7 @@ public sealed class UnsupportedReleaseTests
     [LongFact]
     public async Task Current_Hosts_keep_running_if_an_old_one_joins_through_the_previous_release_but_no_further_one_joins()
     {
-        using var folder = HostFolder.OfRelease(Releases.Fifth);
+        using var folder = HostFolder.OfRelease(Releases.BeforePrevious);
         using var previous = HostFolder.OfRelease(Releases.Previous);
         await using var cluster = await HostCluster.StartAsync(1, previous);
         var (seed, current) = (cluster.Hosts[0], cluster.Add());
@@ -68,7 +68,7 @@ public sealed class UnsupportedReleaseTests
     [InlineData(true)]
     public async Task An_old_and_a_current_Host_in_one_Akka_Cluster_do_not_become_peers(bool isOldFirst)
     {
-        using var folder = HostFolder.OfRelease(Releases.Fifth);
+        using var folder = HostFolder.OfRelease(Releases.BeforePrevious);
         var (port, config) = (FreePorts.Take(), folder.PathOf("cluster.conf"));
         await File.WriteAllTextAsync(
             config,
@@ -109,7 +109,7 @@ public sealed class UnsupportedReleaseTests
 
     private static async Task AssertRejectsAsync(HostProcess current, HostProcess old)
     {
-        var warning = $"Node {old.NodeAddress} was rejected because it runs release 0.5 or earlier. {Advice}";
+        var warning = $"Node {old.NodeAddress} was rejected because it runs release 0.6 or earlier. {Advice}";
         await Eventually.HoldsAsync("the warning", TimeSpan.FromSeconds(90), () =>
             Task.FromResult(current.Log.Contains(warning, StringComparison.Ordinal) ? null : current.Log)
         );

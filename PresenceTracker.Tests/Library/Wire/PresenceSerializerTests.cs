@@ -201,19 +201,16 @@ public sealed class PresenceSerializerTests : IDisposable
         });
     }
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_record_without_a_release_is_supported_only_with_the_flags_of_release_0_6(bool endsStreams)
+    [Fact]
+    public void A_record_without_a_release_is_unsupported()
     {
         var sent = new MembershipEnvelope(Alpha.Address, new MembershipMessage.Announcement(new NodeRecord(Alpha, 1, []), []));
         var encoded = PresenceTracker.Wire.Schema.Announcement.Parser.ParseFrom(_serializer.ToBinary(sent));
-        Assert.True(encoded.Self is { TakesMessages: true, ReplicatesTables: true, StoresInvisible: true, EndsStreams: true });
-        (encoded.Self.Release, encoded.Self.EndsStreams) = (0, endsStreams);
+        encoded.Self.Release = 0;
 
         var read = (MembershipEnvelope)_serializer.FromBinary(Google.Protobuf.MessageExtensions.ToByteArray(encoded), "mt");
 
-        Assert.Equal(endsStreams, ReleaseNumber.IsSupported(Assert.IsType<MembershipMessage.Announcement>(read.Message).Self.Release));
+        Assert.False(ReleaseNumber.IsSupported(Assert.IsType<MembershipMessage.Announcement>(read.Message).Self.Release));
     }
 
     [Fact]

@@ -33,25 +33,4 @@ public sealed class DelayedSignOutTests : WebServerTest
         await Expect.UntilAsync(() => kicked.Contains("last"), "a real kick");
         Assert.Equal(["last"], kicked);
     }
-
-    [Fact]
-    public async Task The_kick_that_release_0_6_adds_to_a_sign_out_disconnects_no_other_device()
-    {
-        var tracker = DisposeAfterTest(await HubApp.StartInMemoryAsync()).Tracker;
-        var (signedOut, kicked) = (new ConcurrentQueue<string>(), new ConcurrentQueue<string>());
-        tracker.Events.SignedOut += (userId, _) => signedOut.Enqueue(userId);
-        tracker.UserRemoved += (userId, _) => kicked.Enqueue(userId);
-        var node = new NodeId("old:1", default);
-        Presence[] requests =
-        [
-            UserConnections.ToSignOut(node, "ann", "sign-in"),
-            UserConnections.ToDisconnect(node, "ann"),
-            UserConnections.ToDisconnect(node, "bob"),
-        ];
-
-        tracker.Events.RemoveConnections(new HolderCall(HolderAction.Disconnect, [.. requests.Select(request => request.Id)]));
-
-        await Expect.UntilAsync(() => kicked.Contains("bob") && signedOut.Contains("ann"), "the sign-out and the real kick");
-        Assert.Equal(["bob"], kicked);
-    }
 }
