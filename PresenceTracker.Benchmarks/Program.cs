@@ -15,9 +15,9 @@ if (args is [HubProgram.Name, var backplane, ..])
     return 0;
 }
 
-if (args is [PresenceHubProgram.Name, var libraries, var kind, ..])
+if (args is [PresenceHubProgram.Name, var kind, ..])
 {
-    await ReleaseContext.RunAsync(libraries, PresenceHubProgram.RunAsync, kind, args.ElementAtOrDefault(3));
+    await PresenceHubProgram.RunAsync(kind, args.ElementAtOrDefault(2));
     return 0;
 }
 
@@ -39,15 +39,9 @@ if (args is [BaselineSocketProgram.Name])
     return 0;
 }
 
-if (args is [FirstPageProgram.Name, var version])
+if (args is [FirstPageProgram.Name])
 {
-    await FirstPageProgram.RunAsync(version);
-    return 0;
-}
-
-if (args is [SortedPageProcess.Name, var release])
-{
-    await ReleaseContext.RunAsync(release, SortedPageProcess.ServeAsync);
+    await FirstPageProgram.RunAsync();
     return 0;
 }
 

@@ -60,7 +60,6 @@ internal static class ScenariosCommand
             count is >= 1 and <= 10
         );
         var host = new Option<FileInfo>("--host") { Description = "The Host's DLL for the deploy benchmark. Default: it is published." };
-        var baseline = new Option<FileInfo>("--baseline-host") { Description = "The DLL of the 0.5.0 Host, for the deploy benchmark." };
         var command = new Command("scenarios", "Runs the end-to-end benchmarks. The exit code is 0 if all targets are met.")
         {
             only,
@@ -72,7 +71,6 @@ internal static class ScenariosCommand
             clients,
             servers,
             host.AcceptExistingOnly(),
-            baseline.AcceptExistingOnly(),
             json,
             write,
         };
@@ -90,8 +88,7 @@ internal static class ScenariosCommand
                                 DeployKind.Large,
                                 Clients(parsed) ?? DeployScenario.LargeClientsDefault,
                                 parsed.GetValue(servers),
-                                parsed.GetValue(host)?.FullName,
-                                parsed.GetValue(baseline)?.FullName
+                                parsed.GetValue(host)?.FullName
                             )
                             {
                                 ReplacesAll = parsed.GetValue(isLong),
@@ -100,8 +97,7 @@ internal static class ScenariosCommand
                                 DeployKind.Small,
                                 DeployScenario.SmallClients,
                                 parsed.GetValue(servers),
-                                parsed.GetValue(host)?.FullName,
-                                parsed.GetValue(baseline)?.FullName
+                                parsed.GetValue(host)?.FullName
                             ),
                             new DeployScenario(
                                 DeployKind.Application,

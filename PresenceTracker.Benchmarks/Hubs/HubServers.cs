@@ -15,9 +15,6 @@ internal sealed class HubServers(HubProcess first, HubProcess second, Process? r
     public static Task<HubServers> StartTrackerAsync(bool withOnlineList, bool usesPgo = false) =>
         StartClusterAsync(withOnlineList ? PresenceHubProgram.OursWithOnlineList : HubProgram.Ours, usesPgo);
 
-    /// <summary>Starts servers for rooms with the libraries of an archived release.</summary>
-    public static Task<HubServers> StartReleaseAsync(string version, bool usesPgo) => StartClusterAsync(HubProgram.Ours, usesPgo, version);
-
     public static Task<HubServers> StartWithViewsAsync() => StartClusterAsync(PresenceHubProgram.OursWithViews, usesPgo: false);
 
     /// <returns>Null if <c>redis-server</c> is not on the PATH.</returns>
@@ -69,12 +66,12 @@ internal sealed class HubServers(HubProcess first, HubProcess second, Process? r
         }
     }
 
-    private static async Task<HubServers> StartClusterAsync(string kind, bool usesPgo, string version = ReleaseContext.Current)
+    private static async Task<HubServers> StartClusterAsync(string kind, bool usesPgo)
     {
-        var seed = await StartAsync([kind], usesPgo, version);
-        return new HubServers(seed, await StartAsync([kind, seed.Node], usesPgo, version), redis: null);
+        var seed = await StartAsync([kind], usesPgo);
+        return new HubServers(seed, await StartAsync([kind, seed.Node], usesPgo), redis: null);
     }
 
-    private static Task<HubProcess> StartAsync(string[] arguments, bool usesPgo, string version = ReleaseContext.Current) =>
-        HubProcess.StartWithShortWarmUpAsync([PresenceHubProgram.Name, version, .. arguments], usesPgo: usesPgo);
+    private static Task<HubProcess> StartAsync(string[] arguments, bool usesPgo) =>
+        HubProcess.StartWithShortWarmUpAsync([PresenceHubProgram.Name, .. arguments], usesPgo: usesPgo);
 }

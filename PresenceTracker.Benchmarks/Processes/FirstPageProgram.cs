@@ -7,23 +7,21 @@ using PresenceTracker.Benchmarks.Hubs;
 
 namespace PresenceTracker.Benchmarks.Processes;
 
-/// <summary>Times the first sorted page of a large topic in a new process, with the current library or an archived release.</summary>
+/// <summary>Times the first sorted page of a large topic in a new process.</summary>
 internal static class FirstPageProgram
 {
     public const string Name = "first-page";
     public const int Keys = 1_000_000;
 
-    public static async Task<Result> StartAsync(string version)
+    public static async Task<Result> StartAsync()
     {
-        var start = DotnetCommand.Of([typeof(FirstPageProgram).Assembly.Location, Name, version], core: null);
+        var start = DotnetCommand.Of([typeof(FirstPageProgram).Assembly.Location, Name], core: null);
         start.Environment[DotnetCommand.InvariantGlobalization] = "0";
         using var process = Process.Start(start)!;
         return JsonSerializer.Deserialize<Result>(await process.StandardOutput.ReadToEndAsync())!;
     }
 
-    public static Task RunAsync(string version) => ReleaseContext.RunAsync(version, MeasureAsync);
-
-    public static async Task MeasureAsync()
+    public static async Task RunAsync()
     {
         await using var app = await StartNodeAsync();
         var tracker = app.Services.GetRequiredService<Tracker>();
@@ -31,13 +29,10 @@ internal static class FirstPageProgram
 
         var (heap, since) = (Heap.Bytes(), Stopwatch.StartNew());
         var page = await tracker.ReadViewAsync(ViewQuery.ForPage("room", offset: 0, limit: 50, sortBy: "name"));
-        var version = typeof(Tracker).Assembly.GetName().Version!.ToString(fieldCount: 3);
-        Console.WriteLine(
-            JsonSerializer.Serialize(new Result(version, since.Elapsed.TotalSeconds, (Heap.Bytes() - heap) / page.Total!.Value))
-        );
+        Console.WriteLine(JsonSerializer.Serialize(new Result(since.Elapsed.TotalSeconds, (Heap.Bytes() - heap) / page.Total!.Value)));
     }
 
-    public static async Task<WebApplication> StartNodeAsync()
+    private static async Task<WebApplication> StartNodeAsync()
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
@@ -48,6 +43,5 @@ internal static class FirstPageProgram
         return app;
     }
 
-    /// <param name="Version">The version of the library that was loaded.</param>
-    internal sealed record Result(string Version, double Seconds, long BytesPerKey);
+    internal sealed record Result(double Seconds, long BytesPerKey);
 }

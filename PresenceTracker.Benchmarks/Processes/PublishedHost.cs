@@ -8,7 +8,7 @@ internal static class PublishedHost
     /// <summary>Returns the path of the Host's DLL. The first call publishes it.</summary>
     public static Task<string> ProgramAsync() => Published.Value;
 
-    public static string RepositoryRoot()
+    private static string RepositoryRoot()
     {
         var root = AppContext.BaseDirectory;
         while (!File.Exists(Path.Combine(root, "PresenceTracker.sln")))

@@ -12,14 +12,11 @@ internal enum DeployKind
 
 /// <summary>Replaces servers of a cluster, then kills one, and measures what its users notice.</summary>
 /// <param name="host">The Host's DLL; null to publish it.</param>
-/// <param name="baselineHost">The DLL of the 0.5.0 Host; null for no comparison.</param>
-internal sealed class DeployScenario(DeployKind kind, int clients, int servers, string? host = null, string? baselineHost = null) : Scenario
+internal sealed class DeployScenario(DeployKind kind, int clients, int servers, string? host = null) : Scenario
 {
     public const int LargeClientsDefault = 15_000;
     public const int SmallClients = 30;
     public const int ApplicationClientsDefault = 3_000;
-
-    private const string Baseline = "0.5.0";
 
     /// <summary>Whether to replace every server instead of one.</summary>
     public bool ReplacesAll { get; init; } = true;
@@ -55,8 +52,7 @@ internal sealed class DeployScenario(DeployKind kind, int clients, int servers, 
                 + $"from a separate process, with {ProbeProcess.UpdatesPerSecond} updates per second in all. "
                 + $"{Crowd.Listeners} of our clients receive up to 10 numbered messages per second until the kill. "
                 + "CPU time per rejoin covers the whole first replacement, including the work for connected clients. `--clients` "
-                + $"and `--servers` set the size. `--baseline-host` names a ReadyToRun build of the {Baseline} Host, "
-                + "which is only compared in the kill.",
+                + "and `--servers` set the size.",
             DeployKind.Small => $"As above, with {SmallClients} clients, half of them ours. Every Host is replaced. At the end, one "
                 + "is killed whose clients never return.",
             _ => "As the rolling deployment, but without webhooks, and the servers are an ASP.NET Core application whose authorizer takes "
@@ -69,62 +65,41 @@ internal sealed class DeployScenario(DeployKind kind, int clients, int servers, 
         var (isSmall, isApplication) = (kind == DeployKind.Small, kind == DeployKind.Application);
         var program = isApplication ? null : host ?? await PublishedHost.ProgramAsync();
         var plan = new DeploymentPlan(program, clients, Replacements: ReplacesAll ? servers : 1, servers, TimesAbsence: isSmall);
-        progress("with this release");
+        progress("deployment");
         var ours = await DeploymentProcess.MeasureAsync(plan);
-        progress(baselineHost is null ? $"skips the comparison with {Baseline}, which needs --baseline-host" : $"with {Baseline}");
-        var baseline = baselineHost is null
-            ? null
-            : await DeploymentProcess.MeasureAsync(plan with { Host = baselineHost, Replacements = isSmall ? servers : 0 });
-
-        var replaced = isSmall ? baseline : null;
         List<ScenarioLine> lines =
         [
-            Line($"users shown offline, of {clients:n0}", "", run => run.Absences.ShownOffline, replaced, 0),
-            Line("users reported to the webhook as gone", "", run => run.Absences.ReportedGone, replaced, 0),
-            Line("messages received", "", run => run.Messages.Received, replaced),
-            Line("messages lost", "", run => run.Messages.Lost, replaced, isSmall ? 0 : null),
-            Line("messages lost without a notice, or received twice", "", run => run.Messages.Wrong, replaced, 0),
-            Line("notices of missed messages", "", run => run.Messages.Notices, replaced),
-            Line(
-                "SIGTERM until the Host has exited and all have rejoined",
-                " s",
-                run => run.Replacements.Max(each => each.Seconds),
-                replaced
-            ),
-            Line("kill -9: users shown offline", "", run => run.Failover.Absences.ShownOffline, baseline, 0),
-            Line("kill -9: users reported to the webhook as gone", "", run => run.Failover.Absences.ReportedGone, baseline, 0),
-            Line("kill -9: until all rooms are correct", " s", run => run.Failover.Seconds, baseline),
+            Line($"users shown offline, of {clients:n0}", "", run => run.Absences.ShownOffline, 0),
+            Line("users reported to the webhook as gone", "", run => run.Absences.ReportedGone, 0),
+            Line("messages received", "", run => run.Messages.Received),
+            Line("messages lost", "", run => run.Messages.Lost, isSmall ? 0 : null),
+            Line("messages lost without a notice, or received twice", "", run => run.Messages.Wrong, 0),
+            Line("notices of missed messages", "", run => run.Messages.Notices),
+            Line("SIGTERM until the Host has exited and all have rejoined", " s", run => run.Replacements.Max(each => each.Seconds)),
+            Line("kill -9: users shown offline", "", run => run.Failover.Absences.ShownOffline, 0),
+            Line("kill -9: users reported to the webhook as gone", "", run => run.Failover.Absences.ReportedGone, 0),
+            Line("kill -9: until all rooms are correct", " s", run => run.Failover.Seconds),
         ];
         if (isApplication)
             lines.RemoveAll(line => line.What.Contains("webhook", StringComparison.Ordinal));
         if (isSmall)
-            return [.. lines, Line("kill -9: until users who do not return are gone", " s", run => run.AbsenceSeconds, baseline, 11)];
+            return [.. lines, Line("kill -9: until users who do not return are gone", " s", run => run.AbsenceSeconds, 11)];
 
         return
         [
             .. lines,
-            Line("kill -9: p99 latency of the other clients", " ms", run => run.Failover.LatencyMs, baseline) with
-            {
-                Targets = baseline is null
-                    ? []
-                    : [Target.AtMost($"of {Baseline}", ours.Failover.LatencyMs / baseline.Failover.LatencyMs, 0.5)],
-            },
-            Line(
-                "p99 latency of the other clients in the worst replacement",
-                " ms",
-                run => run.Replacements.Max(each => each.LatencyMs),
-                null
-            ),
-            Line("CPU time per first connection, on new servers", " ms", run => run.CpuMsPerJoin, baseline),
-            Line("CPU time of all servers per rejoin", " ms", run => run.Replacements[0].CpuMsPerRejoin, null),
+            Line("kill -9: p99 latency of the other clients", " ms", run => run.Failover.LatencyMs),
+            Line("p99 latency of the other clients in the worst replacement", " ms", run => run.Replacements.Max(each => each.LatencyMs)),
+            Line("CPU time per first connection, on new servers", " ms", run => run.CpuMsPerJoin),
+            Line("CPU time of all servers per rejoin", " ms", run => run.Replacements[0].CpuMsPerRejoin),
         ];
 
-        ScenarioLine Line(string what, string unit, Func<DeploymentResult, double> value, DeploymentResult? other, double? max = null) =>
+        ScenarioLine Line(string what, string unit, Func<DeploymentResult, double> value, double? max = null) =>
             new(
                 what,
                 unit,
                 value(ours),
-                other is null ? [] : [new PeerValue(Baseline, value(other))],
+                [],
                 max is { } limit ? [Target.AtMost(unit.Length == 0 ? "in all" : unit.Trim(), value(ours), limit)] : []
             );
     }

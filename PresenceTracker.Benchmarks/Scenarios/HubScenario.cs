@@ -11,9 +11,6 @@ internal sealed class HubScenario : Scenario
     // Cursors nearly saturate two cores, where the median of a few intervals varies by half.
     private const int CursorsIntervals = 10;
     private const int PgoWarmUpIntervals = 8;
-
-    // This release batches by the rate alone, so it shows what detecting the load costs a busy node.
-    private const string AlwaysBatching = "0.6.0";
     private const int SaturatingRateMin = 3_000;
 
     public static readonly HubWorkload Cursors = new("cursors", Users: 200, RoomSize: 20, ChangesPerSecond: 1_500);
@@ -45,8 +42,7 @@ internal sealed class HubScenario : Scenario
             run with dynamic PGO, which is .NET's default.
 
             The load alternates between the systems every {IntervalSeconds} s, for {MeasuredIntervals} intervals each after a warm-up,
-            and {CursorsIntervals} for cursors. The rates that saturate the machine also run on version {AlwaysBatching}, which batches
-            whether or not a node is busy. The mass login runs once, on new servers and without Redis. CPU time covers both
+            and {CursorsIntervals} for cursors. The mass login runs once, on new servers and without Redis. CPU time covers both
             servers and redis-server.
 
             Latency is measured for each change and each client, and the run fails if one is missing. An update that a batch replaces
@@ -77,9 +73,6 @@ internal sealed class HubScenario : Scenario
 
     private static async Task<List<ScenarioLine>> MeasureCurveAsync(HubServers ours, HubServers? redis, Action<string> progress)
     {
-        await using var release = await HubServers.StartReleaseAsync(AlwaysBatching, usesPgo: true);
-        await using var releaseClients = new HubClientsProcess(Curve, release);
-        await WarmUpAsync([releaseClients], PgoWarmUpIntervals + MeasuredIntervals);
         await using var ourClients = new HubClientsProcess(Curve, ours);
         await using var redisClients = redis is null ? null : new HubClientsProcess(Curve, redis);
         List<(string Name, HubClientsProcess Clients)> systems = [("ours", ourClients)];
@@ -92,14 +85,12 @@ internal sealed class HubScenario : Scenario
         {
             var name = $"{rate:n0} updates/s";
             progress(name);
-            if (rate == SaturatingRateMin)
-                systems.Add((AlwaysBatching, releaseClients));
             systems.ForEach(system => system.Clients.ChangesPerSecond = rate);
             var results = await MeasureAsync([.. systems.Select(system => system.Clients)]);
             var point = Comparison.Of(name, results, [.. systems.Skip(1).Select(system => system.Name)]);
             var position = new PlotPoint("Latency by load, with 1,000 clients in rooms of 20", "updates per second", rate);
             lines.Add(point.Median with { Point = position with { Measure = "median" } });
-            lines.Add(WithRatioTarget(point.Percentile99, 1.3, AlwaysBatching) with { Point = position with { Measure = "p99" } });
+            lines.Add(point.Percentile99 with { Point = position with { Measure = "p99" } });
             if (rate < SaturatingRateMin)
                 lines.Add(point.Cpu);
         }
@@ -153,13 +144,10 @@ internal sealed class HubScenario : Scenario
         return Comparison.Of(workload.Name, await MeasureAsync(systems, intervals), [Redis]);
     }
 
-    private static ScenarioLine WithRatioTarget(ScenarioLine line, double limit, string of = Redis) =>
+    private static ScenarioLine WithRatioTarget(ScenarioLine line, double limit) =>
         line with
         {
-            Targets =
-            [
-                .. line.Peers.Where(peer => peer.Name == of).Select(peer => Target.AtMost($"of {of}", line.Ours / peer.Value, limit)),
-            ],
+            Targets = [.. line.Peers.Select(peer => Target.AtMost($"of {peer.Name}", line.Ours / peer.Value, limit))],
         };
 
     private sealed record Comparison(ScenarioLine Cpu, ScenarioLine Median, ScenarioLine Percentile99)

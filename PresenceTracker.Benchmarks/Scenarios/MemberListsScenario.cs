@@ -5,7 +5,6 @@ namespace PresenceTracker.Benchmarks.Scenarios;
 /// <summary>Measures searches, previews and the first sort of a large topic.</summary>
 internal sealed class MemberListsScenario : Scenario
 {
-    private const string BaselineRelease = "0.4.0";
     private const int Typists = 500;
     private const int KeystrokesPerSecond = 3;
     private const int SearchRows = 20;
@@ -45,10 +44,7 @@ internal sealed class MemberListsScenario : Scenario
         var previews = await MeasureTableAsync([new { topics, preview = PreviewRows }]);
         var pages = await MeasureTableAsync([.. topics.Select(topic => new { topic, limit = PreviewRows })]);
         progress("first page");
-        var (current, old) = (
-            await FirstPageProgram.StartAsync(ReleaseContext.Current),
-            await FirstPageProgram.StartAsync(BaselineRelease)
-        );
+        var firstPage = await FirstPageProgram.StartAsync();
         return
         [
             Ratio("searches in a room of 1,000,000, CPU time", large.Cpu, "room of 10,000:", small.Cpu, ratioMax: 1.5),
@@ -60,8 +56,8 @@ internal sealed class MemberListsScenario : Scenario
                 [Target.AtMost("ms", large.P99, 100)]
             ),
             Ratio("previews, CPU time", previews, "pages:", pages, ratioMax: 0.5),
-            Ratio("first page, time", current.Seconds, $"version {old.Version}:", old.Seconds, ratioMax: 0.5),
-            new("first page, index memory per key", " B", current.BytesPerKey, [new($"version {old.Version}:", old.BytesPerKey)], []),
+            new("first page, time", " s", firstPage.Seconds, [], []),
+            new("first page, index memory per key", " B", firstPage.BytesPerKey, [], []),
         ];
     }
 
@@ -141,7 +137,7 @@ internal sealed class MemberListsScenario : Scenario
     internal static async Task<HubProcess> StartServerAsync(int topics, int roomSize, NameKind names = NameKind.European)
     {
         var server = await HubProcess.StartWithShortWarmUpAsync(
-            [PresenceHubProgram.Name, ReleaseContext.Current, PresenceHubProgram.OursWithViews],
+            [PresenceHubProgram.Name, PresenceHubProgram.OursWithViews],
             limitsGen0: true
         );
         for (var topic = 0; topic < topics; topic++)

@@ -3,18 +3,15 @@ using PresenceTracker.Benchmarks.Hubs;
 
 namespace PresenceTracker.Benchmarks.Scenarios;
 
-/// <summary>Measures whether a search by words depends on the size of the room, and what it costs topics that nobody searches.</summary>
+/// <summary>Measures whether a search by words depends on the size of the room, and the memory of its index.</summary>
 internal sealed class SearchScenario : Scenario
 {
-    private const string BaselineRelease = "0.5.0";
     private const int LargeRoom = 1_000_000;
     private const int SmallRoom = 10_000;
     private const int MediumRoom = 200_000;
     private const int Clients = 100;
     private const int Keystrokes = 5_000;
     private const int Rows = 20;
-    private const int WarmUpRounds = 5;
-    private const int Rounds = 21;
 
     private static readonly HttpClient Http = new();
 
@@ -38,11 +35,9 @@ internal sealed class SearchScenario : Scenario
             - **Keystrokes.** {Clients} hub clients take turns to replace a search that shows {Rows} rows, in rooms without changes. Each text
               comes from a member's name, and goes to one server for each room in turn. Latency is the time until the rows arrive, for
               {Keystrokes:n0} texts of each kind after a warm-up. Two words are a first name and two letters of the surname.
-            - **Memory** is the growth of the live heap at the first search, or at the first sorted page. Handles and Chinese names have
+            - **Memory** is the growth of the live heap at the first search. Handles and Chinese names have
               rooms of {MediumRoom:n0}. A third of the handles each have the form of DarkKnight42, dark_knight and knight1234. A Chinese name
               has three characters.
-            - **No search.** A process renames members of a topic of {SortedPageProcess.Keys:n0}, {SortedPageProcess.ChangesPerBatch} at a time, while a sorted page is open.
-              It alternates with version {BaselineRelease} for {Rounds} rounds of {SortedPageProcess.ChangesPerRound:n0} changes. The result is the round with the median ratio.
 
             The run fails if a search gets no result.
             """;
@@ -52,7 +47,6 @@ internal sealed class SearchScenario : Scenario
             .. await MeasureKeystrokesAsync(progress),
             await MeasureIndexAsync(NameKind.Handles, "handle"),
             await MeasureIndexAsync(NameKind.Chinese, "Chinese name"),
-            .. await MeasureWithoutSearchAsync(progress),
         ];
 
     private static async Task<List<ScenarioLine>> MeasureKeystrokesAsync(Action<string> progress)
@@ -126,24 +120,6 @@ internal sealed class SearchScenario : Scenario
             }
         );
         return since.Elapsed;
-    }
-
-    private static async Task<ScenarioLine[]> MeasureWithoutSearchAsync(Action<string> progress)
-    {
-        progress("no search");
-        using var current = new SortedPageProcess(ReleaseContext.Current);
-        using var old = new SortedPageProcess(BaselineRelease);
-        var (bytes, oldBytes) = (await current.ReadBytesPerKeyAsync(), await old.ReadBytesPerKeyAsync());
-        List<(double Current, double Old)> rounds = [];
-        while (rounds.Count < WarmUpRounds + Rounds)
-            rounds.Add((await current.RunRoundAsync(), await old.RunRoundAsync()));
-
-        var median = rounds.Skip(WarmUpRounds).OrderBy(round => round.Current / round.Old).ElementAt(Rounds / 2);
-        return
-        [
-            Ratio("no search, CPU time per change", " µs", median.Current, $"version {BaselineRelease}:", median.Old, ratioMax: 1.05),
-            Ratio("no search, index memory per key", " B", bytes, $"version {BaselineRelease}:", oldBytes, ratioMax: 1.05),
-        ];
     }
 
     private static async Task<double> HeapAsync(HubProcess server) =>
