@@ -38,6 +38,12 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
 
     public event Action<Refusal>? FriendsListEnded;
 
+    /// <summary>Raised on any thread when a user has replaced the page's previous user, or its anonymous visitor.</summary>
+    public event Action? SignedIn;
+
+    /// <summary>How often the page's user ID has changed.</summary>
+    public int UserChanges { get; private set; }
+
     public ClientKind Kind => ClientKind.Blazor;
 
     public ClientSession? Session => _session;
@@ -134,9 +140,13 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
         }
 
         var userId = user?.Identities.Any(identity => identity.IsAuthenticated) == true ? _sessions.Options.UserIdOf(user) : null;
+        bool hasChanged;
         lock (_gate)
         {
             var before = _caller.UserId;
+            hasChanged = _appliedRead > 0 && read > _appliedRead && before != userId;
+            if (hasChanged)
+                UserChanges++;
             if (read > _appliedRead)
                 (_appliedRead, _caller) = (read, _caller with { UserId = userId, User = user });
             if (changed is not null && before != _caller.UserId)
@@ -145,8 +155,11 @@ internal sealed class CircuitClient : ISessionClient, IDisposable
                 Revoke(spec => spec.Key == before, SignedOut);
             if (changed is not null || before != _caller.UserId)
                 _session?.Identify();
-            return _caller;
         }
+
+        if (hasChanged && userId is not null)
+            SignedIn?.Invoke();
+        return _caller;
     }
 
     // Only the subscription to a friends list ends through this method. Every other subscription has its own callback.

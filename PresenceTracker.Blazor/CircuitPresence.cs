@@ -43,6 +43,8 @@ public sealed partial class CircuitPresence
 
     internal CircuitClient Client { get; } // The page's user, and the session that owns its presences.
 
+    internal string DefaultKey => Client.Caller.UserId ?? _guestKey;
+
     internal TopicQueues Queues { get; } = new();
 
     internal PendingJoins Joins { get; } = new(); // Work that may end in a join. The page's sends and listens wait for it.
@@ -100,7 +102,17 @@ public sealed partial class CircuitPresence
             else if (joined?.Key != key || joined.IsChangedBy(holder, requestedMeta))
                 await Client.ReadUserAsync().ConfigureAwait(false);
             Tracker.Settings.CheckKey(key);
-            if (joined is not null && joined.Key != key)
+
+            // A component that still names the former user stays out, instead of failing the page.
+            if (joined is not null && joined.Key != key && key != DefaultKey && (holder as ComponentPresence)?.FormerKey == key)
+                return;
+
+            if (joined is { IsOfFormerUser: true } && (joined.Key != key || key == DefaultKey))
+            {
+                await EndForAllHoldersAsync(topic, joined, holder).ConfigureAwait(false);
+                joined = null;
+            }
+            else if (joined is not null && joined.Key != key)
             {
                 if (joined.Holders.Any(other => other != holder))
                 {
@@ -174,6 +186,16 @@ public sealed partial class CircuitPresence
     // The user is loading another page that will join the topic, or is moving to another node. Blazor retains only 100 disconnected
     // circuits by default, so it closes most of those that a shutdown disconnects.
     private bool IsExpectedBack(string topic, string key) => _pages.Contains(topic, key) || (Tracker.IsShuttingDown && !Client.IsConnected);
+
+    // The holders follow a change of the user one at a time, and the others must not keep the first from joining.
+    private Task EndForAllHoldersAsync(string topic, CircuitTopic joined, object first)
+    {
+        foreach (var component in joined.Holders.OfType<ComponentPresence>())
+            component.FormerKey = joined.Key;
+        if (first != this && joined.Holders.Contains(this) && joined.Removal is null)
+            OnRemoved(topic, "The page's user has changed.");
+        return EndAsync(topic);
+    }
 
     private Task EndAsync(string topic) =>
         _topics.TryRemove(topic, out var joined) ? joined.LeaveAsync(withGrace: IsExpectedBack(topic, joined.Key)) : Task.CompletedTask;

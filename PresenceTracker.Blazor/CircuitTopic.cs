@@ -22,6 +22,9 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
     // Long enough for a crashed shard to restart.
     private static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(1);
 
+    // Null if the key is not the user's own.
+    private readonly int? _userChangesAtJoin = key == page.DefaultKey ? page.Client.UserChanges : null;
+
     private string? _userIdAtJoin = page.Client.Caller.UserId;
 
     // A new session counts as a new login, and can displace the user's newer one. So a closed one stays until an explicit rejoin.
@@ -40,6 +43,9 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
     private int _rejections;
 
     public string Key => key;
+
+    /// <summary>Whether the key is that of a user or guest who has since signed in or out.</summary>
+    public bool IsOfFormerUser => _userChangesAtJoin < page.Client.UserChanges;
 
     public HashSet<object> Holders { get; } = new(ReferenceEqualityComparer.Instance);
 

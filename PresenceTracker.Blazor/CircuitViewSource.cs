@@ -31,6 +31,7 @@ internal sealed class CircuitViewSource(CircuitPresence circuit, Tracker tracker
     public ValueTask DisposeAsync()
     {
         _isDisposed = true;
+        circuit.Client.SignedIn -= OnSignedIn;
         return new(Presence.MoveToAsync(topic: null));
     }
 
@@ -41,6 +42,8 @@ internal sealed class CircuitViewSource(CircuitPresence circuit, Tracker tracker
         circuit.Joins.Add(View.Topic, setting);
         return setting;
     }
+
+    protected override void OnInitialized() => circuit.Client.SignedIn += OnSignedIn;
 
     protected override async Task OnParametersSetAsync()
     {
@@ -67,6 +70,16 @@ internal sealed class CircuitViewSource(CircuitPresence circuit, Tracker tracker
         builder.AddComponentParameter(3, nameof(CascadingValue<>.IsFixed), true);
         builder.AddComponentParameter(4, nameof(CascadingValue<>.ChildContent), (RenderFragment)BuildList);
         builder.CloseComponent();
+    }
+
+    private void OnSignedIn() => circuit.Background.Observe(nameof(CircuitViewSource), InvokeAsync(FollowUserAsync));
+
+    private async Task FollowUserAsync()
+    {
+        // Let the page react first. It may change the parameters, or remove the component.
+        await Task.Yield();
+        if (!_isDisposed && string.IsNullOrEmpty(View.Key))
+            await SetParametersAsync(ParameterView.Empty);
     }
 
     private void BuildList(RenderTreeBuilder builder)

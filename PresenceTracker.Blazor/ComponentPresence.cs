@@ -9,6 +9,9 @@ internal sealed class ComponentPresence(CircuitPresence page, Func<Task> onRemov
     /// <summary>Whether the page retries, with backoff, a join that the authorizer or a limit has rejected.</summary>
     public bool RetriesRejections { get; init; }
 
+    /// <summary>The key of the presence that the component lost when the page's user changed.</summary>
+    public string? FormerKey { get; set; }
+
     /// <summary>Why the user is not listed; null if they are, or if the component has not joined.</summary>
     public string? RemovalReason => _topic is null ? null : page.Find(_topic)?.Removal?.Message;
 

@@ -29,6 +29,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     private HiddenKeysSource? _hiddenKeys; // The users who must appear offline to this page.
     private (string Topic, string? Key)? _watched; // What WatchAsync was last called for. Null after disposal.
     private string? _listRefusal; // Why the user may not see the topic.
+    private bool _hasNewUser; // Access must be requested again, even for the same key.
 
     // The displayed list, without the hidden users. Null until the user is allowed to see the topic.
     private TopicView? _room;
@@ -78,6 +79,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
+        Circuit.Client.SignedIn -= OnSignedIn;
         _end.Cancel();
         _watched = null;
         await Presence.MoveToAsync(topic: null);
@@ -85,8 +87,11 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
 
     protected override Task OnParametersSetAsync()
     {
-        if (_watched is null && RendererInfo.IsInteractive)
-            _prerendered ??= (Topic, Prerendered.Take(PresenceViewSource.QueryOf(Topic)) as TopicView);
+        if (_watched is null && _prerendered is null && RendererInfo.IsInteractive)
+        {
+            _prerendered = (Topic, Prerendered.Take(PresenceViewSource.QueryOf(Topic)) as TopicView);
+            Circuit.Client.SignedIn += OnSignedIn;
+        }
 
         var joining = WatchAndJoinAsync();
         Circuit.Joins.Add(Topic, joining); // Makes the page wait for this join before it sends or listens in the topic.
@@ -103,13 +108,29 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
             builder.AddContent(2, DefaultList.Of(DisplayedKeys.GetValue(room, FirstKeysOf), room.KeyCount));
     }
 
+    private void OnSignedIn() => Observe(InvokeAsync(FollowUserAsync));
+
+    private async Task FollowUserAsync()
+    {
+        // Let the page react first. It may change the parameters, or remove the component.
+        await Task.Yield();
+        if (_watched is null || !(WatchOnly || string.IsNullOrEmpty(Key)))
+            return;
+
+        _hasNewUser = true;
+        await SetParametersAsync(ParameterView.Empty);
+    }
+
     private async Task WatchAndJoinAsync()
     {
         CheckParameters();
         // The key to authorize: null to only watch, and "" for the default key of the page.
         var key = WatchOnly ? null : Key ?? "";
         var watched = (Topic, key is "" ? await Circuit.GetKeyAsync() : key);
-        if (_watched != watched)
+        if (_end.IsCancellationRequested)
+            return; // The component was disposed during the await.
+
+        if (_watched != watched || _hasNewUser)
             await WatchAsync(watched);
         else if (_room is not null)
             _room = ListVisible(Topic);
@@ -126,6 +147,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     private async Task WatchAsync((string Topic, string? Key) watched)
     {
         var (topic, key) = (_watched = watched).Value;
+        _hasNewUser = false;
         var (end, page, userId) = (ClearList(refusal: null), Circuit.Client, Circuit.Client.Caller.UserId);
         await page.ReadUserAsync();
         var (session, slot) = (page.GetOrStartSession(), new SlotId(SlotKind.Reader, $"{Guid.NewGuid():n}"));

@@ -86,7 +86,9 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
     public void Identify()
     {
         var userId = Client.Caller.UserId;
-        Driver.Apply(core => core.Identify(userId));
+
+        // A Blazor page follows the browser's sign-in, so its next user has the same rights as after a reload.
+        Driver.Apply(core => core.Identify(userId, replacesUser: Kind == ClientKind.Blazor));
         _expiry.Schedule();
         Registry.CloseIfSignedOut(this);
     }

@@ -56,7 +56,8 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
         tracker.ConnectionRemoved += OnConnectionRemoved;
         SignOuts = signOuts;
         signOuts?.Added += userId => Array.ForEach(Of(userId), CloseIfSignedOut);
-        tracker.UserRemoved += (userId, reason) => Array.ForEach(Of(userId), session => session.Close(Kicked(reason)));
+        tracker.UserRemoved += (userId, reason) =>
+            Array.ForEach(Of(userId), session => session.Driver.Apply(core => core.Kick(userId, Kicked(reason))));
         tracker.BanChanged += OnBanned;
         tracker.Events.BanLoaded += OnBanned;
         tracker.ReauthorizationRequested += userId => Array.ForEach(Of(userId), session => session.Reauthorize());

@@ -20,13 +20,7 @@ internal sealed class BlazorPage : IAsyncDisposable
         _scope = application.CreateAsyncScope();
         _circuit = _scope.ServiceProvider.GetServices<CircuitHandler>().OfType<PresenceCircuitHandler>().Single();
         Presence = _scope.ServiceProvider.GetRequiredService<CircuitPresence>();
-        var user = new ClaimsIdentity(
-            userId is null ? [] : [new Claim(ClaimTypes.NameIdentifier, userId), .. claims],
-            userId is null ? null : "test"
-        );
-        (
-            (IHostEnvironmentAuthenticationStateProvider)_scope.ServiceProvider.GetRequiredService<AuthenticationStateProvider>()
-        ).SetAuthenticationState(Task.FromResult(new AuthenticationState(new ClaimsPrincipal(user))));
+        SetUser(userId, claims);
     }
 
     public CircuitPresence Presence { get; }
@@ -42,6 +36,14 @@ internal sealed class BlazorPage : IAsyncDisposable
         services.AddServerSideBlazor().AddPresence();
         services.AddSignalR().AddPresence();
         return services.BuildServiceProvider();
+    }
+
+    /// <summary>Does what a circuit does when it starts or reconnects, and on .NET 11 when it refreshes its authentication.</summary>
+    public void SetUser(string? userId, params Claim[] claims)
+    {
+        var user = userId is null ? new ClaimsIdentity() : new([new Claim(ClaimTypes.NameIdentifier, userId), .. claims], "test");
+        var provider = (IHostEnvironmentAuthenticationStateProvider)Services.GetRequiredService<AuthenticationStateProvider>();
+        provider.SetAuthenticationState(Task.FromResult(new AuthenticationState(new ClaimsPrincipal(user))));
     }
 
     public Task ConnectAsync() => _circuit.OnConnectionUpAsync(null!, CancellationToken.None);

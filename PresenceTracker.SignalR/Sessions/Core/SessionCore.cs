@@ -37,6 +37,7 @@ internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? ow
     private readonly LinkedList<Attempt> _queuedChecks = [];
     private object[] _settledWaiters = [];
     private string[] _names = [];
+    private string[] _allUserIds = [];
     private int _pendingCalls;
     private int _runningChecks;
     private bool _isSettled = true;
@@ -53,7 +54,7 @@ internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? ow
     /// <summary>The epoch of the latest user token. Slots use it to find metadata with fields that came from an older token.</summary>
     public int TokenEpoch { get; private set; }
 
-    /// <summary>Every user that the connection has been authenticated as. Their bans apply.</summary>
+    /// <summary>Every user that the connection has been authenticated as, unless another has replaced them. Their bans apply.</summary>
     public string[] UserIds { get; private set; } = [];
 
     public HiddenKeysState HiddenKeys => field ??= new(this);
@@ -96,17 +97,26 @@ internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? ow
     }
 
     /// <summary>The connection has opened, or has a new token.</summary>
-    public void Identify(string? userId)
+    /// <param name="replacesUser">Whether a user ID ends the bans and kicks of the earlier users for this session.</param>
+    public void Identify(string? userId, bool replacesUser = false)
     {
-        if (userId is not null && UserIds.Length == UsersMax && !UserIds.Contains(userId))
+        if (userId is not null && _allUserIds.Length == UsersMax && !_allUserIds.Contains(userId))
             Close(TooManyUsers);
         if (userId is not null && CloseReason is null)
         {
-            (UserIds, TokenEpoch) = (UserIds.Contains(userId) ? UserIds : [.. UserIds, userId], Epoch + 1);
+            _allUserIds = _allUserIds.Contains(userId) ? _allUserIds : [.. _allUserIds, userId];
+            (UserIds, TokenEpoch) = (replacesUser ? [userId] : _allUserIds, Epoch + 1);
             Register(userId);
         }
 
         RaiseEpoch();
+    }
+
+    /// <summary>Closes the session, which is registered under that name, unless the name is that of a replaced user.</summary>
+    public void Kick(string name, Refusal reason)
+    {
+        if (UserIds.Contains(name) || !_allUserIds.Contains(name))
+            Close(reason);
     }
 
     /// <summary>Reloads the hidden keys, checks every subscription again, and revokes those that fail.</summary>
