@@ -6,6 +6,7 @@ using PresenceTracker;
 using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.SignalR.Hubs.Admission;
+using PresenceTracker.SignalR.Hubs.Calls;
 using PresenceTracker.SignalR.Hubs.Tokens;
 using PresenceTracker.SignalR.Sessions.Inspection;
 using PresenceTracker.SignalR.Socket;
@@ -47,7 +48,7 @@ public static class PresenceHubEndpointRouteBuilderExtensions
             configure?.Invoke(options);
             canRenewTokens = !usesAzure && !options.CloseOnAuthenticationExpiration;
         });
-        if (canRenewTokens)
+        if (canRenewTokens && endpoints.ServiceProvider.GetService<SignalRInternals>() is { CanSetUser: true })
             hub.WithMetadata(HubTokenValidator.RenewableEndpoint);
         hub.Add(CredentialsGuard.AddTo);
         return DirectUpgrade.EnableFor(hub);

@@ -90,9 +90,14 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
     private static RequestDelegate WithGuards(Endpoint endpoint, RequestDelegate next) =>
         EndpointGuard.AllOf(endpoint).Aggregate(next, (rest, guard) => guard.Wrap(rest));
 
+    // That endpoint serves only open connections. It is recognized by name, because .NET 10 lacks the type.
+    private static bool IsAuthenticationRefresh(Endpoint endpoint) =>
+        endpoint.Metadata.Any(item => item.GetType().FullName == "Microsoft.AspNetCore.Http.Connections.AuthenticationRefreshMetadata");
+
     private bool IsReplaced(Endpoint endpoint) => UsesAzure ? AzureSignalRGuards.IsNegotiate(endpoint) : IsGated(endpoint);
 
-    private bool IsGated(Endpoint endpoint) => endpoint.Metadata.GetMetadata<HubMetadata>() is { } hub && _hubs.ContainsKey(hub.HubType);
+    private bool IsGated(Endpoint endpoint) =>
+        endpoint.Metadata.GetMetadata<HubMetadata>() is { } hub && _hubs.ContainsKey(hub.HubType) && !IsAuthenticationRefresh(endpoint);
 
     private RouteEndpoint Replace(RouteEndpoint endpoint)
     {

@@ -41,7 +41,7 @@ internal sealed class PresenceCallFilter(IServiceProvider services, SignalRInter
 
         // Filters and hub methods must check the claims of the connection's latest token.
         var connection = ConnectionCalls.Of(call.Context);
-        connection.Client.Identity.UpdateContextUser(internals);
+        connection.Client.Identity.UpdateContextUser(call.Context, internals);
 
         // An application's filters may know only the hub methods of an earlier release. For a method that was added since, route.Run
         // replaces SignalR's pipeline (next) with one that first shows those filters the equivalent older call, or rejects the call.

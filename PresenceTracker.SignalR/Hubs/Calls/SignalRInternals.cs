@@ -10,7 +10,10 @@ namespace PresenceTracker.SignalR.Hubs.Calls;
 /// <see cref="PresenceHub"/> needs them, so <see cref="Check"/> runs when one is mapped.
 /// </summary>
 /// <param name="Filters">The filters of a hub. Those written for an earlier release must also guard the newer hub methods.</param>
-/// <param name="User">The user of a connection. Hub methods and filters must see the claims of its latest token.</param>
+/// <param name="User">
+/// The field behind <c>Context.User</c>, which must have the claims of the latest token. It is in the connection in .NET 10, and in the
+/// call's context in .NET 11.
+/// </param>
 /// <param name="FilterType">The type of a filter that was added by type. It shows whether the filter intercepts calls.</param>
 internal sealed partial record SignalRInternals(PropertyInfo? Filters, FieldInfo? User, FieldInfo? FilterType)
 {
@@ -19,18 +22,26 @@ internal sealed partial record SignalRInternals(PropertyInfo? Filters, FieldInfo
     public static SignalRInternals Current { get; } =
         new(
             typeof(HubOptions).GetProperty("HubFilters", Private),
-            typeof(HubConnectionContext).GetField("_user", Private),
-            Type.GetType("Microsoft.AspNetCore.SignalR.Internal.HubFilterFactory, Microsoft.AspNetCore.SignalR.Core")
-                ?.GetField("_filterType", Private)
+            typeof(HubConnectionContext).GetField("_user", Private) ?? FindField("DefaultHubCallerContext", "_user"),
+            FindField("HubFilterFactory", "_filterType")
         );
 
-    /// <exception cref="InvalidOperationException">A member that guards access is missing, or has another type.</exception>
+    public bool CanSetUser => User?.FieldType == typeof(ClaimsPrincipal);
+
+    /// <exception cref="InvalidOperationException">The filters cannot be read. No fallback would be safe.</exception>
     public void Check(ILogger<SignalRInternals> logger)
     {
         if (Filters?.PropertyType.IsAssignableTo(typeof(IEnumerable<IHubFilter>)) != true)
-            throw Missing("HubOptions.HubFilters", "clients could bypass the application's hub filters");
-        if (User?.FieldType != typeof(ClaimsPrincipal))
-            throw Missing("HubConnectionContext._user", "hub methods and filters would check the claims of an outdated token");
+        {
+            throw new InvalidOperationException(
+                $"{nameof(PresenceHub)} cannot run on this version of ASP.NET Core, because SignalR's private member "
+                    + "HubOptions.HubFilters has changed. Without it, clients could bypass the application's hub filters. "
+                    + "Update PresenceTracker.SignalR, or use an earlier version of ASP.NET Core."
+            );
+        }
+
+        if (!CanSetUser)
+            Log.UserMissing(logger);
         if (FilterType?.FieldType != typeof(Type))
             Log.FilterTypeMissing(logger);
     }
@@ -38,17 +49,21 @@ internal sealed partial record SignalRInternals(PropertyInfo? Filters, FieldInfo
     public IEnumerable<IHubFilter> FiltersOf(HubOptions options) => (IEnumerable<IHubFilter>?)Filters!.GetValue(options) ?? [];
 
     // A filter could replace the whole context instead, but SignalR then fails to find a method that has a HubMethodName attribute.
-    public void SetUser(HubConnectionContext connection, ClaimsPrincipal user) => User!.SetValue(connection, user);
+    public bool TrySetUser(HubConnectionContext connection, HubCallerContext call, ClaimsPrincipal user)
+    {
+        if (CanSetUser && Array.Find<object>([connection, call], User!.DeclaringType!.IsInstanceOfType) is { } owner)
+            User.SetValue(owner, user);
+
+        // A later SignalR could keep the field, but read the user elsewhere.
+        return call.User == user;
+    }
 
     /// <summary>SignalR wraps a filter that was added by type in a factory. Returns the factory's type if it cannot be unwrapped.</summary>
     public Type TypeOf(IHubFilter filter) =>
         filter.GetType() == FilterType?.DeclaringType && FilterType.GetValue(filter) is Type wrapped ? wrapped : filter.GetType();
 
-    private static InvalidOperationException Missing(string member, string consequence) =>
-        new(
-            $"{nameof(PresenceHub)} cannot run on this version of ASP.NET Core, because SignalR's private member {member} has changed. "
-                + $"Without it, {consequence}. Update PresenceTracker.SignalR, or use an earlier version of ASP.NET Core."
-        );
+    private static FieldInfo? FindField(string internalType, string name) =>
+        typeof(Hub).Assembly.GetType($"Microsoft.AspNetCore.SignalR.Internal.{internalType}")?.GetField(name, Private);
 
     private static partial class Log
     {
@@ -59,5 +74,13 @@ internal sealed partial record SignalRInternals(PropertyInfo? Filters, FieldInfo
                 + "to intercept calls, and a connection's calls may run one at a time. Update PresenceTracker.SignalR"
         )]
         public static partial void FilterTypeMissing(ILogger logger);
+
+        [LoggerMessage(
+            3222,
+            LogLevel.Warning,
+            "SignalR's private field behind Context.User has changed, so hub clients must reconnect to renew a token, even with "
+                + "RenewTokensInPlace. Update PresenceTracker.SignalR"
+        )]
+        public static partial void UserMissing(ILogger logger);
     }
 }

@@ -15,6 +15,7 @@ namespace PresenceTracker.SignalR.Hubs.Tokens;
 internal sealed class HubIdentity
 {
     private static readonly Refusal OtherUser = new(PresenceErrorCode.Unauthenticated, "The connection's user has changed. Connect again.");
+    private static readonly Refusal OtherClaims = new(PresenceErrorCode.Unavailable, "The user's claims have changed. Connect again.");
 
     private readonly Lock _contextUserGate = new();
     private readonly HubClient _client;
@@ -29,8 +30,8 @@ internal sealed class HubIdentity
     private ClaimsPrincipal? _lastCheckedUser;
     private volatile Renewal? _renewal;
 
-    // The claims of Context.User before any hub code saw it, to detect whether hub code has changed them.
-    private Claim[] _issuedClaims;
+    // Context.User with its claims before any hub code saw it, to detect whether hub code has changed them.
+    private (ClaimsPrincipal User, Claim[] Claims) _issued;
 
     public HubIdentity(HubClient client, Credentials credentials, PresenceHubOptions options)
     {
@@ -41,7 +42,7 @@ internal sealed class HubIdentity
         _isRenewable = request?.GetEndpoint()?.Metadata.Contains(HubTokenValidator.RenewableEndpoint) == true;
         _tokens = _isRenewable && options.RenewTokensInPlace ? new HubTokenValidator(request!) : null;
         _initialCaller = new PresenceCaller(connection.ConnectionId, connection.UserIdentifier, _user?.User ?? connection.User);
-        (_lastCheckedUser, _issuedClaims) = (_initialCaller.User, [.. connection.User.Claims]);
+        (_lastCheckedUser, _issued) = (_initialCaller.User, SnapshotOf(connection.User));
     }
 
     public PresenceCaller Caller =>
@@ -82,25 +83,36 @@ internal sealed class HubIdentity
     }
 
     /// <summary>Updates <c>Context.User</c> for hub methods and filters. SignalR would keep the user of the first token.</summary>
-    public void UpdateContextUser(SignalRInternals internals)
+    /// <exception cref="HubException">The call would run with outdated claims. The connection is closed.</exception>
+    public void UpdateContextUser(HubCallerContext call, SignalRInternals internals)
     {
-        var connection = _client.Connection;
-        if (Caller.User is not { } latest || latest == connection.User)
+        if (Caller.User is not { } latest || latest == call.User)
             return;
 
         lock (_contextUserGate)
         {
+            // SignalR's authentication refresh replaces the user too, even with a token that is older than a renewal.
+            if (call.User != _issued.User)
+                _issued = SnapshotOf(call.User!);
+
             // Each poll brings another principal, usually with the same claims.
-            if (HaveSameContent(latest.Claims, _issuedClaims))
+            if (HaveSameContent(latest.Claims, _issued.Claims))
                 return;
 
             // A client must not shed a restriction that hub code has added, such as a "muted" claim, unless tokens are renewed in place.
-            if (_tokens is not null || connection.User.Claims.SequenceEqual(_issuedClaims))
+            if (internals.CanSetUser && _tokens is null && !_issued.User.Claims.SequenceEqual(_issued.Claims))
+                return;
+
+            var issued = SnapshotOf(latest);
+            if (internals.TrySetUser(_client.Connection, call, latest))
             {
-                _issuedClaims = [.. latest.Claims];
-                internals.SetUser(connection, latest);
+                _issued = issued;
+                return;
             }
         }
+
+        Session.Close(OtherClaims);
+        throw OtherClaims.ToHubException();
     }
 
     /// <param name="token">Null to keep the current token.</param>
@@ -124,6 +136,8 @@ internal sealed class HubIdentity
         Session.CloseReason?.Throw();
         return (Credentials.ExpiresAt - Session.Registry.Time.GetUtcNow())?.TotalSeconds;
     }
+
+    private static (ClaimsPrincipal, Claim[]) SnapshotOf(ClaimsPrincipal user) => (user, [.. user.Claims]);
 
     private static bool HaveSameContent(IEnumerable<Claim> left, IEnumerable<Claim> right) =>
         left.Select(claim => (claim.Type, claim.Value)).SequenceEqual(right.Select(claim => (claim.Type, claim.Value)));

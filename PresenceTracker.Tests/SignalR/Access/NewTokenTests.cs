@@ -198,7 +198,9 @@ public sealed class NewTokenTests : WebServerTest
         for (var n = 0; n < 3; n++)
             Assert.NotNull(await Record.ExceptionAsync(() => client.InvokeAsync("List", Staff).InTime()));
 
-        Assert.Contains("user has changed", (await closed.Task.InTime())!.Message, StringComparison.Ordinal);
+        // From .NET 11 on, SignalR itself rejects the request.
+        var reason = Environment.Version.Major >= 11 ? "403 (Forbidden)" : "user has changed";
+        Assert.Contains(reason, (await closed.Task.InTime())!.Message, StringComparison.Ordinal);
     }
 
     [Fact]

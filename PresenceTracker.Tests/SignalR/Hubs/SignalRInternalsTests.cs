@@ -37,10 +37,13 @@ public sealed class SignalRInternalsTests : IDisposable
         var (first, renewed) = (new ClaimsPrincipal(), new ClaimsPrincipal());
         await using var transport = new DefaultConnectionContext { User = first };
         var connection = new HubConnectionContext(transport, new HubConnectionContextOptions(), NullLoggerFactory.Instance);
-        Assert.Same(first, connection.User);
+        var context = typeof(HubConnectionContext).GetProperty(nameof(HubCallerContext), BindingFlags.Instance | BindingFlags.NonPublic)!;
+        var call = (HubCallerContext)context.GetValue(connection)!;
+        Assert.Same(first, call.User);
 
-        Current.SetUser(connection, renewed);
+        Assert.True(Current.TrySetUser(connection, call, renewed));
 
+        Assert.Same(renewed, call.User);
         Assert.Same(renewed, connection.User);
     }
 
@@ -60,8 +63,6 @@ public sealed class SignalRInternalsTests : IDisposable
     {
         AssertFails(Current with { Filters = null }, "HubOptions.HubFilters");
         AssertFails(Current with { Filters = typeof(string).GetProperty(nameof(string.Length)) }, "HubOptions.HubFilters");
-        AssertFails(Current with { User = null }, "HubConnectionContext._user");
-        AssertFails(Current with { User = FieldOfAnotherType }, "HubConnectionContext._user");
 
         void AssertFails(SignalRInternals internals, string member)
         {
@@ -72,6 +73,18 @@ public sealed class SignalRInternalsTests : IDisposable
             // Other hubs use no private member.
             app.MapHub<OtherHub>("/other");
         }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_changed_user_field_is_logged_and_the_hub_starts(bool hasAnotherType)
+    {
+        using var app = Build(Current with { User = hasAnotherType ? FieldOfAnotherType : null });
+
+        app.MapPresenceHub();
+
+        Assert.Single(_log.Entries, entry => entry.Level == LogLevel.Warning && entry.Text.Contains("reconnect to renew a token"));
     }
 
     [Fact]
