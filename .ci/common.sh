@@ -27,12 +27,29 @@ install_missing() {
   fi
 }
 
+# Most end-to-end tests need no other programs than these.
+install_common_programs() {
+  install_missing /usr/bin/chromium=chromium /usr/bin/chromium-headless-shell=chromium-headless-shell npm=npm \
+    /usr/bin/redis-server=redis-server pg_ctlcluster=postgresql
+}
+
 status=0
-# Usage: run_suite NAME TIMEOUT [ARGUMENTS OF dotnet test]
+# Usage: run_suite NAME [ARGUMENTS OF dotnet test]
 run_suite() {
   local began=$SECONDS
-  timeout --kill-after=30s "$2" dotnet test "${@:3}" --no-build --logger trx --results-directory "$results/$1" </dev/null || status=$?
-  echo "The $1 suite took $((SECONDS - began)) s (timeout: $2)."
+  echo "Running $1."
+  dotnet test "${@:2}" --no-build --logger trx --results-directory "$results/$1" </dev/null || status=$?
+  if ! grep -rqs '<UnitTestResult ' "$results/$1"; then
+    echo "$1 ran no test." >&2
+    status=1
+  fi
+  echo "$1 took $((SECONDS - began)) s."
+}
+
+# Usage: run_serially NAME PROJECT FILTER TIMEOUT
+# Prints the result of each test. If one exceeds the timeout, the run ends and names it.
+run_serially() {
+  run_suite "$1" "$2" --filter "$3" --logger 'console;verbosity=normal' --blame-hang-timeout "$4" --blame-hang-dump-type none
 }
 
 # Prints the results of all suites, and exits with their status.

@@ -10,6 +10,7 @@ internal static class Repository
         "PresenceTracker.Benchmarks",
         "PresenceTracker.Blazor",
         "PresenceTracker.Blazor.Client",
+        "PresenceTracker.EndToEndTests",
         "PresenceTracker.Host",
         "PresenceTracker.PostgreSql",
         "PresenceTracker.Protocol",

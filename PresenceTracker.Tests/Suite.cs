@@ -1,25 +1,19 @@
 namespace PresenceTracker.Tests;
 
-/// <summary>
-/// The two test suites. A test belongs to the default suite, which needs only the .NET SDK, unless it has
-/// <c>[Trait(Suite.Name, Suite.Integration)]</c>. The files in <c>Suites</c> select them.
-/// </summary>
+/// <summary>The values of the trait that decides where a test runs. See "Suites" in <c>docs/internals/testing.md</c>.</summary>
 internal static class Suite
 {
     public const string Name = "Suite";
 
-    /// <summary>Tests that start processes, need Linux, other programs or an idle machine, or take a long time.</summary>
-    public const string Integration = "Integration";
+    /// <summary>An in-process test that takes long or needs an idle machine. A plain <c>dotnet test</c> does not run it.</summary>
+    public const string Slow = "Slow";
 
-    private static readonly bool IsDefaultRunning = Environment.GetEnvironmentVariable("TEST_SUITE") == "Default";
+    /// <summary>An in-process test that runs a sample of its cases, and all of them in <c>.ci/long Sampled</c>.</summary>
+    public const string Sampled = "Sampled";
 
-    /// <summary>The number of random cases for a test with <see cref="HasLongFormAttribute"/>. Its short form runs a fifth.</summary>
+    /// <summary>An end-to-end test that runs in <c>.ci/run</c> as well as in its area.</summary>
+    public const string Gate = "Gate";
+
+    /// <summary>The number of random cases to run: all at full size, and otherwise a fifth.</summary>
     public static int SampleSize(int full) => LongTests.AreOn ? full : full / 5;
-
-    /// <summary>Fails a test of the default suite that does something only integration tests may do.</summary>
-    public static void RequireIntegration(string action) =>
-        Assert.False(
-            IsDefaultRunning,
-            $"A test of the default suite tried to {action}. Add [Trait(Suite.Name, Suite.Integration)] to the test."
-        );
 }

@@ -14,8 +14,8 @@ internal static class TestProcess
     [ModuleInitializer]
     public static void ReserveThreads()
     {
-        // A node that runs this assembly as its program keeps the defaults, like an application.
-        if (Assembly.GetEntryAssembly() == typeof(TestProcess).Assembly)
+        // A node that an end-to-end test starts keeps the defaults, like an application.
+        if (Assembly.GetEntryAssembly()?.GetName().Name == "PresenceTracker.EndToEndTests")
             return;
 
         ThreadPool.GetMinThreads(out var workers, out var completionPorts);

@@ -20,7 +20,7 @@ jobs:
     container:
       image: node:22-bookworm
       options: --init --shm-size=1g
-    timeout-minutes: 60
+    timeout-minutes: 40
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-dotnet@v5
@@ -51,14 +51,40 @@ jobs:
           global-json-file: global.json
       - run: dotnet test
 
+  # The hosted runners have several SDKs. This image has only the newest SDK and its runtime.
+  newest-sdk:
+    if: github.event_name != 'schedule'
+    runs-on: ubuntu-latest
+    container: mcr.microsoft.com/dotnet/sdk:11.0
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - run: dotnet build
+      - run: dotnet test
+
+  areas:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 5
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v5
+      - id: list
+        run: echo "names=$(.ci/long --list | jq -cnR '[inputs]')" >> "$GITHUB_OUTPUT"
+
   # Network namespaces need a privileged container.
   long:
-    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    needs: areas
+    strategy:
+      fail-fast: false
+      matrix:
+        area: ${{ fromJSON(needs.areas.outputs.names) }}
     runs-on: ubuntu-latest
     container:
       image: node:22-bookworm
       options: --init --shm-size=1g --privileged --sysctl net.ipv6.conf.all.disable_ipv6=0
-    timeout-minutes: 255
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-dotnet@v5
@@ -69,18 +95,18 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - run: .ci/long
+      - run: .ci/long ${{ matrix.area }}
       - if: failure()
         uses: actions/upload-artifact@v7
         with:
-          name: long-results
+          name: ${{ matrix.area }}-results
           path: |
             artifacts/test-results
             artifacts/screenshots
 
   packages:
     if: github.ref_type == 'tag'
-    needs: [linux, default-suite]
+    needs: [linux, default-suite, newest-sdk]
     runs-on: ubuntu-latest
     timeout-minutes: 20
     steps:

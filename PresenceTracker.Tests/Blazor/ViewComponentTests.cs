@@ -8,7 +8,7 @@ using PresenceTracker.SignalR.Client;
 namespace PresenceTracker.Tests.Blazor;
 
 /// <summary>The keys, page and counts components and <see cref="TrackPresence"/>, on a page of the user ann.</summary>
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class ViewComponentTests : WebServerTest
 {
     private const string WithEveryone = "keys(bob=1) page(ann=0,bob=1 of 3) counts(3)";

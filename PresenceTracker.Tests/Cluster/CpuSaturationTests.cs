@@ -1,8 +1,7 @@
 namespace PresenceTracker.Tests.Cluster;
 
 /// <summary>CPU saturation must not be mistaken for a node failure.</summary>
-[Collection(ProcessCollection.Name)]
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class CpuSaturationTests(ITestOutputHelper output) : SeveralNodesTest(Count, "akka.loglevel = WARNING", usesSockets: true)
 {
     private const int Count = 10;
@@ -10,7 +9,7 @@ public sealed class CpuSaturationTests(ITestOutputHelper output) : SeveralNodesT
 
     private static readonly TimeSpan LoadDuration = TimeSpan.FromMinutes(LongTests.IsSoak ? 10 : 1);
 
-    [LongFact]
+    [Fact]
     public async Task No_node_is_marked_down_while_every_core_is_busy()
     {
         await Task.WhenAll(

@@ -3,7 +3,7 @@ using PresenceTracker.Discovery;
 namespace PresenceTracker.Tests.Cluster;
 
 /// <summary>Forms clusters with each discovery method, using several actor systems in one process.</summary>
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
 {
     private const string Room = "room:1";
@@ -23,7 +23,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Theory]
-    [HasLongForm]
+    [Trait(Suite.Name, Suite.Sampled)]
     [InlineData("seeds")]
     [InlineData("dns")]
     [InlineData("file")]
@@ -69,7 +69,7 @@ public sealed class DiscoveryTests(ITestOutputHelper output) : IAsyncLifetime
 
     // Except with multicast, each node waits 2 s for the addresses that have not started yet.
     [Theory]
-    [HasLongForm]
+    [Trait(Suite.Name, Suite.Sampled)]
     [InlineData("dns", false)]
     [InlineData("file", false)]
     [InlineData("names", false)]

@@ -3,14 +3,13 @@ using PresenceTracker.Tests.Data;
 namespace PresenceTracker.Tests.Cluster;
 
 /// <summary>Replays a year of activity in seven real chat rooms on three nodes.</summary>
-[Collection(ProcessCollection.Name)]
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class RoomsTests(ITestOutputHelper output) : SeveralNodesTest(count: 3, hocon: "", usesSockets: true)
 {
     private static readonly Owner Owner = Owner.Lease(TimeSpan.FromHours(24));
     private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(30);
 
-    [LongFact]
+    [Fact]
     public async Task Every_node_lists_the_expected_users_after_each_day_of_the_trace()
     {
         Tracker[] nodes = [.. Nodes.Select(node => node.Tracker)];

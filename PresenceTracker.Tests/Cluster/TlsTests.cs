@@ -2,31 +2,17 @@ using Akka.Event;
 using Akka.Remote.Transport.DotNetty;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Tests.Library.Messages;
-using PresenceTracker.Tests.Library.Wire;
 
 namespace PresenceTracker.Tests.Cluster;
 
 /// <summary>Mutual TLS between nodes, with a private certificate authority (CA).</summary>
-public sealed class TlsTests : IAsyncLifetime
+public sealed class TlsTests : TlsTestBase
 {
-    private readonly TestAuthority _authority = new();
-    private readonly TestAuthority _other = new();
-    private readonly List<ActorSystem> _systems = [];
-
-    public Task InitializeAsync() => Task.CompletedTask;
-
-    public async Task DisposeAsync()
-    {
-        await Task.WhenAll(_systems.Select(system => system.Terminate()));
-        _authority.Dispose();
-        _other.Dispose();
-    }
-
     [Fact]
     public async Task Nodes_with_certificates_from_the_same_CA_replicate()
     {
-        var a = Start(_authority.Settings(), out _);
-        var b = Start(_authority.Settings(), out _, seed: a.Self.Address);
+        var a = Start(Authority.Settings(), out _);
+        var b = Start(Authority.Settings(), out _, seed: a.Self.Address);
         await b.Ready.InTime();
         await using var room = await b.SubscribeAsync("room:1");
 
@@ -38,8 +24,8 @@ public sealed class TlsTests : IAsyncLifetime
     [Fact]
     public async Task Messages_larger_than_a_frame_arrive_over_TLS()
     {
-        var a = Start(_authority.Settings(), out _);
-        var b = Start(_authority.Settings(), out _, seed: a.Self.Address);
+        var a = Start(Authority.Settings(), out _);
+        var b = Start(Authority.Settings(), out _, seed: a.Self.Address);
         await b.Ready.InTime();
         await using var room = await b.SubscribeMessagesAsync("room:1");
         var text = new string('x', 200_000);
@@ -49,79 +35,11 @@ public sealed class TlsTests : IAsyncLifetime
         Assert.Equal(text, (await room.TakeAsync(1))[0].As<string>());
     }
 
-    [ProgramFact("openssl", "openssl")]
-    [Trait(Suite.Name, Suite.Integration)]
-    public Task Generated_certificates_and_the_example_settings_form_a_cluster() => FormClusterWithScriptAsync(variables: []);
-
-    [LongFact]
-    public async Task Certificates_that_OpenSSL_1_generated_form_a_cluster()
-    {
-        var programs = Path.Combine(Repository.Root, "artifacts", "openssl-1", "bin");
-        var version = await ConsoleProcess.ExecuteAsync(Path.Combine(programs, "openssl"), "version");
-        Assert.StartsWith("OpenSSL 1.1.1", version, StringComparison.Ordinal);
-
-        await FormClusterWithScriptAsync([$"PATH={programs}:{Environment.GetEnvironmentVariable("PATH")}"]);
-    }
-
-    private async Task FormClusterWithScriptAsync(string[] variables)
-    {
-        var folder = Path.GetDirectoryName(_authority.AuthorityFile)!;
-        await using var script = new ConsoleProcess(
-            "env",
-            [
-                .. variables,
-                Path.Combine(Repository.Root, "config", "make-certificates"),
-                Path.Combine(folder, "made"),
-                "127.0.0.1",
-                "node.example",
-            ]
-        );
-        await script.AssertCleanExitAsync();
-        File.Move(Path.Combine(folder, "made", "127.0.0.1.crt"), Path.Combine(folder, "made", "node.crt"));
-        File.Move(Path.Combine(folder, "made", "127.0.0.1.key"), Path.Combine(folder, "made", "node.key"));
-        var settings = Repository
-            .Read("config", "tls.conf")
-            .Replace("/etc/presence", Path.Combine(folder, "made"), StringComparison.Ordinal);
-
-        var a = Start(settings, out _);
-        var b = Start(settings, out _, seed: a.Self.Address);
-        await b.Ready.InTime();
-
-        Assert.Equal(2, b.Nodes.Count);
-    }
-
-    [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
-    public async Task Certificate_script_fails_if_the_CA_key_is_missing()
-    {
-        var folder = Path.GetDirectoryName(_authority.AuthorityFile)!;
-        await using var script = new ConsoleProcess(Path.Combine(Repository.Root, "config", "make-certificates"), [folder, "127.0.0.1"]);
-
-        Assert.Contains("has only one of ca.key and ca.crt", await script.ReadToEndAsync(), StringComparison.Ordinal);
-        Assert.Equal(1, await script.ExitedAsync());
-    }
-
-    [ProgramFact("openssl", "openssl")]
-    [Trait(Suite.Name, Suite.Integration)]
-    public async Task Certificate_script_fails_if_the_CA_has_expired()
-    {
-        using var expired = new TestAuthority(until: DateTimeOffset.UtcNow.AddHours(-1));
-        expired.WriteKey();
-        await using var script = new ConsoleProcess(
-            Path.Combine(Repository.Root, "config", "make-certificates"),
-            [Path.GetDirectoryName(expired.AuthorityFile)!, "127.0.0.1"]
-        );
-
-        Assert.Contains("ca.crt has expired", await script.ReadToEndAsync(), StringComparison.Ordinal);
-        Assert.Equal(1, await script.ExitedAsync());
-        Assert.False(File.Exists(expired.PathOf("127.0.0.1.crt")));
-    }
-
     [Fact]
     public async Task Incoming_node_with_a_certificate_from_another_CA_is_rejected()
     {
-        var a = Start(_authority.Settings(), out var warnings);
-        using var certificate = _other.Sign(DateTimeOffset.UtcNow.AddDays(1));
+        var a = Start(Authority.Settings(), out var warnings);
+        using var certificate = OtherAuthority.Sign(DateTimeOffset.UtcNow.AddDays(1));
         var b = Start(
             "akka.remote.dot-netty.tcp.enable-ssl = on",
             out _,
@@ -141,14 +59,14 @@ public sealed class TlsTests : IAsyncLifetime
     [InlineData(false)]
     public async Task Node_rejects_an_untrusted_seed_and_keeps_running(bool hasCertificate)
     {
-        using var certificate = _other.Sign(DateTimeOffset.UtcNow.AddDays(1));
+        using var certificate = OtherAuthority.Sign(DateTimeOffset.UtcNow.AddDays(1));
         var untrusted = hasCertificate
             ? Start("akka.remote.dot-netty.tcp.enable-ssl = on", out _, tls: new DotNettySslSetup(certificate, suppressValidation: true))
             : Start("", out _);
-        var a = Start(_authority.Settings(), out var warnings, seed: untrusted.Self.Address);
+        var a = Start(Authority.Settings(), out var warnings, seed: untrusted.Self.Address);
 
         await warnings.WaitForAsync("TLS handshake failed");
-        var b = Start(_authority.Settings(), out _, seed: a.Self.Address);
+        var b = Start(Authority.Settings(), out _, seed: a.Self.Address);
         await b.Ready.InTime();
 
         Assert.Equal(2, a.Nodes.Count);
@@ -163,13 +81,16 @@ public sealed class TlsTests : IAsyncLifetime
     public async Task Node_keeps_running_when_a_peer_rejects_its_certificate()
     {
         using var both = new TestAuthority();
-        File.WriteAllText(both.AuthorityFile, $"{File.ReadAllText(_authority.AuthorityFile)}\n{File.ReadAllText(_other.AuthorityFile)}");
-        var distrustful = Start(_other.Settings(), out _);
-        var a = Start(_authority.Settings(trusted: both), out var warnings, seed: distrustful.Self.Address);
+        File.WriteAllText(
+            both.AuthorityFile,
+            $"{File.ReadAllText(Authority.AuthorityFile)}\n{File.ReadAllText(OtherAuthority.AuthorityFile)}"
+        );
+        var distrustful = Start(OtherAuthority.Settings(), out _);
+        var a = Start(Authority.Settings(trusted: both), out var warnings, seed: distrustful.Self.Address);
 
         await warnings.WaitForAsync("does not trust the certificate of this node: CN=node, signed by CN=authority");
 
-        var b = Start(_authority.Settings(trusted: both), out _, seed: a.Self.Address);
+        var b = Start(Authority.Settings(trusted: both), out _, seed: a.Self.Address);
         await b.Ready.InTime();
         Assert.Equal(2, a.Nodes.Count);
     }
@@ -177,13 +98,13 @@ public sealed class TlsTests : IAsyncLifetime
     [Fact]
     public async Task Expired_peer_certificate_is_named_in_the_log()
     {
-        using var expired = _authority.Sign(DateTimeOffset.UtcNow.AddHours(-1));
+        using var expired = Authority.Sign(DateTimeOffset.UtcNow.AddHours(-1));
         var untrusted = Start(
             "akka.remote.dot-netty.tcp.enable-ssl = on",
             out _,
             tls: new DotNettySslSetup(expired, suppressValidation: true)
         );
-        Start(_authority.Settings(), out var warnings, seed: untrusted.Self.Address);
+        Start(Authority.Settings(), out var warnings, seed: untrusted.Self.Address);
 
         await warnings.WaitForAsync(": NotTimeValid");
     }
@@ -191,12 +112,12 @@ public sealed class TlsTests : IAsyncLifetime
     [Fact]
     public async Task Join_and_leave_over_TLS_log_no_warnings()
     {
-        var a = Start(_authority.Settings(), out var warnings);
-        var b = Start(_authority.Settings(), out _, seed: a.Self.Address);
+        var a = Start(Authority.Settings(), out var warnings);
+        var b = Start(Authority.Settings(), out _, seed: a.Self.Address);
         await b.Ready.InTime();
         await b.LeaveAsync().InTime();
 
-        Logging.GetLogger(_systems[0], this).Warning("the end");
+        Logging.GetLogger(Systems[0], this).Warning("the end");
 
         await warnings.ExpectNextAsync("the end");
     }
@@ -205,7 +126,7 @@ public sealed class TlsTests : IAsyncLifetime
     [Fact]
     public async Task Nodes_with_certificates_from_an_intermediate_CA_form_a_cluster()
     {
-        using var intermediate = new TestAuthority(issuer: _authority);
+        using var intermediate = new TestAuthority(issuer: Authority);
         var a = Start(intermediate.Settings(), out _);
         var b = Start(intermediate.Settings(), out _, seed: a.Self.Address);
         await b.Ready.InTime();
@@ -216,7 +137,7 @@ public sealed class TlsTests : IAsyncLifetime
     [Fact]
     public async Task A_node_without_TLS_is_refused()
     {
-        var a = Start(_authority.Settings(), out var warnings);
+        var a = Start(Authority.Settings(), out var warnings);
         var b = Start("", out _, seed: a.Self.Address);
 
         await warnings.WaitForAsync("TLS handshake fail");
@@ -228,9 +149,9 @@ public sealed class TlsTests : IAsyncLifetime
     [Fact]
     public void Unusable_TLS_files_fail_startup_with_all_errors()
     {
-        File.WriteAllText(_authority.PathOf("text"), "no certificate");
-        var text = _authority.PathOf("text");
-        var missing = _authority.PathOf("no/such.crt");
+        File.WriteAllText(Authority.PathOf("text"), "no certificate");
+        var text = Authority.PathOf("text");
+        var missing = Authority.PathOf("no/such.crt");
         var notFound = Assert.Throws<DirectoryNotFoundException>(() => File.ReadAllText(missing));
         Assert.Equal(
             [
@@ -242,9 +163,7 @@ public sealed class TlsTests : IAsyncLifetime
         Assert.StartsWith(
             $"presence.tls.certificate = {text} with {text} (",
             Assert.Single(
-                StartupErrorsOf(
-                    $"presence.tls {{ certificate = \"{text}\", key = \"{text}\", authority = \"{_authority.AuthorityFile}\" }}"
-                )
+                StartupErrorsOf($"presence.tls {{ certificate = \"{text}\", key = \"{text}\", authority = \"{Authority.AuthorityFile}\" }}")
             ),
             StringComparison.Ordinal
         );
@@ -260,10 +179,14 @@ public sealed class TlsTests : IAsyncLifetime
     [Fact]
     public void Untrusted_or_expired_own_certificate_fails_startup()
     {
-        Assert.Contains("PartialChain", Assert.Single(StartupErrorsOf(_authority.Settings(trusted: _other))), StringComparison.Ordinal);
+        Assert.Contains(
+            "PartialChain",
+            Assert.Single(StartupErrorsOf(Authority.Settings(trusted: OtherAuthority))),
+            StringComparison.Ordinal
+        );
         Assert.Contains(
             "NotTimeValid",
-            Assert.Single(StartupErrorsOf(_authority.Settings(until: DateTimeOffset.UtcNow.AddHours(-1)))),
+            Assert.Single(StartupErrorsOf(Authority.Settings(until: DateTimeOffset.UtcNow.AddHours(-1)))),
             StringComparison.Ordinal
         );
     }
@@ -290,7 +213,7 @@ public sealed class TlsTests : IAsyncLifetime
             var hocon in new[]
             {
                 longLived.Settings(until: inYears),
-                _authority.Settings(until: inYears),
+                Authority.Settings(until: inYears),
                 longLived.Settings(until: DateTimeOffset.UtcNow.AddDays(5)),
             }
         )
@@ -316,7 +239,7 @@ public sealed class TlsTests : IAsyncLifetime
     public async Task Akka_TLS_settings_accept_a_certificate_folder()
     {
         await using var node = PresenceNode.Start(
-            new PresenceTrackerOptions { NodePort = 0, Hocon = AkkaTlsSettings($"path = \"{_authority.Pkcs12Folder()}\"") }
+            new PresenceTrackerOptions { NodePort = 0, Hocon = AkkaTlsSettings($"path = \"{Authority.Pkcs12Folder()}\"") }
         );
 
         Assert.Equal("akka.ssl.tcp", ((ExtendedActorSystem)node.System).Provider.DefaultAddress.Protocol);
@@ -342,7 +265,7 @@ public sealed class TlsTests : IAsyncLifetime
     {
         using var system = ActorSystem.Create(
             "presence",
-            ConfigurationFactory.ParseString("akka { stdout-loglevel = OFF, loggers = [] }\n" + _authority.Settings())
+            ConfigurationFactory.ParseString("akka { stdout-loglevel = OFF, loggers = [] }\n" + Authority.Settings())
         );
 
         var refused = Assert.Throws<PresenceConfigurationException>(() => PresenceTrackerExtension.For(system));
@@ -357,16 +280,4 @@ public sealed class TlsTests : IAsyncLifetime
         Assert
             .Throws<PresenceConfigurationException>(() => PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0, Hocon = hocon }))
             .Faults.Select(error => error.ToString());
-
-    private Tracker Start(string hocon, out WarningLog warnings, string? seed = null, DotNettySslSetup? tls = null)
-    {
-        // A distinct cluster name keeps the hosts of other tests from reporting this tracker as a duplicate of their own.
-        var system = TestAuthority.CreateSystem(
-            $"presence.cluster-name = tls\n{(seed is null ? "" : $"presence.seeds = [\"{seed}\"]")}\n{hocon}",
-            tls
-        );
-        _systems.Add(system);
-        warnings = new WarningLog(system);
-        return PresenceTrackerExtension.For(system).Tracker;
-    }
 }

@@ -5,6 +5,7 @@ namespace PresenceTracker.Tests.Docs;
 /// <summary>Checks the documentation's links, names and tables against the repository.</summary>
 public sealed class DocumentationTests
 {
+    private static readonly HashSet<string?> SourceNames = [.. Repository.SourceFiles().Select(Path.GetFileNameWithoutExtension)];
     private static readonly string Root = Repository.Root;
 
     // Includes the READMEs of the packages, the samples and the JavaScript client.
@@ -75,13 +76,9 @@ public sealed class DocumentationTests
     [MemberData(nameof(Pages))]
     public void A_page_names_only_tests_that_exist(string page)
     {
-        var tests = Directory
-            .EnumerateFiles(Path.Combine(Root, "PresenceTracker.Tests"), "*Tests.cs", SearchOption.AllDirectories)
-            .Select(path => Path.GetFileNameWithoutExtension(path))
-            .ToHashSet(StringComparer.Ordinal);
         var named = Regex.Matches(Repository.Read(page), @"`(\w+Tests)`").Select(match => match.Groups[1].Value);
 
-        Assert.Equal([], named.Where(name => !tests.Contains(name)).ToArray());
+        Assert.Equal([], named.Where(name => !SourceNames.Contains(name)).ToArray());
     }
 
     [Fact]
@@ -148,6 +145,22 @@ public sealed class DocumentationTests
             Directory.Exists(Path.Combine(Root, $"PresenceTracker.{folder}".Replace(".Library", "", StringComparison.Ordinal)));
     }
 
+    /// <summary><c>.ci/long</c> runs every folder except <c>Support</c>, so a test outside those folders would never run.</summary>
+    [Fact]
+    public void Every_end_to_end_test_is_in_a_documented_area()
+    {
+        var table = Repository.Read("docs", "internals", "testing.md").Split("### Areas")[1].Split("\n#")[0];
+        var documented = Regex.Matches(table, @"^\| `(\w+)` \|", RegexOptions.Multiline).Select(row => row.Groups[1].Value);
+        var folders =
+            from file in Repository.SourceFiles()
+            where
+                file.StartsWith("PresenceTracker.EndToEndTests/", StringComparison.Ordinal)
+                && file.EndsWith("Tests.cs", StringComparison.Ordinal)
+            select file.Split('/')[1];
+
+        Assert.Equal(folders.Union([Suite.Slow, Suite.Sampled]).Order(), documented.Order());
+    }
+
     [Fact]
     public void Documented_source_layout_matches_the_folders()
     {
@@ -176,7 +189,7 @@ public sealed class DocumentationTests
 
         var projects = Directory.EnumerateDirectories(Root, "PresenceTracker*").Select(path => Path.GetFileName(path)).ToList();
         var folders = projects
-            .Where(name => name != "PresenceTracker.Tests")
+            .Where(name => !name.EndsWith("Tests", StringComparison.Ordinal))
             .SelectMany(name => Directory.EnumerateDirectories(Path.Combine(Root, name)))
             .Where(path => Path.GetFileName(path) is not ("bin" or "obj") && Directory.EnumerateFiles(path, "*.cs").Any())
             .Select(path => Path.GetRelativePath(Root, path).Replace('\\', '/'));

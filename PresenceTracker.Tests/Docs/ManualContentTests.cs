@@ -1,6 +1,5 @@
 using System.Text.RegularExpressions;
 using PresenceTracker.Host.Settings;
-using PresenceTracker.Tests.Packages;
 
 namespace PresenceTracker.Tests.Docs;
 
@@ -48,7 +47,9 @@ public sealed class ManualContentTests
     [Fact]
     public void Package_READMEs_have_no_relative_links()
     {
-        var packages = Directory.EnumerateDirectories(Repository.Root, "PresenceTracker*").Append(Clients.JavaScriptClient.Folder);
+        var packages = Directory
+            .EnumerateDirectories(Repository.Root, "PresenceTracker*")
+            .Append(Path.Combine(Repository.Root, "clients", "js"));
 
         Assert.Empty(Find(packages.Select(folder => Path.Combine(folder, "README.md")).Where(File.Exists), @"\]\((?!https?:|#)[^)]+\)"));
     }
@@ -73,7 +74,7 @@ public sealed class ManualContentTests
         Assert.Equal([], errors);
     }
 
-    /// <summary><see cref="QuickStartTests"/> builds these programs from the packages and runs them.</summary>
+    /// <summary><c>QuickStartTests</c> builds these programs from the packages and runs them.</summary>
     [Fact]
     public void Every_file_that_a_page_shows_belongs_to_a_program_that_is_built()
     {

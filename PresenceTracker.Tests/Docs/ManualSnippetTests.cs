@@ -4,7 +4,7 @@ using PresenceTracker.Tests.Clients.Gateway;
 namespace PresenceTracker.Tests.Docs;
 
 /// <summary>Compiles and runs every C# snippet in the manual.</summary>
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class ManualSnippetTests(ClusterOfOne cluster) : IClassFixture<ClusterOfOne>
 {
     // The example address of an Akka.Cluster node in the manual.

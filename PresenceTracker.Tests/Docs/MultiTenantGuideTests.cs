@@ -10,7 +10,7 @@ using PresenceTracker.Tests.SignalR.Access;
 namespace PresenceTracker.Tests.Docs;
 
 /// <summary>The tenants acme and globex have the same user and ticket IDs. Nothing of acme may reach globex.</summary>
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class MultiTenantGuideTests(HelpDeskCluster cluster) : IClassFixture<HelpDeskCluster>
 {
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);

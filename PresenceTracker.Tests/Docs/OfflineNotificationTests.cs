@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Docs;
 
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class OfflineNotificationTests
 {
     [Fact]

@@ -15,14 +15,14 @@ internal static class Snippets
     {
         var trees = snippets
             .Select((snippet, index) => CSharpSyntaxTree.ParseText(WrapInClass(snippet, index, parameters)))
-            .Prepend(CSharpSyntaxTree.ParseText($"{ManualTests.Usings}\nglobal using static PresenceTracker.Tests.Docs.Given;"))
+            .Prepend(CSharpSyntaxTree.ParseText($"{CompilerInputs.WebUsings}\nglobal using static PresenceTracker.Tests.Docs.Given;"))
             .Append(CSharpSyntaxTree.ParseText($"global using static {typeof(AzureStandIn).FullName};"));
         using var assembly = new MemoryStream();
         var diagnostics = CSharpCompilation
             .Create(
                 "Pieces",
                 trees,
-                CompiledProgram.References,
+                CompilerInputs.References,
                 new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary, nullableContextOptions: NullableContextOptions.Enable)
             )
             .Emit(assembly)

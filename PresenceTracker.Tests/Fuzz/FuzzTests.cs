@@ -6,7 +6,7 @@ namespace PresenceTracker.Tests.Fuzz;
 /// Feeds mutated input to every decoder of untrusted data. Each must accept it or reject it with its documented exception, within an
 /// allocation budget. Set <c>PRESENCE_FUZZ_INPUTS</c> for a longer run. A failure prints the command that replays it.
 /// </summary>
-[HasLongForm]
+[Trait(Suite.Name, Suite.Sampled)]
 public sealed class FuzzTests(ITestOutputHelper output)
 {
     private const int DefaultInputs = 100_000;

@@ -4,11 +4,11 @@ using PresenceTracker.Simulator.Reports;
 namespace PresenceTracker.Tests.Simulator;
 
 /// <summary>Runs the first seeds of the simulator's <c>clients</c> command, which checks only what clients see.</summary>
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class ClientsTests
 {
     [Fact]
-    [HasLongForm]
+    [Trait(Suite.Name, Suite.Sampled)]
     public void The_first_seeds_pass_every_checker_and_inject_every_kind_of_fault()
     {
         var summary = Run(seeds: LongTests.AreOn ? 20 : 5);

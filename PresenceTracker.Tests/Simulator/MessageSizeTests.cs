@@ -4,7 +4,7 @@ using PresenceTracker.Tests.Library.Wire;
 namespace PresenceTracker.Tests.Simulator;
 
 /// <summary>The simulator's size estimates must be upper bounds of the real encoding.</summary>
-[HasLongForm]
+[Trait(Suite.Name, Suite.Sampled)]
 public sealed class MessageSizeTests
 {
     [Fact]

@@ -28,7 +28,8 @@ public sealed class MutantTests
         Assert.Equal(Sources.Read("PresenceTracker.Simulator/Mutants/Mutants.md").Split("\n## ").Length - 1, All.Length);
     }
 
-    [LongFact]
+    [Fact]
+    [Trait(Suite.Name, Suite.Slow)]
     public void Unmodified_code_passes_and_a_mutant_is_detected()
     {
         var hunt = new MutantHunt(Sources, typeof(PresenceTracker.Simulator.Simulation));

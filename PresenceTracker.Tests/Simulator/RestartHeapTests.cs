@@ -3,14 +3,13 @@ using PresenceTracker.Simulator.Measurements;
 namespace PresenceTracker.Tests.Simulator;
 
 /// <summary>Restarts of a peer must not leak memory on the surviving node.</summary>
-[Collection(ProcessCollection.Name)]
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class RestartHeapTests(ITestOutputHelper output)
 {
     // The heap size when this test runs alone. Other tests can make the real heap so large that 1% of it would hide a leak.
     private const long IsolatedHeapBytes = 26_000_000;
 
-    [LongFact]
+    [Fact]
     public void Heap_grows_less_than_1_percent_over_1000_restarts_of_a_peer()
     {
         var cluster = MetadataMeasurement.Create();

@@ -4,17 +4,17 @@ using PresenceTracker.Simulator.Reports;
 namespace PresenceTracker.Tests.Simulator;
 
 /// <summary>Runs seeds of the simulator's <c>swarm</c> command, which injects random faults into whole clusters.</summary>
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class SwarmTests
 {
     private static readonly int HighSeeds = LongTests.AreOn ? 50 : 3;
 
     [Fact]
-    [HasLongForm]
+    [Trait(Suite.Name, Suite.Sampled)]
     public void Seeds_near_the_top_of_the_range_pass() => Run(from: 9_000_000_000_000_000_000, HighSeeds);
 
     [Fact]
-    [HasLongForm]
+    [Trait(Suite.Name, Suite.Sampled)]
     public void Users_of_a_departed_node_stay_listed_while_they_return() =>
         Run(
             SwarmSummary.OfSimulations(),
@@ -23,7 +23,7 @@ public sealed class SwarmTests
             seeds: LongTests.AreOn ? 500 : 12
         );
 
-    [LongFact]
+    [Fact]
     public void Messages_arrive_after_many_nodes_have_joined_and_left() => Run(from: 12105, seeds: 1);
 
     // In this seed, a shard restarts while a node is down. That node returns with a user who has a second tab on a suspect node.

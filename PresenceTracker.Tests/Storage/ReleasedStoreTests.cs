@@ -6,13 +6,13 @@ namespace PresenceTracker.Tests.Storage;
 /// Opens the stores that released nodes wrote, and finds every row. The node of 0.5.0 made its decisions at <see cref="Start"/>, saw
 /// users leave 2 s later, and stopped after 5 s. Never change its files.
 /// </summary>
-public sealed class ReleasedStoreTests(PostgresServer server) : IClassFixture<PostgresServer>
+public sealed class ReleasedStoreTests
 {
     private const string Odd = "o'brien\"; -- \\ %_ 😀 e\u0301\n";
 
     private static readonly DateTimeOffset Start = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
     private static readonly TimeSpan Year = TimeSpan.FromDays(365);
-    private static readonly string Folder = Path.Combine(Repository.Root, "PresenceTracker.Tests", "Data", "Stores");
+    internal static readonly string Folder = Path.Combine(Repository.Root, "PresenceTracker.Tests", "Data", "Stores");
 
     [Fact]
     public async Task The_SQLite_file_of_release_0_5_opens_whole()
@@ -25,56 +25,7 @@ public sealed class ReleasedStoreTests(PostgresServer server) : IClassFixture<Po
         await AssertWholeAsync(new SqliteTrackerStore(file), "banned:pardoned");
     }
 
-    [PostgresFact]
-    [Trait(Suite.Name, Suite.Integration)]
-    public async Task The_PostgreSQL_tables_of_release_0_5_open_whole()
-    {
-        var url = await server.CreateDatabaseAsync();
-        await PostgresServer.PsqlAsync(url, "-f", Path.Combine(Folder, "release-0.5.0.postgres.sql"));
-
-        await AssertWholeAsync(new PostgreSqlTrackerStore(url));
-    }
-
-    [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
-    public async Task A_SQLite_file_of_the_previous_release_survives_an_upgrade_and_a_rollback()
-    {
-        using var folder = new TestFolder();
-        await UpgradeAndRollBackAsync(Path.Combine(folder.FullName, "presence.db"));
-    }
-
-    [LongFact]
-    public async Task The_PostgreSQL_tables_of_the_previous_release_survive_an_upgrade_and_a_rollback() =>
-        await UpgradeAndRollBackAsync(await server.CreateDatabaseAsync());
-
-    /// <summary>Each Host runs alone, must find all that the ones before it have stored, and adds to it.</summary>
-    private static async Task UpgradeAndRollBackAsync(string store)
-    {
-        using var previous = HostFolder.OfRelease(Releases.Previous);
-        var stored = new Dictionary<string, string>();
-        foreach (var (index, program) in new[] { previous.Program, HostProcessOptions.CurrentProgram, previous.Program }.Index())
-        {
-            await using var host = await HostProcess.StartAsync(new HostProcessOptions("--store", store) { Program = program });
-            foreach (var (path, answer) in stored)
-                Assert.Equal(answer, await host.Http.GetStringAsync(path));
-
-            var (troll, pardoned, left) = ($"api/bans?key=troll{index}", $"api/bans?key=pardoned{index}", $"left{index}");
-            foreach (var ban in new[] { troll, $"{troll}&topic=room", pardoned })
-                (await host.Http.PutAsync($"{ban}&seconds=3600&reason=spam", content: null)).EnsureSuccessStatusCode().Dispose();
-            (await host.Http.DeleteAsync(pardoned)).EnsureSuccessStatusCode().Dispose();
-            await host.PutAsync("room", left);
-            await host.DeleteAsync("room", left);
-            foreach (var path in new[] { troll, pardoned, $"api/keys/{left}" })
-                stored[path] = await host.Http.GetStringAsync(path);
-            Assert.Equal((2, 0), ((int)JsonNode.Parse(stored[troll])!["count"]!, (int)JsonNode.Parse(stored[pardoned])!["count"]!));
-            Assert.NotNull(JsonNode.Parse(stored[$"api/keys/{left}"])!["lastSeen"]);
-
-            host.Terminate();
-            await host.AssertCleanExitAsync();
-        }
-    }
-
-    private static async Task AssertWholeAsync(ITrackerStore store, params string[] otherKeys)
+    internal static async Task AssertWholeAsync(ITrackerStore store, params string[] otherKeys)
     {
         var clock = new FakeTimeProvider(Start.AddHours(1));
         await using var node = await PresenceNode

@@ -1,5 +1,4 @@
 using Microsoft.Data.Sqlite;
-using PresenceTracker.Tests.Cluster.Network;
 
 namespace PresenceTracker.Tests.Storage;
 
@@ -71,37 +70,6 @@ public sealed class SqliteStoreTests : IAsyncLifetime
         {
             await using var contract = new StoreContract(() => new SqliteTrackerStore(text));
             await contract.Version1OpensAsync();
-        }
-    }
-
-    [NamespaceFact]
-    [Trait(Suite.Name, Suite.Integration)]
-    public async Task A_full_disk_is_named_and_the_store_works_again_when_there_is_room()
-    {
-        await ConsoleProcess.ExecuteAsync("mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", _folder.FullName);
-        ITrackerStore store = new SqliteTrackerStore(_file);
-        try
-        {
-            var filler = Path.Combine(_folder.FullName, "filler");
-            Func<Task>[] calls =
-            [
-                () => store.OpenAsync("presence", default),
-                () => store.MergeBansAsync([new("troll", null, 1, 2, "", 2, 0)], default),
-            ];
-            foreach (var call in calls)
-            {
-                await store.CloseAsync();
-                await ConsoleProcess.ExecuteAsync("sh", "-c", $"! cat /dev/zero >'{filler}'");
-                var error = await Assert.ThrowsAsync<IOException>(call);
-                Assert.Contains($"disk of the store {_file} is full", error.Message, StringComparison.Ordinal);
-                File.Delete(filler);
-                await call();
-            }
-        }
-        finally
-        {
-            await store.CloseAsync();
-            await ConsoleProcess.ExecuteAsync("umount", "--lazy", _folder.FullName);
         }
     }
 

@@ -1,17 +1,16 @@
 using Microsoft.Extensions.Configuration;
-using Microsoft.Extensions.Logging;
 using PresenceTracker.Host;
 using PresenceTracker.Host.Settings;
 
 namespace PresenceTracker.Tests.Storage;
 
 /// <summary>What the value of <c>--store</c> selects, and that the password in it stays secret.</summary>
-public sealed class StoreSettingTests(PostgresServer server) : IClassFixture<PostgresServer>
+public sealed class StoreSettingTests
 {
     private const string Secret = """{"username":"app","password":"Hunter2","engine":"postgres","host":"db","port":5432}""";
 
     // Each has the password "hunter", and is followed by a part of its error.
-    private static readonly (string Text, string Cause)[] Rejected =
+    internal static readonly (string Text, string Cause)[] Rejected =
     [
         (Secret, "JSON"),
         ($"'{Secret}'", "JSON"),
@@ -75,20 +74,6 @@ public sealed class StoreSettingTests(PostgresServer server) : IClassFixture<Pos
         ("", "is empty"),
     ];
 
-    private static readonly string[] Accepted =
-    [
-        "postgres://test:hunter@127.0.0.1:PORT/postgres",
-        "\"postgres://test:hunter@127.0.0.1:PORT/postgres\"",
-        "“postgres://test:hunter@127.0.0.1:PORT/postgres”",
-        "psql 'postgresql://test:hunter@127.0.0.1:PORT/postgres?sslmode=require'",
-        "$ psql postgresql://test:hunter@127.0.0.1:PORT/postgres",
-        "psql \"host=127.0.0.1 port=PORT user=test password='hunter 2'\"",
-        "jdbc:postgresql://127.0.0.1:PORT/postgres?user=test&password=hunter",
-        "postgres://test:hunter@127.0.0.1:PORT,127.0.0.1:1/postgres?target_session_attrs=read-write",
-        "postgres://test:hunter@127.0.0.1:1/postgres?sslpassword=hunter",
-        "\"Host=127.0.0.1;Port=PORT;Username=test;Password=hunter;Persist Security Info=true\"",
-    ];
-
     [Fact]
     public void A_rejected_value_has_its_cause_in_the_error_but_not_its_password() => Assert.All(Rejected, form =>
         {
@@ -149,31 +134,6 @@ public sealed class StoreSettingTests(PostgresServer server) : IClassFixture<Pos
         );
     }
 
-    /// <summary>Passes every form to a Host and a real server, which rejects the password.</summary>
-    [Trait(Suite.Name, Suite.Integration)]
-    [PostgresFact]
-    public async Task The_password_reaches_no_log_error_or_file_name()
-    {
-        await server.StartAsync();
-        foreach (var (text, _) in Rejected)
-            AssertNoPassword($"{Assert.Throws<HostStartException>(() => HostApplication.Build(["--store", text]))}");
-        foreach (var text in Accepted)
-        {
-            var log = new RecordingLoggerProvider(category: "");
-            await using var host = await HostNode.LaunchAsync(
-                services => services.AddLogging(logging => logging.AddProvider(log).AddFilter<RecordingLoggerProvider>(_ => true)),
-                ["--store", text.Replace("PORT", $"{server.Port}", StringComparison.Ordinal)]
-            );
-            var error = await Assert.ThrowsAsync<NotStoredException>(() => host.Tracker.BanAsync("troll", TimeSpan.FromHours(1)));
-            using var health = await host.Http.GetAsync("health/ready");
-            await Expect.UntilAsync(() => log.EventIds.Values.Contains(1200), "the failure in the log");
-
-            AssertNoPassword($"{error} {await health.Content.ReadAsStringAsync()} {string.Join('\n', log.Entries)}");
-        }
-
-        Assert.All(Directory.GetFileSystemEntries(Environment.CurrentDirectory), AssertNoPassword);
-    }
-
     [Theory]
     [InlineData("an argument is unknown", "--store", "postgres://ann:hunter@db")]
     [InlineData("--role needs a value", "--role", "--schema", "chat")]
@@ -186,7 +146,7 @@ public sealed class StoreSettingTests(PostgresServer server) : IClassFixture<Pos
         AssertNoPassword(error.Message);
     }
 
-    private static void AssertNoPassword(string text)
+    internal static void AssertNoPassword(string text)
     {
         Assert.DoesNotContain("hunter", text, StringComparison.OrdinalIgnoreCase);
         Assert.DoesNotContain("aHVudGVy", text, StringComparison.Ordinal);

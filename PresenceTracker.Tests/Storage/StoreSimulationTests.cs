@@ -9,8 +9,8 @@ namespace PresenceTracker.Tests.Storage;
 public sealed class StoreSimulationTests(ITestOutputHelper output)
 {
     [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
-    [HasLongForm]
+    [Trait(Suite.Name, Suite.Slow)]
+    [Trait(Suite.Name, Suite.Sampled)]
     public void Clusters_with_failing_stores_pass_every_checker() =>
         SeededRuns.Play(
             output,

@@ -56,8 +56,8 @@ public sealed class StoredLookupTests(ITestOutputHelper output) : IAsyncLifetime
         Assert.Equal("""{"user1":3605,"hidden":null}""", retried.GetRawText());
     }
 
-    [LongFact]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Fact]
+    [Trait(Suite.Name, Suite.Slow)]
     public async Task Many_clients_that_look_up_many_times_at_once_get_no_unknown_time()
     {
         await using var app = await StartAsync(TimeProvider.System);

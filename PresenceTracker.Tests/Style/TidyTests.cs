@@ -36,12 +36,15 @@ public sealed partial class TidyTests
         "PresenceTracker.Host/Webhooks/WebhookSender.cs",
     ];
 
+    private static IEnumerable<string> InProcessFiles =>
+        Files.Where(file => file.StartsWith("PresenceTracker.Tests/", StringComparison.Ordinal));
+
     [Fact]
     public void Source_scan_finds_the_known_files()
     {
         Assert.Contains("PresenceTracker/Tracker.cs", Files);
         Assert.Contains("PresenceTracker.Protocol/Replication/PresenceSet.cs", Files);
-        Assert.Contains("PresenceTracker.Tests/Style/TidyTests.cs", Files);
+        Assert.Contains("PresenceTracker.Tests/Style/TidyTests.cs", InProcessFiles);
     }
 
     /// <summary>The formatter wraps code, but not comments.</summary>
@@ -92,12 +95,20 @@ public sealed partial class TidyTests
     [Fact]
     public void Tests_that_have_a_long_form_are_selected_by_the_long_run() =>
         AssertNone(
-            from file in Files
+            from file in InProcessFiles
             where file.EndsWith("Tests.cs", StringComparison.Ordinal)
             let text = Repository.Read(file)
             where text.Contains("LongTests.AreOn") || text.Contains("LongTests.Rounds")
-            where !text.Contains("[HasLongForm]") && Path.GetFileName(file) != "LongTests.cs"
-            select $"{file} has a long form that never runs. Add [HasLongForm], or use [LongFact] and remove the short form."
+            where !text.Contains("Suite.Sampled") && !text.Contains("Suite.Slow") && Path.GetFileName(file) != "LongTests.cs"
+            select $"{file} has a long form that never runs. Add [Trait(Suite.Name, Suite.Sampled)]."
+        );
+
+    [Fact]
+    public void In_process_tests_start_no_process() =>
+        AssertNone(
+            from file in InProcessFiles
+            where StartsProcess().IsMatch(Repository.Read(file))
+            select $"{file} starts a process. Move the test to PresenceTracker.EndToEndTests."
         );
 
     [Fact]
@@ -139,4 +150,7 @@ public sealed partial class TidyTests
     // The brackets keep the pattern from matching its own source.
     [GeneratedRegex("TO[D]O|TB[D]|FIXM[E]|HAC[K]")]
     private static partial Regex Unfinished();
+
+    [GeneratedRegex(@"\bProcess\.Start\(|\bnew Process(StartInfo)?\b")]
+    private static partial Regex StartsProcess();
 }

@@ -1,7 +1,5 @@
 using System.Reflection;
-using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
-using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.SignalR.Protocol;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -11,50 +9,15 @@ using PresenceTracker.SignalR.Client.Connections;
 namespace PresenceTracker.Tests.Clients.Compatibility;
 
 /// <summary>What the .NET client expects of SignalR's client, and how it works if a private field is missing.</summary>
-public sealed class SignalRContractTests : IAsyncLifetime
+public sealed class SignalRContractTests : SignalRContractTestBase
 {
-    private const string NewestVersion = "11.0.0";
     private const BindingFlags Private = BindingFlags.Instance | BindingFlags.NonPublic;
-
-    private readonly ConcurrentQueue<(string Client, string Method, bool HasIdInUrl)> _calls = [];
-    private WebApplication _server = null!;
-
-    // The package requires at least the version that it is built with.
-    public static TheoryData<string> SupportedVersions => new() { VersionOf(typeof(HubConnection).Assembly.Location), NewestVersion };
-
-    private string Url => $"{_server.Urls.Single()}/hub";
-
-    public Task InitializeAsync()
-    {
-        var builder = WebApplication.CreateEmptyBuilder(new());
-        builder.WebHost.UseKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0));
-        builder.Services.AddSingleton(this).AddSignalR();
-        _server = builder.Build();
-        _server.MapHub<RecordingHub>("/hub");
-        return _server.StartAsync();
-    }
-
-    public async Task DisposeAsync() => await _server.DisposeAsync();
 
     [Fact]
     public async Task The_contract_holds_with_the_referenced_version()
     {
         await SignalRContractProgram.RunAsync(Url).InTime();
 
-        await AssertRenewedAndIdentifiedAsync("built", "passed");
-    }
-
-    [LongTheory]
-    [Trait(Suite.Name, Suite.Integration)]
-    [MemberData(nameof(SupportedVersions))]
-    public async Task The_contract_holds_with_the_oldest_and_the_newest_version(string version)
-    {
-        using var folder = new TestFolder();
-        var output = await BuildProgramAsync(folder, version);
-
-        await ConsoleProcess.ExecuteAsync(TimeSpan.FromMinutes(2), "dotnet", Path.Combine(output, "Contract.dll"), Url);
-
-        Assert.Equal(version, VersionOf(Path.Combine(output, "Microsoft.AspNetCore.SignalR.Client.Core.dll")));
         await AssertRenewedAndIdentifiedAsync("built", "passed");
     }
 
@@ -114,7 +77,7 @@ public sealed class SignalRContractTests : IAsyncLifetime
             () => connection.ConnectionId != before && room.Status == PresenceSubscriptionStatus.Active,
             "the room to be rejoined on another connection"
         );
-        Assert.Contains(("passed", "IdentifyPresenceClient", false), _calls);
+        Assert.Contains(("passed", "IdentifyPresenceClient", false), Calls);
         Assert.Equal(fieldsAsBuilt, ValuesOfFields(connection));
     }
 
@@ -129,8 +92,6 @@ public sealed class SignalRContractTests : IAsyncLifetime
             select file
         );
 
-    private static string VersionOf(string assembly) => FileVersionInfo.GetVersionInfo(assembly).ProductVersion!.Split('+')[0];
-
     private static object?[] ValuesOfFields(HubConnection connection) =>
         Array.ConvertAll(["_serviceProvider", "_connectionFactory", "_protocol"], name =>
             typeof(HubConnection).GetField(name, Private)!.GetValue(connection)
@@ -140,65 +101,4 @@ public sealed class SignalRContractTests : IAsyncLifetime
         new HubConnectionBuilder().WithUrl($"{Url}?client={client}", http =>
             http.AccessTokenProvider = () => Task.FromResult<string?>("token")
         );
-
-    /// <returns>The folder that contains the program.</returns>
-    private static async Task<string> BuildProgramAsync(TestFolder folder, string version)
-    {
-        // A copy, so that the build does not take the client's dependencies from the folder of the tests.
-        const string Client = "PresenceTracker.SignalR.Client.dll";
-        File.Copy(typeof(PresenceHubClient).Assembly.Location, Path.Combine(folder.FullName, Client));
-        folder.Write("Contract.cs", Repository.Read("PresenceTracker.Tests/Clients/Compatibility/SignalRContractProgram.cs"));
-        folder.Write("Program.cs", $"await {typeof(SignalRContractProgram).FullName}.RunAsync(args[0]);");
-        var project = folder.Write(
-            "Contract.csproj",
-            $"""
-            <Project Sdk="Microsoft.NET.Sdk">
-              <PropertyGroup>
-                <OutputType>Exe</OutputType>
-                <TargetFramework>net10.0</TargetFramework>
-                <ImplicitUsings>enable</ImplicitUsings>
-                <Nullable>enable</Nullable>
-                <NuGetAudit>false</NuGetAudit>
-              </PropertyGroup>
-              <ItemGroup>
-                <Using Include="Microsoft.AspNetCore.SignalR.Client" />
-                <Reference Include="{Client}" />
-                <PackageReference Include="Microsoft.AspNetCore.SignalR.Client" Version="{version}" />
-              </ItemGroup>
-            </Project>
-            """
-        );
-        var output = Path.Combine(folder.FullName, "out");
-        await ConsoleProcess.ExecuteAsync("dotnet", "build", project, "-o", output, "--disable-build-servers", "-v", "q");
-        return output;
-    }
-
-    // A client asks for the token's lifetime only if it has found the token callback.
-    private Task AssertRenewedAndIdentifiedAsync(params string[] clients) =>
-        Expect.UntilAsync(
-            () => clients.All(client => _calls.Contains((client, "RenewPresenceToken", true))),
-            "each client to ask for its token's lifetime, on a connection with its ID in the URL"
-        );
-
-    /// <summary>Lists every topic as empty, and sends an event of the application after each join.</summary>
-    private sealed class RecordingHub(SignalRContractTests test) : Hub
-    {
-        public async Task Join(string topic, string _1, JsonElement _2)
-        {
-            await Watch(topic);
-            await Clients.Caller.SendAsync("invited");
-        }
-
-        public Task Watch(string topic) => Clients.Caller.SendAsync("presence_state", topic, new JsonObject());
-
-        public void RenewPresenceToken(string? _) => Record(nameof(RenewPresenceToken));
-
-        public void IdentifyPresenceClient(string _) => Record(nameof(IdentifyPresenceClient));
-
-        private void Record(string method)
-        {
-            var query = Context.GetHttpContext()!.Request.Query;
-            test._calls.Enqueue(($"{query["client"]}", method, query.ContainsKey("presence_client")));
-        }
-    }
 }

@@ -1,4 +1,3 @@
-using System.Threading.Channels;
 using Microsoft.AspNetCore.Http.Connections;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.Tests.Host;
@@ -11,10 +10,11 @@ public sealed class ClientTokenTests : WebServerTest
 {
     // The test outlasts the first token, and each renewal has over five seconds to spare for a stall of the process.
     [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Trait(Suite.Name, Suite.Slow)]
     public Task Renewals_lose_no_message_and_cause_no_leave() => RenewAsync(renewals: 3, lifetimeSeconds: 9, TimeSpan.Zero);
 
-    [LongFact]
+    [Fact]
+    [Trait(Suite.Name, Suite.Slow)]
     public Task Renewals_over_HTTP_transports_lose_no_message_and_cause_no_leave() =>
         Task.WhenAll(
             RenewAsync(renewals: 4, lifetimeSeconds: 9, TimeSpan.Zero, HttpTransportType.LongPolling),
@@ -57,42 +57,5 @@ public sealed class ClientTokenTests : WebServerTest
         // The call fails or succeeds, depending on whether the server's rejection or its close arrives first.
         await Task.WhenAny(client.RenewTokenAsync()).InTime();
         await Expect.UntilAsync(() => host.Tracker.List(Room).Contains("bob"), "bob to be listed");
-    }
-
-    [LongFact]
-    public async Task Rooms_messages_friends_and_token_expiry_work_with_a_Host_of_0_3()
-    {
-        using var release = HostFolder.OfRelease("0.3.0");
-        var options = new HostProcessOptions("--jwt-secret", TestJwts.Secret);
-        await using var host = await HostProcess.StartAsync(options with { Program = release.Program });
-        var expired = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using var client = new PresenceHubClient($"{host.Hub}", () => Token(expired.Task.IsCompleted ? 600 : 4));
-        client.Disconnected += error =>
-        {
-            if ((error as HubException)?.GetErrorCode() == PresenceErrorCodes.TokenExpired)
-                expired.TrySetResult();
-        };
-        var room = new PresenceRoom(client, Room);
-        var messages = Channel.CreateUnbounded<string>();
-        room.Said += message => messages.Writer.TryWrite(message.Name);
-        client.Friends.Add("ann");
-        client.Start();
-        await room.JoinAsync().InTime();
-
-        await expired.Task.InTime();
-        await client.RenewTokenAsync().InTime();
-        await Expect.UntilAsync(() => client.Friends.Status == PresenceSubscriptionStatus.Active, "the friends list to resume");
-        await room.UpdateAsync(new { n = 2 }).InTime();
-        await room.SendAsync("hello").InTime();
-
-        Assert.Equal("hello", await messages.Reader.ReadAsync().AsTask().InTime());
-        await Expect.UntilAsync(() => room.Keys.ContainsKey("ann") && client.Friends.Online.Contains("ann"), "ann to be listed");
-
-        // That release has neither TrackPresence nor views.
-        await room.LeaveAsync().InTime();
-        await room.TrackAsync().InTime();
-        using var page = client.WatchPage(Room, offset: 0, limit: 1);
-        var unsupported = await Assert.ThrowsAsync<HubException>(() => page.WaitUntilActiveAsync().InTime());
-        Assert.Contains("does not support views", unsupported.Message, StringComparison.Ordinal);
     }
 }

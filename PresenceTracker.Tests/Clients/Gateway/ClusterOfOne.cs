@@ -27,7 +27,7 @@ public sealed class ClusterOfOne : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        var port = Cluster.Processes.FreePorts.Take();
+        var port = FreePorts.Take();
         _node = PresenceNode.Start(
             new PresenceTrackerOptions
             {

@@ -127,7 +127,7 @@ public sealed class FollowingActorTests : VirtualTimeTest
 
         // The queue overflows only if nothing is read until the actor has handled all changes.
         await SettleAsync(_following);
-        var checker = new Cluster.Processes.TopicDiffChecker(slow.Snapshot);
+        var checker = new TopicDiffChecker(slow.Snapshot);
         while (checker.Presences < 9)
         {
             checker.Apply(await slow.NextAsync());

@@ -1,6 +1,6 @@
 namespace PresenceTracker.Tests.Clients.Gateway;
 
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class GatewayTokenTests
 {
     private const string Token = "the-token-of-the-cluster";

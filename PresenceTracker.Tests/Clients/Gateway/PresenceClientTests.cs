@@ -5,7 +5,7 @@ using PresenceTracker.Transport;
 
 namespace PresenceTracker.Tests.Clients.Gateway;
 
-/// <summary>The public API of <see cref="PresenceClient"/>. Failover is tested in <see cref="Cluster.ClusterClientTests"/>.</summary>
+/// <summary>The public API of <see cref="PresenceClient"/>. Failover is tested in <c>ClusterClientTests</c>.</summary>
 public sealed class PresenceClientTests(ClusterOfOne cluster) : IClassFixture<ClusterOfOne>
 {
     private readonly string _topic = cluster.NewTopic();

@@ -6,12 +6,12 @@ namespace PresenceTracker.Tests.Clients.Model;
 public sealed class ClientModelTests
 {
     [Fact]
-    [HasLongForm]
+    [Trait(Suite.Name, Suite.Sampled)]
     public void The_client_converges_and_becomes_idle_on_a_simulated_server() =>
         Gen.Select(ModelRun.Steps, Gen.Int, Gen.Bool, Gen.Bool).ForAll(Simulate, iter: LongTests.AreOn ? 10_000 : 300);
 
     [Theory]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Trait(Suite.Name, Suite.Slow)]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]

@@ -1,20 +1,10 @@
-using Microsoft.AspNetCore.Builder;
-using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Client;
-using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.Clients.Rooms;
 
 /// <summary>A room of our clients does not wait for the authorizer's answer about another room.</summary>
-public sealed class SlowRoomTests : WebServerTest
+public sealed class SlowRoomTests : SlowRoomTestBase
 {
-    public enum Setup
-    {
-        BuiltInHub,
-        DerivedHubWithUserTracking,
-        ConcurrentFilter,
-    }
-
     public static TheoryData<Setup> Setups => [.. Enum.GetValues<Setup>()];
 
     [Theory]
@@ -63,65 +53,10 @@ public sealed class SlowRoomTests : WebServerTest
         await Task.WhenAll(new PresenceRoom(client, "release").JoinAsync("ann"), slow, left).InTime();
     }
 
-    [NodeFact]
-    [Trait(Suite.Name, Suite.Integration)]
-    public async Task A_slow_check_delays_no_other_room_of_the_JavaScript_client() =>
-        await JavaScriptClient.RunScenarioAsync(await StartAsync(Setup.BuiltInHub), "slowRoom");
-
-    [NodeFact]
-    [Trait(Suite.Name, Suite.Integration)]
-    public async Task Fifty_joins_of_the_JavaScript_client_are_authorized_concurrently() =>
-        await JavaScriptClient.RunScenarioAsync(await StartAsync(Setup.BuiltInHub), "manyRooms");
-
     private async Task<PresenceHubClient> ConnectAsync(Setup setup)
     {
         var client = DisposeAfterTest(new PresenceHubClient($"{await StartAsync(setup)}"));
         await client.StartAsync().InTime();
         return client;
-    }
-
-    private async Task<Uri> StartAsync(Setup setup)
-    {
-        var app = DisposeAfterTest(
-            await HubApp.StartAsync(
-                add: AddServices,
-                map: routes => routes.MapHub<DerivedHub>("/derived"),
-                configure: options => (options.TopicsMax, options.AllowConcurrentHubCode) = (100, setup == Setup.ConcurrentFilter),
-                authorizer: new GatedAuthorizer()
-            )
-        );
-        return setup == Setup.DerivedHubWithUserTracking ? new Uri(app.Url, "/derived") : app.Hub;
-
-        void AddServices(IServiceCollection services)
-        {
-            if (setup == Setup.DerivedHubWithUserTracking)
-                services.AddSignalR().AddPresence<DerivedHub>();
-            if (setup == Setup.ConcurrentFilter)
-                DelegateHubFilter.Denying(_ => false).AddTo(services);
-        }
-    }
-
-    private sealed class DerivedHub(HubPresence presence) : PresenceHub(presence);
-
-    /// <summary>Answers for "slow" after a join of "release", and for "many:N" once 16 of those are waiting.</summary>
-    private sealed class GatedAuthorizer : OpenAuthorizer
-    {
-        private readonly TaskCompletionSource _gate = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        private int _waiting;
-
-        public override async ValueTask<PresenceAccess> MayJoinAsync(
-            PresenceCaller caller,
-            string topic,
-            string key,
-            CancellationToken cancellationToken
-        )
-        {
-            var isOneOfMany = topic.StartsWith("many:", StringComparison.Ordinal);
-            if (topic == "release" || (isOneOfMany && Interlocked.Increment(ref _waiting) == 16))
-                _gate.SetResult();
-            if (topic == "slow" || isOneOfMany)
-                await _gate.Task.WaitAsync(cancellationToken);
-            return PresenceAccess.Allowed;
-        }
     }
 }

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Phoenix;
-using EventStream = PresenceTracker.Tests.Host.Processes.EventStream;
+using EventStream = PresenceTracker.Tests.Support.EventStream;
 
 namespace PresenceTracker.Tests.Host.Events;
 

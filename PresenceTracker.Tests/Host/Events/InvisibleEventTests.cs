@@ -5,7 +5,7 @@ using PresenceTracker.Tests.Library.Handlers;
 namespace PresenceTracker.Tests.Host.Events;
 
 /// <summary>What a backend learns about invisible users, also when their node fails.</summary>
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class InvisibleEventTests : WebServerTest
 {
     // The local preset detects failures sooner.

@@ -5,43 +5,6 @@ namespace PresenceTracker.Tests.Host.Monitoring;
 /// <summary>The alert rules and the dashboard in <c>packaging</c>.</summary>
 public sealed partial class AlertTests
 {
-    private static readonly string Folder = Path.Combine(Repository.Root, "packaging");
-
-    [ProgramFact("promtool", "prometheus")]
-    [Trait(Suite.Name, Suite.Integration)]
-    public async Task Alert_rules_are_valid_and_fire_as_expected()
-    {
-        await ConsoleProcess.ExecuteAsync("promtool", "check", "rules", Path.Combine(Folder, "prometheus-alerts.yaml"));
-        await ConsoleProcess.ExecuteAsync("promtool", "test", "rules", Path.Combine(Folder, "prometheus-alerts.test.yaml"));
-    }
-
-    [ProgramFact("promtool", "prometheus")]
-    [Trait(Suite.Name, Suite.Integration)]
-    public async Task Dashboard_queries_are_valid_PromQL()
-    {
-        var queries = Query()
-            .Matches(Repository.Read("packaging", "grafana-dashboard.json"))
-            .Select(query => JsonSerializer.Deserialize<string>(query.Groups[1].Value)!)
-            .ToList();
-
-        // Without a server, promtool checks only rules. So wrap each query in a rule, and substitute Grafana's variable.
-        using var folder = new TestFolder();
-        var rules = folder.Write(
-            "rules.yaml",
-            "groups:\n- name: dashboard\n  rules:\n"
-                + string.Concat(
-                    queries.Select(
-                        (query, i) =>
-                            $"  - record: panel_{i}\n    expr: "
-                            + $"{JsonSerializer.Serialize(query.Replace("$__rate_interval", "1m", StringComparison.Ordinal))}\n"
-                    )
-                )
-        );
-        await ConsoleProcess.ExecuteAsync("promtool", "check", "rules", rules);
-
-        Assert.True(queries.Count > 4, $"{queries.Count} queries");
-    }
-
     [Theory]
     [InlineData("prometheus-alerts.yaml")]
     [InlineData("grafana-dashboard.json")]
@@ -53,13 +16,6 @@ public sealed partial class AlertTests
         Assert.True(queried.Count > 4, $"{file} asks for {queried.Count}");
         Assert.All(queried, name => Assert.Contains($"`{Suffix().Replace(name, "").Replace('_', '.')}`", manual, StringComparison.Ordinal));
     }
-
-    [GeneratedRegex(
-        """
-            "expr":\s*("(?:[^"\\]|\\.)*")
-            """
-    )]
-    private static partial Regex Query();
 
     [GeneratedRegex(@"\bpresence(_[a-z]+)+\b(?=[{\[)\\ ]|$)", RegexOptions.Multiline)]
     private static partial Regex Metric();

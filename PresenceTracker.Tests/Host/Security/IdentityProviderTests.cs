@@ -4,7 +4,7 @@ using PresenceTracker.Host.Tokens;
 namespace PresenceTracker.Tests.Host.Security;
 
 /// <summary>Runs each row of the manual's provider table, with every origin replaced by that of a mock issuer.</summary>
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class IdentityProviderTests
 {
     private static readonly string EntraClaims =

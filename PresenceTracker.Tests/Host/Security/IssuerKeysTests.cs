@@ -130,7 +130,7 @@ public sealed class IssuerKeysTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Trait(Suite.Name, Suite.Slow)]
     public async Task A_fetch_from_a_slow_issuer_outlasts_the_requests_that_wait_for_it()
     {
         var respond = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

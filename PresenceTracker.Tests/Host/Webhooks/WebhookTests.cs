@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Time.Testing;
-using PresenceTracker.Host;
 using PresenceTracker.Host.Webhooks;
 using PresenceTracker.Tests.Library.Diagnostics;
 
@@ -89,21 +88,6 @@ public sealed class WebhookTests
             () => backend.Events.Select(change => (string)change["key"]!).Distinct().Count() == 100,
             "all events to arrive"
         );
-    }
-
-    [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
-    public async Task Untrusted_receiver_certificate_is_logged_with_the_cause()
-    {
-        using var authority = new TestAuthority();
-        using var certificate = authority.Sign(DateTimeOffset.UtcNow.AddDays(1));
-        await using var backend = await WebhookBackend.StartAsync(certificate: certificate);
-        await using var host = new ConsoleProcess(
-            typeof(HostProgram).Assembly.Location,
-            ["--urls", "http://127.0.0.1:0", "--node-port", "0", .. backend.Arguments]
-        );
-
-        await host.PrintsAsync("Webhook delivery to https://.* failed and will be retried: .* certificate .*PartialChain");
     }
 
     [Fact]

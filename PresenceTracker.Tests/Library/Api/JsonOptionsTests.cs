@@ -138,7 +138,7 @@ public sealed class JsonOptionsTests : WebServerTest
     }
 
     [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Trait(Suite.Name, Suite.Slow)]
     public async Task A_cluster_client_writes_and_reads_with_its_own_options()
     {
         var cluster = new ClusterOfOne();

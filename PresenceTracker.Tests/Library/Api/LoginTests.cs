@@ -14,7 +14,7 @@ public sealed class LoginTests : WebServerTest
     [Theory]
     [InlineData(0)]
     [InlineData(60)]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Trait(Suite.Name, Suite.Slow)]
     public async Task Simultaneous_logins_on_two_nodes_leave_one_session_and_never_appear_offline(int skewSeconds)
     {
         var a = await StartAsync();
@@ -28,7 +28,7 @@ public sealed class LoginTests : WebServerTest
     }
 
     [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Trait(Suite.Name, Suite.Slow)]
     public async Task Logins_on_both_sides_of_a_partition_leave_one_session_after_it_heals()
     {
         var network = DisposeAfterTest(new ProxyNetwork());
@@ -174,7 +174,7 @@ public sealed class LoginTests : WebServerTest
     }
 
     [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Trait(Suite.Name, Suite.Slow)]
     public async Task Replaced_waits_until_TopicsOf_omits_the_topics_of_the_old_session()
     {
         var clock = new InterceptedClock();

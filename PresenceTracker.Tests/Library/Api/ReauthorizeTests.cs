@@ -2,7 +2,7 @@ using PresenceTracker.Tests.Cluster.Network;
 
 namespace PresenceTracker.Tests.Library.Api;
 
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class ReauthorizeTests : WebServerTest
 {
     [Fact]

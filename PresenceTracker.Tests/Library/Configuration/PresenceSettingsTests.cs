@@ -253,7 +253,7 @@ public sealed class PresenceSettingsTests
     [Fact]
     public async Task Uppercase_seeds_are_normalized_to_the_advertised_address()
     {
-        var port = Cluster.Processes.FreePorts.Take();
+        var port = FreePorts.Take();
         await using var node = PresenceNode.Start(
             new PresenceTrackerOptions
             {

@@ -6,7 +6,7 @@ namespace PresenceTracker.Tests.Library.Discovery;
 /// <summary>
 /// Real datagrams in a group on loopback that no other test uses. Each poll sends a beacon, the datagram that announces a node's address.
 /// </summary>
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class MulticastDiscoveryTests : IDisposable
 {
     private const string Loopback = "127.0.0.1";

@@ -48,7 +48,7 @@ public sealed class HandlerStartTests() : SeveralNodesTest(count: 2)
     }
 
     [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Trait(Suite.Name, Suite.Slow)]
     public async Task Changes_are_reported_that_happen_while_the_node_waits_for_an_older_node_to_register()
     {
         var younger = A.Self.Incarnation < B.Self.Incarnation ? B : A;

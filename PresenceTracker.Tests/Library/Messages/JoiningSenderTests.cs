@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace PresenceTracker.Tests.Library.Messages;
 
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class JoiningSenderTests
 {
     [Fact]

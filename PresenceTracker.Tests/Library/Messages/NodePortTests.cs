@@ -5,22 +5,14 @@ using PresenceTracker.Tests.Library.Diagnostics;
 namespace PresenceTracker.Tests.Library.Messages;
 
 /// <summary>Three nodes whose node ports can only be reached through relays, as with a sidecar.</summary>
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class NodePortTests : WebServerTest
 {
     [Fact]
     public Task All_messages_use_the_node_port_and_a_link_that_is_reset_is_reported() => RunAsync(PartitionKind.Reset);
 
-    [LongFact]
-    public Task A_link_that_drops_packets_silently_is_reported() => RunAsync(PartitionKind.Blackhole);
-
     [Fact]
-    public async Task A_Host_listens_on_its_HTTP_port_and_one_cluster_port()
-    {
-        await using var host = await HostProcess.StartAsync();
-
-        Assert.Equal(new[] { host.Url.Port, new Uri($"tcp://{host.NodeAddress}").Port }.Order(), host.ListeningPorts().Order());
-    }
+    public Task A_link_that_drops_packets_silently_is_reported() => RunAsync(PartitionKind.Blackhole);
 
     private async Task RunAsync(PartitionKind manner)
     {

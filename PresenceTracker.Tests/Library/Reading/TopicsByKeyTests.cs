@@ -4,7 +4,7 @@ using PresenceTracker.Reading;
 
 namespace PresenceTracker.Tests.Library.Reading;
 
-[HasLongForm]
+[Trait(Suite.Name, Suite.Sampled)]
 public sealed class TopicsByKeyTests
 {
     private static readonly ReplicaId Replica = new(new NodeId("a:1", new Incarnation(1, 1)), 0, 0);

@@ -8,7 +8,7 @@ namespace PresenceTracker.Tests.Library.Wire;
 /// Tests the serializer of node-to-node messages. A manifest, such as "ga", is the code of a message type. A brief message abbreviates its
 /// sender's id, for a peer that already knows it. The wire field <c>Dots</c> holds a batch of presence changes.
 /// </summary>
-[HasLongForm]
+[Trait(Suite.Name, Suite.Sampled)]
 public sealed class PresenceSerializerTests : IDisposable
 {
     private static readonly NodeId Alpha = new("alpha:4053", new Incarnation(1_700_000_000, 0xA1));

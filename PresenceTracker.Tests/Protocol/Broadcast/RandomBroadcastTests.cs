@@ -7,7 +7,7 @@ namespace PresenceTracker.Tests.Protocol.Broadcast;
 /// Tests broadcasts on random graphs whose links are added and removed. BROADCAST_RUNS sets the number of runs, and BROADCAST_SEED the
 /// first seed.
 /// </summary>
-[HasLongForm]
+[Trait(Suite.Name, Suite.Sampled)]
 public sealed class RandomBroadcastTests(ITestOutputHelper output)
 {
     // In the worst case, each node on the longest path asks every neighbor that announced the payload, one after another.

@@ -3,7 +3,7 @@ using CsCheck;
 
 namespace PresenceTracker.Tests.Protocol.Collections;
 
-[HasLongForm]
+[Trait(Suite.Name, Suite.Sampled)]
 public sealed class SortedTreeTests
 {
     private static readonly int[] KeyCounts = [5, 40, 300, 3_000];

@@ -86,7 +86,7 @@ public sealed class GossipClusterTests
     [InlineData(21)]
     [InlineData(22)]
     [InlineData(23)]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Trait(Suite.Name, Suite.Slow)]
     public void Digests_alone_spread_a_change_within_a_few_rounds_with_25_percent_message_loss(ulong seed)
     {
         var cluster = new GossipCluster(seed, nodes: 10, new GossipOptions { PushEnabled = false });

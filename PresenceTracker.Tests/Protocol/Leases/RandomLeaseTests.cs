@@ -6,7 +6,7 @@ namespace PresenceTracker.Tests.Protocol.Leases;
 /// Renews or ends one lease through random nodes, during partitions and shard crashes. The holder is the node that tracks the lease. It
 /// yields (removes its presence) when it learns of a newer holder.
 /// </summary>
-[HasLongForm]
+[Trait(Suite.Name, Suite.Sampled)]
 public sealed class RandomLeaseTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);

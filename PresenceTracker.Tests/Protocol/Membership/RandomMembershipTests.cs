@@ -7,7 +7,7 @@ namespace PresenceTracker.Tests.Protocol.Membership;
 /// <see cref="PresenceTracker.Simulator.Checkers.MembershipOrder"/>
 /// checks the order of each node's effects. MEMBERSHIP_RUNS sets the number of runs, and MEMBERSHIP_SEED the first seed.
 /// </summary>
-[HasLongForm]
+[Trait(Suite.Name, Suite.Sampled)]
 public sealed class RandomMembershipTests(ITestOutputHelper output)
 {
     private static readonly string[] RequiredCoverage =

@@ -9,7 +9,7 @@ public sealed class DeliveryCoreTests
     private static readonly DeliveryOptions LongTimeouts = new() { JoinWaitMax = TimeSpan.FromHours(1), BrokenLinkAsks = int.MaxValue };
 
     [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Trait(Suite.Name, Suite.Slow)]
     public void Messages_arrive_once_and_in_order_despite_loss_and_duplication()
     {
         ForSeeds(60, seed =>
@@ -182,7 +182,7 @@ public sealed class DeliveryCoreTests
     }
 
     [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Trait(Suite.Name, Suite.Slow)]
     public void Messages_for_a_lost_peer_are_dropped_and_never_arrive_twice_or_late()
     {
         var (dropped, interrupted) = (0, 0);

@@ -10,7 +10,7 @@ namespace PresenceTracker.Tests.Protocol.Overlay;
 /// group of nodes has full views and knows no other node. HyParView cannot detect such an island, so the test gives it a node to join
 /// through, a contact. OVERLAY_RUNS sets the number of runs, and OVERLAY_SEED the first seed.
 /// </summary>
-[HasLongForm]
+[Trait(Suite.Name, Suite.Sampled)]
 public sealed class RandomOverlayTests(ITestOutputHelper output)
 {
     private const string Islands = "islands";

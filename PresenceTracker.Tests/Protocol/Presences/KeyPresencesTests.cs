@@ -6,7 +6,7 @@ namespace PresenceTracker.Tests.Protocol.Presences;
 /// <summary>
 /// Tests the sorted presences of one key. A dot is the sequence number of the operation that tracked or last updated a presence.
 /// </summary>
-[HasLongForm]
+[Trait(Suite.Name, Suite.Sampled)]
 public sealed class KeyPresencesTests
 {
     private const string Topic = "room:1";

@@ -4,7 +4,7 @@ using CsCheck;
 namespace PresenceTracker.Tests.Protocol.Replication;
 
 /// <summary>Tests the collection that sorts presences by dot: the sequence number of the operation that last wrote them.</summary>
-[HasLongForm]
+[Trait(Suite.Name, Suite.Sampled)]
 public sealed class EntriesByDotTests
 {
     private static readonly ReplicaId Replica = new(new NodeId("a:1", new Incarnation(1, 1)), 0, 0);

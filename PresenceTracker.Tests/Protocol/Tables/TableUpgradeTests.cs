@@ -3,7 +3,7 @@ using System.Reflection;
 namespace PresenceTracker.Tests.Protocol.Tables;
 
 /// <summary>Bans in a cluster that mixes current nodes with the real library of the previous release.</summary>
-[Trait("Suite", "Integration")]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class TableUpgradeTests
 {
     private const string Room = "room:1";

@@ -4,7 +4,7 @@ using PresenceTracker.Tests.Host;
 namespace PresenceTracker.Tests.SignalR.Access;
 
 /// <summary>The access table against two Hosts with user tokens.</summary>
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class HostAccessTableTests(HostAccessTableTests.TokenHosts hosts, ITestOutputHelper output)
     : AccessTableTests(hosts, output),
         IClassFixture<HostAccessTableTests.TokenHosts>

@@ -5,17 +5,14 @@ using Microsoft.AspNetCore.Http.Connections;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.SignalR.Hubs;
-using PresenceTracker.Tests.Clients;
 
 namespace PresenceTracker.Tests.SignalR.Access;
 
 /// <summary>A newer hub method meets the rules that an application has for the method that it stands for.</summary>
-public sealed class HubFilterTests : WebServerTest
+public sealed class HubFilterTests : HubFilterTestBase
 {
     private static readonly string[] Friends = ["bob", "cat"];
     private static readonly string[] Topics = ["lobby", Room];
-
-    private HubApp _app = null!;
 
     [Fact]
     public async Task A_filter_that_denies_either_name_denies_the_call()
@@ -184,8 +181,8 @@ public sealed class HubFilterTests : WebServerTest
         rewritten.Add("TrackPresence");
         await client.CallAsync("TrackPresence", Room, "ann", null);
 
-        Assert.Empty(_app.Tracker.List(Room));
-        Assert.Single(_app.Tracker.List("acme:room"));
+        Assert.Empty(App.Tracker.List(Room));
+        Assert.Single(App.Tracker.List("acme:room"));
     }
 
     [Fact]
@@ -194,11 +191,11 @@ public sealed class HubFilterTests : WebServerTest
         var client = await ConnectAsync(new((call, next) => call.HubMethodName == "Join" ? default : next(call)));
 
         await client.AssertRejectedAsync("InvalidRequestHubException", "TrackPresence", Room, "ann", null);
-        Assert.Empty(_app.Tracker.List(Room));
+        Assert.Empty(App.Tracker.List(Room));
     }
 
     [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Trait(Suite.Name, Suite.Slow)]
     public async Task A_filter_that_holds_a_lock_during_each_call_does_not_block_the_connection()
     {
         using var gate = new SemaphoreSlim(1);
@@ -224,30 +221,20 @@ public sealed class HubFilterTests : WebServerTest
         await client.JoinAsync("lobby", "ann");
         await client.CallAsync("WatchPresenceView", "counts", new { topics = (string[])[Room, "lobby"] });
         await client.CallAsync("WatchPresenceKeys", Friends, 0, 2);
-        Assert.Empty(_app.Tracker.List(Room));
+        Assert.Empty(App.Tracker.List(Room));
     }
 
     [Fact]
     public async Task The_client_falls_back_if_a_filter_allows_only_older_methods()
     {
         await ConnectAsync(AllowList());
-        var client = DisposeAfterTest(InMemoryServers.NewClient($"{_app.Hub}"));
+        var client = DisposeAfterTest(InMemoryServers.NewClient($"{App.Hub}"));
         client.Friends.Add("ann");
         client.Start();
 
         await new PresenceRoom(client, Room).TrackAsync("ann").InTime();
 
         await Expect.UntilAsync(() => client.Friends.Online.Contains("ann"), "ann to be online");
-    }
-
-    [NodeFact]
-    [Trait(Suite.Name, Suite.Integration)]
-    public async Task The_JavaScript_client_falls_back_if_a_filter_allows_only_older_methods()
-    {
-        UsesSockets = true;
-        await ConnectAsync(AllowList());
-
-        await JavaScriptClient.RunScenarioAsync(_app.Hub, "trackedFriend");
     }
 
     [Fact]
@@ -274,17 +261,6 @@ public sealed class HubFilterTests : WebServerTest
         var error = await Assert.ThrowsAsync<HubException>(() => new PresenceRoom(client, Room).TrackAsync("ann").InTime());
 
         Assert.Contains("unauthorized", error.Message, StringComparison.Ordinal);
-    }
-
-    private static DelegateHubFilter AllowList() =>
-        DelegateHubFilter.Denying(call => call.HubMethodName is not ("Join" or "SubscribeKeys" or "EnablePresenceNotices"));
-
-    private async Task<SignalRClient> ConnectAsync(DelegateHubFilter filter, IPresenceAuthorizer? authorizer = null)
-    {
-        _app = DisposeAfterTest(
-            await HubApp.StartAsync(url: ListenUrl, add: filter.AddTo, authorizer: authorizer ?? new NoCellarAuthorizer())
-        );
-        return DisposeAfterTest(await SignalRClient.ConnectAsync(_app));
     }
 
     private sealed class NoSecretAuthorizer : OpenAuthorizer

@@ -7,7 +7,7 @@ using Microsoft.Extensions.Logging;
 namespace PresenceTracker.Tests.SignalR.Backplane;
 
 /// <summary>One hub on a current server and on a server with the real libraries of the previous release.</summary>
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class BackplaneUpgradeTests : WebServerTest
 {
     [Fact]

@@ -3,8 +3,7 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.Tests.SignalR.Backplane;
 
 /// <summary>A client that is stalled for a second counts as slow, so this needs an idle machine.</summary>
-[Trait(Suite.Name, Suite.Integration)]
-[Collection(ProcessCollection.Name)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class BurstTests : WebServerTest
 {
     [Fact]

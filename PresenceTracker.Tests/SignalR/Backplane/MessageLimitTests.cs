@@ -7,7 +7,7 @@ using PresenceTracker.Messages;
 
 namespace PresenceTracker.Tests.SignalR.Backplane;
 
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class MessageLimitTests : WebServerTest
 {
     [Fact]

@@ -4,8 +4,7 @@ using PresenceTracker.SignalR.Hubs;
 namespace PresenceTracker.Tests.SignalR.Connections;
 
 /// <summary>A message that the application sends, without waiting, when its only node begins to stop.</summary>
-[Collection(TimeoutCollection.Name)]
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class LastMessageTests
 {
     private const int Clients = 70;

@@ -5,7 +5,7 @@ using PresenceTracker.Tests.SignalR.Views;
 
 namespace PresenceTracker.Tests.SignalR.HiddenUsers;
 
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class HiddenUserHistoryTests : WebServerTest
 {
     // The prefix lets Supabase clients join too.

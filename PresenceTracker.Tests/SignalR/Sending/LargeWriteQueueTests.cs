@@ -3,8 +3,7 @@ using PresenceTracker.SignalR.Sending;
 namespace PresenceTracker.Tests.SignalR.Sending;
 
 /// <summary>Runs alone, because it blocks the threads of the thread pool and measures its queue.</summary>
-[Trait(Suite.Name, Suite.Integration)]
-[Collection(ProcessCollection.Name)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class LargeWriteQueueTests
 {
     [Fact]

@@ -4,8 +4,8 @@ using PresenceTracker.SignalR.Sessions;
 namespace PresenceTracker.Tests.SignalR.Sending;
 
 /// <summary>A seeded mix of clients that flood, do not read, read slowly and reconnect in a loop, against small budgets.</summary>
-[Trait(Suite.Name, Suite.Integration)]
-[HasLongForm]
+[Trait(Suite.Name, Suite.Slow)]
+[Trait(Suite.Name, Suite.Sampled)]
 public sealed class RandomOveruseTests(ITestOutputHelper output) : WebServerTest
 {
     private const int ConnectionBudget = 512 * 1024;

@@ -199,8 +199,8 @@ public sealed class RateLimitTests : WebServerTest
             $$"""{"type":1,"arguments":["{{Room}}","said",{{payload}}],"target":"SendToTopic","invocationId":"7"}""";
     }
 
-    [LongFact]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Fact]
+    [Trait(Suite.Name, Suite.Slow)]
     public async Task A_node_rejects_more_than_10_000_long_polling_sessions()
     {
         var app = await StartAsync(_ => { });

@@ -35,7 +35,7 @@ public sealed class ClientIdTests : WebServerTest
     }
 
     [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Trait(Suite.Name, Suite.Slow)]
     public async Task A_superseded_connection_keeps_its_other_topics_and_can_send_until_it_is_closed()
     {
         var app = await StartAsync(policy: null);
@@ -51,7 +51,7 @@ public sealed class ClientIdTests : WebServerTest
     }
 
     [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Trait(Suite.Name, Suite.Slow)]
     public async Task Limits_count_other_devices_but_not_the_earlier_connection()
     {
         var app = await StartAsync(ConnectionsPerKeyPolicy.RejectNewest);
@@ -65,7 +65,7 @@ public sealed class ClientIdTests : WebServerTest
     }
 
     [Theory]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Trait(Suite.Name, Suite.Slow)]
     [InlineData(true)]
     [InlineData(false)]
     public async Task A_laptop_that_reconnects_after_its_connection_has_ended_is_replaced_instead_of_the_phone(bool sendsPlace)
@@ -137,7 +137,7 @@ public sealed class ClientIdTests : WebServerTest
     [Theory]
     [InlineData(null)]
     [InlineData(ConnectionsPerKeyPolicy.CloseOldest)]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Trait(Suite.Name, Suite.Slow)]
     public async Task An_ID_that_arrives_after_a_join_covers_that_presence(ConnectionsPerKeyPolicy? policy)
     {
         var apps = await StartTwoAsync(policy);

@@ -17,11 +17,12 @@ public sealed class CloseOldestTests : WebServerTest
     [Fact]
     public Task Simultaneous_connections_to_an_application_hub_leave_one_each() => ConnectPairsAsync(30);
 
-    [LongFact]
+    [Fact]
+    [Trait(Suite.Name, Suite.Slow)]
     public Task A_thousand_pairs_of_connections_to_an_application_hub_leave_one_each() => ConnectPairsAsync(1_000);
 
     [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Trait(Suite.Name, Suite.Slow)]
     public async Task An_old_connection_is_replaced_in_all_topics_although_it_joined_and_updated_later()
     {
         var app = await StartAsync(configure: options => options.ConnectionsPerKeyMax = 2);
@@ -37,7 +38,7 @@ public sealed class CloseOldestTests : WebServerTest
     }
 
     [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Trait(Suite.Name, Suite.Slow)]
     public async Task The_topics_of_the_replaced_connection_do_not_count_toward_the_topic_limit()
     {
         var app = await StartAsync(configure: options => options.TopicsPerKeyMax = 1);
@@ -67,7 +68,7 @@ public sealed class CloseOldestTests : WebServerTest
     }
 
     [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Trait(Suite.Name, Suite.Slow)]
     public async Task A_stateful_connection_that_resumes_after_a_newer_login_is_closed_and_does_not_reconnect()
     {
         var app = await StartAsync();
@@ -157,7 +158,7 @@ public sealed class CloseOldestTests : WebServerTest
     }
 
     [Fact]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Trait(Suite.Name, Suite.Slow)]
     public async Task A_login_on_a_starting_node_replaces_a_session_on_a_node_with_a_fast_clock()
     {
         var network = DisposeAfterTest(new ProxyNetwork());

@@ -17,13 +17,13 @@ public sealed class SessionModelTests
             Environment.GetEnvironmentVariable("SESSION_SEED") is { } seed ? [int.Parse(seed)] : Enumerable.Range(1, QuickSeeds)
         );
 
-    [LongFact]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Fact]
+    [Trait(Suite.Name, Suite.Slow)]
     public void The_session_keeps_its_rules_in_100000_random_histories() => AssertSeedsPass(Enumerable.Range(1, 100_000));
 
     /// <summary>Each bug replaces one piece of the core's source code.</summary>
     [Theory]
-    [Trait(Suite.Name, Suite.Integration)]
+    [Trait(Suite.Name, Suite.Slow)]
     // A call that is being authorized survives a revocation, and its feed starts before the recheck.
     [InlineData(
         "foreach (var slot in _slots.Values)\n            slot.Invalidate();",
@@ -98,7 +98,7 @@ public sealed class SessionModelTests
             .Create(
                 self.GetName().Name,
                 sources.Select(source => CSharpSyntaxTree.ParseText(source.Replace(text, replacement), new(LanguageVersion.Latest))),
-                CompiledProgram.References.Where(reference => reference.Display != self.Location),
+                CompilerInputs.References.Where(reference => reference.Display != self.Location),
                 new(OutputKind.DynamicallyLinkedLibrary)
             )
             .Emit(image);

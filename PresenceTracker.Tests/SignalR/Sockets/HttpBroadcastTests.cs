@@ -2,8 +2,6 @@ using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Builder;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Hubs;
-using PresenceTracker.Tests.Clients;
-using PresenceTracker.Tests.Host;
 using PresenceTracker.Tests.Library.Messages;
 
 namespace PresenceTracker.Tests.SignalR.Sockets;
@@ -14,22 +12,6 @@ public sealed class HttpBroadcastTests : WebServerTest
     private const string Batch = "/realtime/v1/api/broadcast";
     private const string One = Batch + "/lobby/events/said";
     private const string Message = """{"topic":"lobby","event":"said","payload":1}""";
-
-    [NodeFact]
-    [Trait(Suite.Name, Suite.Integration)]
-    public async Task Supabase_js_sends_without_a_joined_channel_and_keeps_listening_after_a_demotion()
-    {
-        await ThirdPartyClients.InstalledAsync();
-        await using var host = await HostNode.StartAsync("--jwt-secret", TestJwts.Secret);
-        var (member, listener) = (TestJwts.Hs256("""{"presence":{"join":"*"}}"""), TestJwts.Hs256("""{"presence":{"list":"*"}}"""));
-        var script = Path.Combine(ThirdPartyClients.Folder, "supabase-broadcast.mjs");
-
-        Assert.Contains(
-            "passed",
-            await ConsoleProcess.ExecuteAsync("node", script, $"{host.Url}", member, listener),
-            StringComparison.Ordinal
-        );
-    }
 
     [Fact]
     public async Task An_application_that_maps_only_the_socket_has_no_such_route()

@@ -1,18 +1,11 @@
-using System.Security.Claims;
-using System.Text.Encodings.Web;
 using System.Text.RegularExpressions;
-using Microsoft.AspNetCore.Authentication;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
 using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.SignalR.Access;
-using PresenceTracker.Tests.Clients;
 
 namespace PresenceTracker.Tests.SignalR.Sockets;
 
 /// <summary>Supabase clients send the user's token on the open connection, and not with the request.</summary>
-public sealed class SocketTokenTests : WebServerTest
+public sealed class SocketTokenTests : SocketTokenTestBase
 {
     private const string Track = """{"type":"presence","event":"track","payload":{}}""";
     private const string AuthenticationRequired = "Authentication is required to join a topic.";
@@ -170,39 +163,6 @@ public sealed class SocketTokenTests : WebServerTest
         );
     }
 
-    [NodeFact]
-    [Trait(Suite.Name, Suite.Integration)]
-    public async Task A_user_of_supabase_js_is_listed()
-    {
-        await ThirdPartyClients.InstalledAsync();
-        UsesSockets = true;
-        await using var app = await StartAsync();
-
-        var printed = await ConsoleProcess.ExecuteAsync(
-            Expect.WaitTimeout,
-            "node",
-            Path.Combine(ThirdPartyClients.Folder, "supabase-user.mjs"),
-            $"{app.Url}",
-            "user:alice"
-        );
-
-        Assert.Contains("track: ok, list: alice", printed, StringComparison.Ordinal);
-    }
-
-    private Task<HubApp> StartAsync(IPresenceAuthorizer? authorizer = null, Action<IServiceCollection>? add = null) =>
-        HubApp.StartAsync(
-            url: ListenUrl,
-            authorizer: authorizer,
-            add: services =>
-            {
-                services.AddAuthentication("token").AddScheme<AuthenticationSchemeOptions, TokenHandler>("token", null);
-                // The server closes a connection if revoking its access takes too long. The fake clock prevents that timeout.
-                services.AddSingleton<TimeProvider>(new FakeTimeProvider());
-                add?.Invoke(services);
-            },
-            map: app => app.MapPresenceSocket("/realtime/v1/websocket")
-        );
-
     private static async Task JoinAsync(SocketClient client, string topic, string token)
     {
         await client.SendAsync($$$"""["1","1","{{{topic}}}","phx_join",{"config":{"presence":{"key":""}},"access_token":"{{{token}}}"}]""");
@@ -249,39 +209,5 @@ public sealed class SocketTokenTests : WebServerTest
     {
         public override ValueTask<PresenceAccess> MayListAsync(PresenceCaller caller, string topic, CancellationToken cancellationToken) =>
             new(topic == "realtime:attic" && caller.UserId != "alice" ? PresenceAccess.Refused("only alice may") : PresenceAccess.Allowed);
-    }
-
-    /// <summary>Accepts tokens of the form <c>user:NAME</c>, or <c>EXPIRY:NAME</c> with the expiry in Unix seconds.</summary>
-    private sealed class TokenHandler(IOptionsMonitor<AuthenticationSchemeOptions> options, ILoggerFactory logger, UrlEncoder encoder)
-        : AuthenticationHandler<AuthenticationSchemeOptions>(options, logger, encoder)
-    {
-        private const string Start = "Bearer user:";
-
-        protected override Task<AuthenticateResult> HandleAuthenticateAsync() =>
-            Task.FromResult(
-                Request.Headers.Authorization.ToString() switch
-                {
-                    "" => AuthenticateResult.NoResult(),
-                    "Bearer expired" => AuthenticateResult.Fail(new Microsoft.IdentityModel.Tokens.SecurityTokenExpiredException()),
-                    "Bearer broken" => throw new InvalidOperationException("the authority does not answer"),
-                    var header when Request.Path.StartsWithSegments("/socket") || Request.Path.StartsWithSegments("/realtime") =>
-                        header.StartsWith(Start, StringComparison.Ordinal) ? Success(header[Start.Length..], until: null)
-                        : header["Bearer ".Length..].Split(':') is [var expiry, var name]
-                        && DateTimeOffset.FromUnixTimeSeconds(long.Parse(expiry)) is var until
-                        && until > TimeProvider.GetUtcNow()
-                            ? Success(name, until)
-                        : AuthenticateResult.Fail("no user's token"),
-                    _ => AuthenticateResult.Fail("not for this path"),
-                }
-            );
-
-        private AuthenticateResult Success(string name, DateTimeOffset? until) =>
-            AuthenticateResult.Success(
-                new AuthenticationTicket(
-                    new ClaimsPrincipal(new ClaimsIdentity([new Claim(ClaimTypes.NameIdentifier, name)], Scheme.Name)),
-                    new AuthenticationProperties { ExpiresUtc = until },
-                    Scheme.Name
-                )
-            );
     }
 }

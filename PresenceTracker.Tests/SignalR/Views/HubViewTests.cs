@@ -4,7 +4,7 @@ using PresenceTracker.Tests.Library.Diagnostics;
 namespace PresenceTracker.Tests.SignalR.Views;
 
 /// <summary>The frames, errors and costs of views in the hub.</summary>
-[Trait(Suite.Name, Suite.Integration)]
+[Trait(Suite.Name, Suite.Slow)]
 public sealed class HubViewTests : ViewTest
 {
     [Fact]

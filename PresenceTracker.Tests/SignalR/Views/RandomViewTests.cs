@@ -7,8 +7,8 @@ namespace PresenceTracker.Tests.SignalR.Views;
 /// Mixes joins, updates, leaves, query changes, blocks, invisibility and slow readers on two nodes. After each burst, every client's views
 /// must equal their queries computed naively from the test's own record of the presences.
 /// </summary>
-[Trait(Suite.Name, Suite.Integration)]
-[HasLongForm]
+[Trait(Suite.Name, Suite.Slow)]
+[Trait(Suite.Name, Suite.Sampled)]
 public sealed class RandomViewTests(ITestOutputHelper output) : ViewTest
 {
     private const string SeedVariable = "PRESENCE_VIEW_SEED";

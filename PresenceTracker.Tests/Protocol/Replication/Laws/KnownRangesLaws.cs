@@ -7,7 +7,7 @@ namespace PresenceTracker.Tests.Protocol.Replication.Laws;
 /// These are property tests (laws). A delta carries all operations in a range, so it also updates what is known of earlier dots. A chunk of
 /// a snapshot describes only its own range. The context is the version up to which all operations are known.
 /// </summary>
-[HasLongForm]
+[Trait(Suite.Name, Suite.Sampled)]
 public sealed class KnownRangesLaws(ITestOutputHelper output)
 {
     private const int DotsMax = 12;

@@ -7,7 +7,7 @@ namespace PresenceTracker.Tests.Protocol.Replication.Laws;
 /// Properties of <see cref="PresenceSet"/> that hold however messages are split, reordered, lost or duplicated. See
 /// docs/internals/testing.md.
 /// </summary>
-[HasLongForm]
+[Trait(Suite.Name, Suite.Sampled)]
 public sealed class PresenceSetLaws(ITestOutputHelper output)
 {
     private const LawCoverage MergeCases =

@@ -1,0 +1,212 @@
+using System.Reflection;
+using System.Security.Claims;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.DataProtection;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Hosting.StaticWebAssets;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Playwright;
+using PresenceTracker.EndToEndTests.Samples;
+using PresenceTracker.SignalR.Access;
+using PresenceTracker.Tests.Docs;
+
+namespace PresenceTracker.EndToEndTests.Browser;
+
+/// <summary>
+/// The Blazor sample's pages and the JavaScript page of the SignalR tutorial, in Chromium. Both nodes run in this process, so that they can
+/// have users and an authorizer.
+/// </summary>
+public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFixture<Chromium>
+{
+    private static readonly string Sample = SampleProcess.AssemblyPathOf("BlazorServer");
+
+    [BrowserFact]
+    public async Task A_Blazor_page_and_a_JavaScript_page_chat_across_two_nodes_under_the_access_rules()
+    {
+        var first = await StartAsync(seed: null);
+        var second = await StartAsync(first);
+        var ann = await NewPageAsync(first, "ann");
+        var outage = await NetworkOutage.InterceptAsync(ann);
+        await ann.GotoAsync($"{first.Url}?name=ann");
+        var bob = await OpenJavaScriptPageAsync(second, "bob");
+        var blocked = await OpenJavaScriptPageAsync(second, "blocked");
+        await Assertions.Expect(bob.Locator("#people")).ToContainTextAsync("ann");
+        await Assertions.Expect(blocked.Locator("#people")).ToContainTextAsync("blocked");
+        await Assertions.Expect(bob.Locator("#people")).ToContainTextAsync("blocked");
+        await Assertions.Expect(ann.Locator("li")).ToContainTextAsync(["ann", "bob"]);
+        await Task.WhenAll(RecordTypingAsync(ann), RecordTypingAsync(bob));
+
+        await SayAsync(ann, "<b>hello");
+        await LogShowsAsync(ann, "ann: <b>hello");
+        await LogShowsAsync(bob, "ann: <b>hello");
+        await Assertions.Expect(ann.Locator("input")).ToBeEmptyAsync();
+        await SayAsync(blocked, "psst");
+        await LogShowsAsync(ann, "ann: <b>hello blocked: psst");
+        await SayAsync(bob, "hi");
+        await LogShowsAsync(ann, "ann: <b>hello blocked: psst bob: hi");
+
+        // Ann has received the text of the blocked user, which followed their typing.
+        await ann.WaitForFunctionAsync("() => window.typingHistory.includes('bob is typing')");
+        await bob.WaitForFunctionAsync("() => ['ann', 'blocked'].every(name => window.typingHistory.includes(`${name} is typing`))");
+        Assert.DoesNotContain("blocked", await ann.EvaluateAsync<string>("window.typingHistory"), StringComparison.Ordinal);
+
+        await outage.BeginAsync();
+        await Assertions.Expect(bob.Locator("#people")).Not.ToContainTextAsync("ann");
+        await SayAsync(bob, "anyone?");
+        await LogShowsAsync(bob, "ann: <b>hello blocked: psst bob: hi bob: anyone?");
+        outage.End();
+        await Assertions.Expect(bob.Locator("#people")).ToContainTextAsync("ann");
+        await LogShowsAsync(ann, "ann: <b>hello blocked: psst bob: hi bob: anyone?");
+        await SayAsync(ann, "back");
+        await Assertions.Expect(ann.Locator("input")).ToBeEmptyAsync();
+        await Assertions.Expect(bob.Locator("#log")).ToContainTextAsync("ann: back");
+
+        await second.Tracker.BanAsync("ann", TimeSpan.FromHours(1), "Spam", "lobby");
+        await Assertions.Expect(ann.GetByRole(AriaRole.Alert)).ToHaveCountAsync(2);
+        await SayAsync(ann, "spam");
+        await Assertions.Expect(ann.GetByRole(AriaRole.Button, new() { Name = "Retry" })).ToBeVisibleAsync();
+        await first.Tracker.PublishAsync("lobby", "new_msg", new { text = "the end" }, sender: "server");
+        await Assertions.Expect(bob.Locator("#log")).ToContainTextAsync("ann: back server: the end");
+        await chromium.ClosePagesAsync();
+    }
+
+    [BrowserFact]
+    public async Task A_prerendered_list_is_never_blank_while_the_page_becomes_interactive()
+    {
+        var server = await StartAsync(seed: null, new SlowAuthorizer());
+        await server.Tracker.TrackAsync("lobby", "bob", Owner.Connection("bob"), new { status = "here" });
+        var ann = await NewPageAsync(server, "ann");
+        await ann.AddInitScriptAsync(
+            """
+            new MutationObserver(() => {
+              const isListed = [...document.querySelectorAll("li")].some(row => row.textContent.includes("bob"));
+              window.wasBlank ||= window.wasListed && !isListed;
+              window.wasListed ||= isListed;
+            }).observe(document, { subtree: true, childList: true });
+            """
+        );
+        await ann.GotoAsync($"{server.Url}?name=ann");
+        await Assertions.Expect(ann.Locator("li")).ToContainTextAsync(["ann"]);
+        Assert.False(await ann.EvaluateAsync<bool>("() => !!window.wasBlank"));
+        await chromium.ClosePagesAsync();
+    }
+
+    [BrowserFact]
+    public async Task On_a_slow_link_the_form_neither_repeats_a_message_nor_loses_a_letter()
+    {
+        var server = await StartAsync(seed: null);
+        await using var link = new Balancer(server.Url) { Latency = TimeSpan.FromMilliseconds(75) };
+        var ann = await NewPageAsync(server, "ann");
+        await ann.GotoAsync($"{link.Url}?name=ann");
+        await Assertions.Expect(ann.Locator("input")).ToBeEnabledAsync();
+        await ann.Locator("input").FocusAsync();
+        await ann.Keyboard.TypeAsync("one\n\none\n");
+        await ann.Keyboard.TypeAsync("two three\n", new() { Delay = 40 });
+
+        await LogShowsAsync(ann, "ann: one ann: one ann: two three");
+        await chromium.ClosePagesAsync();
+    }
+
+    private static async Task SayAsync(IPage page, string text)
+    {
+        await page.Locator("input").FillAsync(text);
+        await page.Locator("input").PressAsync("Enter");
+    }
+
+    private static Task LogShowsAsync(IPage page, string text) => Assertions.Expect(page.Locator("#log")).ToHaveTextAsync(text);
+
+    private static async Task RecordTypingAsync(IPage page)
+    {
+        await Assertions.Expect(page.Locator("input")).ToBeEnabledAsync();
+        await page.EvaluateAsync(
+            """
+            () => {
+              const typing = document.getElementById("typing");
+              const textOf = change => [change.oldValue, ...[...change.addedNodes].map(node => node.textContent), typing.textContent];
+              window.typingHistory = "";
+              new MutationObserver(changes => window.typingHistory += changes.map(textOf))
+                .observe(typing, { subtree: true, childList: true, characterDataOldValue: true });
+            }
+            """
+        );
+    }
+
+    private static void Map(WebApplication app)
+    {
+        app.Use(
+            (context, next) =>
+            {
+                context.User = new(new ClaimsIdentity([new Claim(ClaimTypes.NameIdentifier, context.Request.Cookies["user"]!)], "cookie"));
+                return next(context);
+            }
+        );
+        app.Configuration[WebHostDefaults.StaticWebAssetsKey] = Path.ChangeExtension(Sample, ".staticwebassets.runtime.json");
+        StaticWebAssetsLoader.UseStaticWebAssets(app.Environment, app.Configuration);
+        app.UseStaticFiles().UseAntiforgery();
+
+        var javaScriptPage = Example.All.Single(example => example.File == "Chat/wwwroot/index.html").Text;
+        app.MapGet("/javascript", () => Results.Content(javaScriptPage, "text/html"));
+
+        // The tests do not reference the sample's assembly.
+        var mapComponents = typeof(RazorComponentsEndpointRouteBuilderExtensions)
+            .GetMethod(nameof(RazorComponentsEndpointRouteBuilderExtensions.MapRazorComponents))!
+            .MakeGenericMethod(Assembly.LoadFrom(Sample).GetType("BlazorServer.Components.App", throwOnError: true)!);
+        ((RazorComponentsEndpointConventionBuilder)mapComponents.Invoke(null, [app])!).AddInteractiveServerRenderMode();
+    }
+
+    private async Task<HubApp> StartAsync(HubApp? seed, IPresenceAuthorizer? authorizer = null) =>
+        DisposeAfterTest(
+            await HubApp.StartAsync(
+                "presence.leave-grace = 0 s",
+                seed,
+                map: Map,
+                authorizer: authorizer ?? new BlockingAuthorizer(),
+                add: services =>
+                {
+                    services.AddRazorComponents().AddInteractiveServerComponents().AddPresence().UsePresenceAuthorizer();
+                    services.AddDataProtection().UseEphemeralDataProtectionProvider();
+                }
+            )
+        );
+
+    private async Task<IPage> NewPageAsync(HubApp server, string user)
+    {
+        var page = await chromium.NewPageAsync();
+        await page.Context.AddCookiesAsync([
+            new()
+            {
+                Name = "user",
+                Value = user,
+                Url = $"{server.Url}",
+            },
+        ]);
+        return page;
+    }
+
+    private async Task<IPage> OpenJavaScriptPageAsync(HubApp server, string user)
+    {
+        var page = await NewPageAsync(server, user);
+        await page.GotoAsync($"{server.Url}javascript?name={user}");
+        return page;
+    }
+
+    private sealed class SlowAuthorizer : OpenAuthorizer
+    {
+        public override async ValueTask<PresenceAccess> MayJoinAsync(
+            PresenceCaller caller,
+            string topic,
+            string key,
+            CancellationToken token
+        )
+        {
+            await Task.Delay(100, token);
+            return PresenceAccess.Allowed;
+        }
+    }
+
+    private sealed class BlockingAuthorizer : OpenAuthorizer, IPresenceAuthorizer
+    {
+        public ValueTask<IReadOnlyCollection<string>> GetHiddenKeysAsync(PresenceCaller caller, CancellationToken cancellationToken) =>
+            new(caller.UserId == "ann" ? ["blocked"] : []);
+    }
+}

@@ -1,0 +1,149 @@
+using Microsoft.Playwright;
+using PresenceTracker.EndToEndTests.Samples;
+using static Microsoft.Playwright.Assertions;
+
+namespace PresenceTracker.EndToEndTests.Browser;
+
+/// <summary>The Blazor Server sample in a real browser, with each server in its own process.</summary>
+public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>, IAsyncLifetime
+{
+    // Longer than the 20 s that an expectation waits, so a leave that it observes did not wait for the grace.
+    private const string LongGrace = "00:00:30";
+
+    // Other tests build programs at the same time, which slows a cold start.
+    private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
+
+    // This preset detects a failed node sooner.
+    private static readonly string[] LocalPreset = ["--Presence:Hocon", "presence.membership.preset = local"];
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => chromium.ClosePagesAsync();
+
+    [BrowserFact]
+    public async Task Users_on_two_servers_stay_listed_during_a_reload_and_leave_when_the_tab_closes()
+    {
+        await using var first = Start(LongGrace);
+        var (serverOfAnn, node) = await StartedAsync(first);
+        await using var second = Start(LongGrace, "--Presence:Seeds:0", node);
+        var (serverOfBob, _) = await StartedAsync(second);
+        var ann = await OpenAsync(serverOfAnn, "ann");
+        var bob = await OpenAsync(serverOfBob, "bob");
+        await Expect(Row(bob, "ann")).ToContainTextAsync("here");
+        await Expect(Row(ann, "bob")).ToContainTextAsync("here");
+        await Expect(ann.Locator("strong")).ToHaveTextAsync("2");
+
+        await ann.GetByText("I am busy").ClickAsync();
+        await Expect(Row(bob, "ann")).ToContainTextAsync("busy");
+        await Screenshots.TakeAsync(bob, "blazor");
+
+        // A page without a circuit lists the users, but not its own visitor.
+        var visitor = await chromium.NewPageAsync();
+        await visitor.GotoAsync(serverOfAnn);
+        await Expect(visitor.Locator("li")).ToHaveTextAsync(["ann", "bob"]);
+
+        await bob.EvaluateAsync(
+            """
+            () => new MutationObserver(() => window.hasMissedAnn ||= !document.body.innerText.includes('ann')).observe(document.body, { subtree: true, childList: true })
+            """
+        );
+        await ann.ReloadAsync();
+
+        // A busy browser can close the old page late and without its beacon, which then stays for the client timeout and the grace.
+        await Expect(Row(bob, "ann")).ToHaveTextAsync(["ann here"], new() { Timeout = 90_000 });
+        await Expect(Row(ann, "bob")).ToBeVisibleAsync();
+        Assert.False(await bob.EvaluateAsync<bool>("() => !!window.hasMissedAnn"));
+
+        // A user who is kicked through another server sees the reason, and rejoins after a reload.
+        await using var moderator = await HubApp.StartAsync($"presence.seeds = [\"{node}\"]", add: WebServer.UseDefaultForwardingTimeout);
+        await moderator.Presence.DisconnectAsync("bob", "please read the rules");
+        await Expect(bob.Locator(".presence-removed")).ToHaveTextAsync("please read the rules");
+        await Expect(Row(ann, "bob")).ToHaveCountAsync(0);
+        await bob.ReloadAsync();
+        await Expect(Row(ann, "bob")).ToBeVisibleAsync();
+
+        await ann.CloseAsync(new() { RunBeforeUnload = true });
+        await Expect(Row(bob, "ann")).ToHaveCountAsync(0);
+        await Expect(bob.Locator("strong")).ToHaveTextAsync("1");
+    }
+
+    [Fact]
+    public async Task A_user_is_listed_again_after_a_network_outage_and_after_a_back_navigation()
+    {
+        await using var server = Start(leaveGrace: "00:00:00.5");
+        var (address, _) = await StartedAsync(server);
+        var bob = await OpenAsync(address, "bob");
+        var ann = await chromium.NewPageAsync();
+        var outage = await NetworkOutage.InterceptAsync(ann);
+        await ann.GotoAsync($"{address}?name=ann");
+        await Expect(Row(bob, "ann")).ToBeVisibleAsync();
+
+        await outage.BeginAsync();
+        await Expect(Row(bob, "ann")).ToHaveCountAsync(0);
+        await ann.EvaluateAsync("() => window.isTheSamePage = true");
+        outage.End();
+        await Expect(Row(bob, "ann")).ToBeVisibleAsync();
+        Assert.True(await ann.EvaluateAsync<bool>("() => window.isTheSamePage"));
+
+        // Chromium keeps Blazor's no-store pages out of its back/forward cache. Other browsers cache them, and raise these events.
+        await ann.EvaluateAsync("() => dispatchEvent(new PageTransitionEvent('pagehide', { persisted: true }))");
+        await Expect(Row(bob, "ann")).ToHaveCountAsync(0);
+        await ann.EvaluateAsync("() => dispatchEvent(new PageTransitionEvent('pageshow', { persisted: true }))");
+        await Expect(Row(bob, "ann")).ToBeVisibleAsync();
+    }
+
+    [Fact]
+    public async Task A_page_reports_a_killed_server_and_rejoins_when_the_server_restarts()
+    {
+        await using var first = Start("00:00:00.5", LocalPreset);
+        var (serverOfBob, node) = await StartedAsync(first);
+        var bob = await OpenAsync(serverOfBob, "bob");
+        string[] second = ["--urls", $"http://127.0.0.1:{FreePorts.Take()}", "--Presence:Seeds:0", node, .. LocalPreset];
+        IPage ann;
+        await using (var killed = Start("00:00:00.5", second))
+        {
+            ann = await OpenAsync((await StartedAsync(killed)).Address, "ann");
+            await Expect(Row(bob, "ann")).ToBeVisibleAsync();
+            await killed.KillAsync();
+        }
+
+        await Expect(ann.GetByText("Rejoin").Filter(new() { Visible = true })).ToHaveCountAsync(1);
+        await Expect(Row(bob, "ann")).ToHaveCountAsync(0);
+
+        // Blazor's own script detects the restart and reloads the page.
+        await using var restarted = Start("00:00:00.5", second);
+        await StartedAsync(restarted);
+        await Expect(Row(bob, "ann")).ToBeVisibleAsync();
+        await Expect(Row(ann, "bob")).ToBeVisibleAsync();
+    }
+
+    private static ConsoleProcess Start(string leaveGrace, params string[] arguments) =>
+        SampleProcess.Start(
+            "BlazorServer",
+            [
+                "--urls",
+                "http://127.0.0.1:0",
+                "--Presence:NodePort",
+                $"{FreePorts.Take()}",
+                "--Presence:LeaveGrace",
+                leaveGrace,
+                .. arguments,
+            ]
+        );
+
+    private static async Task<(string Address, string Node)> StartedAsync(ConsoleProcess server)
+    {
+        var line = await server.PrintsAsync(@"^Blazor on (\S+), node (\S+)", StartTimeout);
+        return (line.Groups[1].Value + "/", line.Groups[2].Value);
+    }
+
+    private static ILocator Row(IPage page, string name) => page.Locator("li").Filter(new() { HasText = name });
+
+    private async Task<IPage> OpenAsync(string server, string name)
+    {
+        var page = await chromium.NewPageAsync();
+        await page.GotoAsync($"{server}?name={name}");
+        await Expect(Row(page, name)).ToBeVisibleAsync();
+        return page;
+    }
+}

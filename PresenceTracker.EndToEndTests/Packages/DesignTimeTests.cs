@@ -1,0 +1,62 @@
+using System.Net.Sockets;
+
+namespace PresenceTracker.EndToEndTests.Packages;
+
+/// <summary>Tools that run an application to inspect it must not start a real node.</summary>
+[Collection(UserProgramCollection.Name)]
+public sealed class DesignTimeTests
+{
+    [Fact]
+    public async Task A_build_that_generates_the_OpenAPI_document_opens_no_port_or_store_and_contacts_no_seed()
+    {
+        // A node that tried to listen on this port would fail the build.
+        using var taken = new TcpListener(IPAddress.Loopback, 0);
+        taken.Start();
+        using var application = await TemplateApplication.CreateAsync("webapi");
+        var store = Path.Combine(application.Folder, "presence.db");
+        application.AddItem("""<PackageReference Update="Microsoft.AspNetCore.OpenApi" Version="10.0.15" />""");
+        application.AddItem("""<PackageReference Include="Microsoft.Extensions.ApiDescription.Server" Version="10.0.15" />""");
+        application.AddItem("""<PackageReference Include="Microsoft.Data.Sqlite" Version="10.0.15" />""");
+        application.AddItem($"""<Reference Include="{Path.Combine(AppContext.BaseDirectory, "PresenceTracker.Sqlite.dll")}" />""");
+        application.Paste(
+            $$"""
+            builder.Services.AddPresenceApi().AddPresenceTracker(options =>
+            {
+                options.NodePort = {{((IPEndPoint)taken.LocalEndpoint).Port}};
+                options.Seeds.Add("{{taken.LocalEndpoint}}");
+                options.Store = new PresenceTracker.SqliteTrackerStore("{{store}}");
+            });
+            app.MapPresenceApi();
+            """
+        );
+
+        await application.BuildAsync();
+
+        Assert.Contains("/api/topics", await File.ReadAllTextAsync(Path.Combine(application.Folder, "obj", "App.json")));
+        Assert.False(File.Exists(store));
+        Assert.False(taken.Pending());
+    }
+
+    [Fact]
+    public async Task A_node_in_the_process_of_a_design_time_tool_opens_no_port_or_store()
+    {
+        using var taken = new TcpListener(IPAddress.Loopback, 0);
+        taken.Start();
+        using var folder = new TestFolder();
+        using var program = new CompiledProgram(
+            """
+            using PresenceTracker;
+
+            var options = new PresenceTrackerOptions { NodePort = int.Parse(args[0]), Store = new SqliteTrackerStore(args[1]) };
+            await using var node = await PresenceNode.StartAsync(options);
+            Console.WriteLine("Ready");
+            """,
+            assemblyName: "GetDocument.Insider"
+        );
+
+        await using var tool = program.Start($"{((IPEndPoint)taken.LocalEndpoint).Port}", Path.Combine(folder.FullName, "presence.db"));
+
+        await tool.PrintsAsync("^Ready$");
+        Assert.Empty(Directory.GetFiles(folder.FullName));
+    }
+}

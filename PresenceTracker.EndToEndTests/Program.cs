@@ -1,0 +1,13 @@
+using PresenceTracker.EndToEndTests.AkkaNet;
+using PresenceTracker.EndToEndTests.Host;
+
+// Tests start this assembly as a program when they need a node or a check in a separate process.
+return args switch
+{
+    ["node"] => await NodeProgram.RunAsync(),
+    [NotesProgram.Name, var seed] => await NotesProgram.RunAsync(seed),
+    [AkkaProgram.Name, var options] => await AkkaProgram.RunAsync(JsonSerializer.Deserialize<AkkaProgramOptions>(options)!),
+    [SharedKeyProgram.Name] => await SharedKeyProgram.RunAsync(),
+    [SortCultureProgram.Name] => await SortCultureProgram.RunAsync(),
+    _ => 0,
+};
