@@ -1874,61 +1874,99 @@ var ConfirmedTopic = class {
   }
 };
 
-// src/subscriptions/retry.ts
-var TOKEN_REQUESTS_MAX = 4;
-var Retry = class {
-  /** Stays set during later attempts, until one succeeds. */
-  error;
-  isDue = true;
-  #context;
-  #failures = 0;
-  #tokenRequests = 0;
-  #acceptedOn;
-  #timer;
-  constructor(context) {
-    this.#context = context;
+// src/subscriptions/desired-topic.ts
+var DesiredTopic = class {
+  // Least recently changed first.
+  #requests = [];
+  // Raising it ends the current presence, even if a new join follows at once.
+  #generation = 0;
+  get requests() {
+    return this.#requests.filter((request) => !request.closedBy);
   }
-  /** The server accepted the call. */
-  accepted() {
-    this.clear();
-    this.#acceptedOn = this.#context.session;
+  get joiners() {
+    return this.requests.filter((request) => request.isPresent);
   }
-  /** The call is no longer needed. */
-  clear() {
-    this.restart();
-    this.error = void 0;
-    this.#tokenRequests = 0;
+  get watchers() {
+    return this.requests.filter((request) => !request.isPresent && request.feed);
   }
-  /** Allows the call now, because the request, the token or the connection has changed. */
-  restart() {
-    clearTimeout(this.#timer);
-    this.isDue = true;
-    this.#failures = 0;
+  get membership() {
+    const joiners = this.joiners.reverse();
+    return {
+      generation: this.#generation,
+      key: joiners.find((request) => request.key !== void 0)?.key ?? null,
+      metaJson: joiners.find((request) => request.metaJson !== void 0)?.metaJson ?? "{}"
+    };
   }
-  /** The server rejected the call. */
-  rejected(error) {
-    const policy = policyOf(error);
-    clearTimeout(this.#timer);
-    this.error = error;
-    this.isDue = false;
-    if (policy !== "final") {
-      this.#timer = setTimeout(() => {
-        this.isDue = true;
-        this.#context.run();
-      }, retryDelay(this.#failures++, Math.random()));
-    }
-    const needsToken = policy === "unauthenticated" || policy === "unauthorized" && this.#tokenRequests < TOKEN_REQUESTS_MAX;
-    if (needsToken && this.#context.requestToken(this.#acceptedOn !== void 0 && this.#acceptedOn !== this.#context.session)) {
-      this.#tokenRequests++;
+  isObsolete(membership) {
+    return membership !== void 0 && (this.joiners.length === 0 || membership.generation !== this.#generation || !Object.is(membership.key, this.membership.key));
+  }
+  put(request) {
+    this.#requests = [...this.requests.filter((other) => other !== request), request];
+  }
+  remove(request, reason) {
+    request.close(reason);
+    if (request.isPresent && this.joiners.length === 0) {
+      this.#generation++;
     }
   }
-  /** The server withdrew access while the token was valid, so only a missing or expired token is a reason to get another. */
-  revoked(error) {
-    this.#tokenRequests = Infinity;
-    this.rejected(error);
+  /** A moderator has removed the presence, and a rejoin would undo that. */
+  endByRemoval(error) {
+    this.#generation++;
+    for (const request of this.joiners) {
+      request.fail(error);
+      request.observer.removed?.(error);
+    }
   }
 };
-var statusAfter = (error) => policyOf(error) === "final" ? "failed" : "retrying";
+
+// src/subscriptions/held-sends.ts
+var HeldSends = class {
+  #reconciler;
+  #sends = [];
+  constructor(reconciler) {
+    this.#reconciler = reconciler;
+  }
+  get isEmpty() {
+    return this.#sends.length === 0;
+  }
+  add(send) {
+    this.#sends.push(send);
+  }
+  /** Sends the messages unless they must still wait. Without a connection, they fail. */
+  release(isEntering) {
+    const { session, moveStage } = this.#reconciler;
+    if (!session || !moveStage && !isEntering) {
+      this.sendThrough(void 0);
+    }
+  }
+  sendThrough(session) {
+    this.#sends.splice(0).forEach((send) => send(session));
+  }
+};
+
+// src/subscriptions/previous-presence.ts
+var PreviousPresence = class {
+  membership;
+  isLeaving = false;
+  #name;
+  #reconciler;
+  constructor(name, reconciler) {
+    this.#name = name;
+    this.#reconciler = reconciler;
+  }
+  /** A presence that ends during a move may never reach the new connection, so the old one sends its last messages and leaves. */
+  leaveIfUnwanted(desired, sends) {
+    const previous = this.#reconciler.previousSession;
+    if (previous && desired.isObsolete(this.membership)) {
+      this.membership = void 0;
+      this.isLeaving = true;
+      sends.sendThrough(previous);
+      desired.requests.forEach((request) => request.markGap());
+      void previous.invoke("Leave", this.#name).catch(() => {
+      }).then(() => this.#reconciler.run(() => this.isLeaving = false));
+    }
+  }
+};
 
 // src/subscriptions/topic-state.ts
 var TopicState = class {
@@ -2083,213 +2121,162 @@ var TopicData = class {
   }
 };
 
-// src/subscriptions/topic.ts
-var FIRST_DATA_TIMEOUT_MS = 5e3;
-var Topic = class Topic {
-  data = new TopicData(() => this.requests);
-  retries;
-  #name;
-  #reconciler;
-  #onUnused;
-  // The last error and backoff of each kind of call (`isDue`: it may be made now). Separate, so that a rejected join blocks no watch.
-  #retry;
-  // The desired state, least recently changed first. Raising `#generation` ends the current presence, even if a new join follows at once.
-  #requests = [];
-  #generation = 0;
-  #confirmed;
-  // The presence on the old connection during a move: a switch to another node, in which both connections are open for a while.
-  #previousMembership;
-  #isLeavingPrevious = false;
-  #leaveCallers = [];
-  #heldSends = [];
-  #firstDataTimer;
-  /** @param onUnused Called when neither the client nor the server has any state for the topic. */
-  constructor(name, reconciler, onUnused) {
-    this.#name = name;
-    this.#confirmed = new ConfirmedTopic(name);
-    this.#reconciler = reconciler;
-    this.#onUnused = onUnused;
-    const create = () => new Retry(reconciler);
-    this.#retry = { join: create(), watch: create(), listen: create(), leave: create() };
-    this.retries = Object.values(this.#retry);
+// src/subscriptions/retry.ts
+var TOKEN_REQUESTS_MAX = 4;
+var Retry = class {
+  /** Stays set during later attempts, until one succeeds. */
+  error;
+  isDue = true;
+  #context;
+  #failures = 0;
+  #tokenRequests = 0;
+  #acceptedOn;
+  #timer;
+  constructor(context) {
+    this.#context = context;
   }
-  get requests() {
-    return this.#requests.filter((request) => !request.closedBy);
+  /** The server accepted the call. */
+  accepted() {
+    this.clear();
+    this.#acceptedOn = this.#context.session;
   }
-  /** Adds a request, or applies its new key or meta, which then take precedence over those of other requests. */
-  put(request) {
-    this.#reconciler.run(() => {
-      this.#requests = [...this.requests.filter((other) => other !== request), request];
-      this.#retryOf(request).restart();
-      this.#retry.leave.restart();
-    });
+  /** The call is no longer needed. */
+  clear() {
+    this.restart();
+    this.error = void 0;
+    this.#tokenRequests = 0;
   }
-  /** Resolves when the server no longer has anything that only this request needed. */
-  remove(request, reason) {
-    return new Promise(
-      (resolve, reject) => this.#reconciler.run(() => {
-        request.close(reason);
-        if (request.isPresent && this.#joiners.length === 0) {
-          this.#generation++;
-        }
-        this.#leaveCallers.push({ resolve, reject });
-        this.retries.forEach((retry) => retry.restart());
-        request.setStatus("ended", void 0);
-      })
-    );
+  /** Allows the call now, because the request, the token or the connection has changed. */
+  restart() {
+    clearTimeout(this.#timer);
+    this.isDue = true;
+    this.#failures = 0;
   }
-  /** Calls `send` once no join is pending, because by default only members may send, and no move, which could reorder messages. */
-  afterJoin(send) {
-    this.#heldSends.push(send);
-    this.#releaseSends();
-  }
-  /** Whether the server has accepted the request's join or watch on the current connection. */
-  serves(request) {
-    const { membership, isUncertain } = this.#confirmed;
-    return !isUncertain && this.#hasFeedFor(request) && (!request.isPresent || membership !== void 0 && !this.#hasObsoleteMembership);
-  }
-  /** Handles the notice that the server has ended the subscription, or only its messages. "Disconnected" means by a moderator. */
-  takeEnded(error, { onlyMessages }) {
-    const confirmed = this.#confirmed;
-    const affected = this.requests.filter((request) => onlyMessages ? !request.feed && !request.isPresent : this.serves(request));
-    confirmed.isUncertain ||= this.#reconciler.isBusy(this);
-    confirmed.isListening = false;
-    if (!onlyMessages) {
-      confirmed.feed = confirmed.membership = void 0;
-      this.data.suspend();
+  /** The server rejected the call. */
+  rejected(error) {
+    const policy = policyOf(error);
+    clearTimeout(this.#timer);
+    this.error = error;
+    this.isDue = false;
+    if (policy !== "final") {
+      this.#timer = setTimeout(() => {
+        this.isDue = true;
+        this.#context.run();
+      }, retryDelay(this.#failures++, Math.random()));
     }
-    this.#reconciler.run(() => {
-      if (error.code === "Disconnected" && !onlyMessages) {
-        this.#endByRemoval(error);
-      }
-      for (const retry of new Set(affected.filter((request) => !request.closedBy).map((request) => this.#retryOf(request)))) {
-        if (confirmed === this.#confirmed) {
-          retry.revoked(error);
-        }
-      }
-      this.#reportInterruption(affected, error);
-    });
-  }
-  /** The old connection of a move has lost its presence to a moderator. */
-  takeRemovedOfPrevious(error) {
-    if (this.#previousMembership) {
-      this.#reconciler.run(() => this.#endByRemoval(error));
+    const needsToken = policy === "unauthenticated" || policy === "unauthorized" && this.#tokenRequests < TOKEN_REQUESTS_MAX;
+    if (needsToken && this.#context.requestToken(this.#acceptedOn !== void 0 && this.#acceptedOn !== this.#context.session)) {
+      this.#tokenRequests++;
     }
   }
-  /** The server acknowledged a meta update, but rejected it later. Sends the meta again, so that the new call returns the error. */
-  resendMeta() {
-    this.#reconciler.run(() => this.#confirmed.isMetaUncertain = true);
+  /** The server withdrew access while the token was valid, so only a missing or expired token is a reason to get another. */
+  revoked(error) {
+    this.#tokenRequests = Infinity;
+    this.rejected(error);
   }
-  /** Whether the leave waits for pending joins. A user who switches rooms must never be in none, or friends would see them go offline. */
-  mustOutlastAdditions() {
-    const keepsUserOnline = (other) => other instanceof Topic && other.#confirmed.membership?.key === this.#confirmed.membership?.key && !other.#mustLeave;
-    return this.#hasObsoleteMembership && ![...this.#reconciler.subscriptions].some(keepsUserOnline);
-  }
-  /** The connection has ended or is being replaced, so everything must be set up again on the next one. */
-  reset() {
-    this.#previousMembership = this.#confirmed.membership;
-    this.#confirmed = new ConfirmedTopic(this.#name);
-    this.data.suspend();
+};
+var statusAfter = (error) => policyOf(error) === "final" ? "failed" : "retrying";
+
+// src/subscriptions/topic-planner.ts
+var TopicPlanner = class {
+  /** Replaced for each connection, so that a late reply changes only the state of its own. */
+  confirmed;
+  /** The last error and backoff of each kind of call. Separate, so that a rejected join blocks no watch. */
+  retry;
+  #desired;
+  #observer;
+  constructor(context, desired, confirmed, observer) {
+    const create = () => new Retry(context);
+    this.retry = { join: create(), watch: create(), listen: create(), leave: create() };
+    this.confirmed = confirmed;
+    this.#desired = desired;
+    this.#observer = observer;
   }
   nextStep() {
-    const { feed, membership, isListening, isUncertain } = this.#confirmed;
-    const { join, watch, listen } = this.#retry;
-    if (isUncertain || this.#hasObsoleteMembership) {
+    const { feed, membership, isListening, isUncertain } = this.confirmed;
+    const { join, watch, listen } = this.retry;
+    if (isUncertain || this.hasObsoleteMembership) {
       return this.#removalStep();
     }
-    if (this.#joiners.length > 0 && !membership && join.isDue) {
-      return this.#stepFor(this.#joiners, join, "add", (session) => this.#enter(session, this.#desiredMembership));
+    if (this.#desired.joiners.length > 0 && !membership && join.isDue) {
+      return this.#stepFor(this.#desired.joiners, join, "add", (session) => this.#enter(session, this.#desired.membership));
     }
-    if ((membership || this.#watchers.length > 0) && feed !== this.#desiredFeed && watch.isDue) {
-      const unserved = this.requests.filter((request) => !this.serves(request) && this.#retryOf(request) === watch);
+    if ((membership || this.#desired.watchers.length > 0) && feed !== this.#desiredFeed && watch.isDue) {
+      const unserved = this.#desired.requests.filter((request) => !this.serves(request) && this.retryOf(request) === watch);
       return this.#stepFor(unserved, watch, "add", (session) => this.#enter(session));
     }
     if (this.#wantsMessages && !isListening && listen.isDue) {
-      return { kind: "change", run: (session) => this.#confirmed.setListening(session, true), rejected: (error) => listen.rejected(error) };
+      return { kind: "change", run: (session) => this.confirmed.setListening(session, true), rejected: (error) => listen.rejected(error) };
     }
     if (membership && this.#needsUpdate && join.isDue) {
-      return this.#stepFor(this.#joiners, join, "change", (session) => this.#confirmed.update(session, this.#desiredMembership.metaJson));
+      const update = (session) => this.confirmed.update(session, this.#desired.membership.metaJson);
+      return this.#stepFor(this.#desired.joiners, join, "change", update);
     }
-    return this.#hasSurplus ? this.#removalStep() : void 0;
+    return this.hasSurplus ? this.#removalStep() : void 0;
   }
-  publish() {
-    const confirmed = this.#confirmed;
-    const isIdle = !this.#reconciler.isBusy(this);
-    if (isIdle) {
-      confirmed.isUncertain &&= Boolean(confirmed.feed || confirmed.isListening);
-      this.#clearObsoleteErrors();
-      if (confirmed.feed === "none") {
-        this.data.suspend();
-        this.data.discardUnusedList();
+  /** Whether the server has accepted the request's join or watch on the current connection. */
+  serves(request) {
+    const { membership, isUncertain } = this.confirmed;
+    return !isUncertain && this.#hasFeedFor(request) && (!request.isPresent || membership !== void 0 && !this.hasObsoleteMembership);
+  }
+  /** The retry state of the call that the request depends on. A member that only lacks its feed is treated like a watcher. */
+  retryOf(request) {
+    const { membership } = this.confirmed;
+    const lacksFeed = membership && !this.hasObsoleteMembership && !this.#hasFeedFor(request);
+    return this.retry[request.isPresent && !lacksFeed ? "join" : request.feed ? "watch" : "listen"];
+  }
+  /** Whether a join, watch or listen is still to come, and not waiting for a retry. */
+  get isEntering() {
+    const willListen = !this.confirmed.isListening && this.retry.listen.isDue;
+    const isEntering = (request) => this.serves(request) ? request.wantsMessages && willListen : this.retryOf(request).isDue;
+    return this.retry.leave.isDue && this.#desired.requests.some(isEntering);
+  }
+  get hasObsoleteMembership() {
+    return this.#desired.isObsolete(this.confirmed.membership);
+  }
+  get mustLeave() {
+    const { feed, membership, isUncertain } = this.confirmed;
+    return feed !== void 0 && (isUncertain || this.hasObsoleteMembership || !membership && this.#desired.watchers.length === 0);
+  }
+  /** Whether the server has something that no request needs, or its state is uncertain and must be rebuilt after a leave. */
+  get hasSurplus() {
+    return this.mustLeave || this.confirmed.isListening && !this.#wantsMessages;
+  }
+  clearObsoleteErrors() {
+    const { feed, membership, isListening, isUncertain } = this.confirmed;
+    const isNeeded = {
+      join: this.#needsUpdate,
+      watch: (membership || this.#desired.watchers.length > 0) && feed !== this.#desiredFeed,
+      listen: !isListening && this.#desired.requests.some((request) => request.wantsMessages),
+      leave: this.hasSurplus
+    };
+    for (const call of ["join", "watch", "listen", "leave"]) {
+      if (!isNeeded[call] && !isUncertain) {
+        this.retry[call].clear();
       }
     }
-    this.#leavePreviousIfObsolete();
-    this.requests.forEach((request) => this.#publishTo(request));
-    this.#limitWaitForData();
-    this.#releaseSends();
-    if (!this.#reconciler.isBusy(this) && !this.#hasSurplus && !this.#isLeavingPrevious) {
-      this.#leaveCallers.splice(0).forEach((caller) => caller.resolve());
-      if (this.requests.length === 0 && this.#heldSends.length === 0) {
-        this.retries.forEach((retry) => retry.clear());
-        this.#onUnused();
-      }
-    }
-  }
-  get #joiners() {
-    return this.requests.filter((request) => request.isPresent);
-  }
-  get #watchers() {
-    return this.requests.filter((request) => !request.isPresent && request.feed);
   }
   /** The list also serves requests for the count. A hub that cannot join without a feed (`canTrack` is false) always sends one. */
   get #desiredFeed() {
-    const { canTrack, feed } = this.#confirmed;
-    const needed = ["list", "count"].find((candidate) => this.requests.some((request) => request.feed === candidate));
+    const { canTrack, feed } = this.confirmed;
+    const needed = ["list", "count"].find((candidate) => this.#desired.requests.some((request) => request.feed === candidate));
     return needed ?? (canTrack ? "none" : feed ?? "list");
-  }
-  get #desiredMembership() {
-    const joiners = this.#joiners.reverse();
-    return {
-      generation: this.#generation,
-      key: joiners.find((request) => request.key !== void 0)?.key ?? null,
-      metaJson: joiners.find((request) => request.metaJson !== void 0)?.metaJson ?? "{}"
-    };
   }
   /** A request whose join was rejected must not listen either. */
   get #wantsMessages() {
-    return this.requests.some((request) => request.wantsMessages && this.serves(request));
+    return this.#desired.requests.some((request) => request.wantsMessages && this.serves(request));
   }
   get #needsUpdate() {
-    const isCurrent = !this.#confirmed.isMetaUncertain && this.#confirmed.membership?.metaJson === this.#desiredMembership.metaJson;
-    return this.#joiners.some((request) => !isCurrent || request.hasUnacceptedCallers);
-  }
-  get #hasObsoleteMembership() {
-    return this.#isObsolete(this.#confirmed.membership);
-  }
-  #isObsolete(membership) {
-    return membership !== void 0 && (this.#joiners.length === 0 || membership.generation !== this.#generation || !Object.is(membership.key, this.#desiredMembership.key));
-  }
-  get #mustLeave() {
-    const { feed, membership, isUncertain } = this.#confirmed;
-    return feed !== void 0 && (isUncertain || this.#hasObsoleteMembership || !membership && this.#watchers.length === 0);
-  }
-  /** Whether the server has something that no request needs, or its state is uncertain and must be rebuilt after a leave. */
-  get #hasSurplus() {
-    return this.#mustLeave || this.#confirmed.isListening && !this.#wantsMessages;
+    const isCurrent = !this.confirmed.isMetaUncertain && this.confirmed.membership?.metaJson === this.#desired.membership.metaJson;
+    return this.#desired.joiners.some((request) => !isCurrent || request.hasUnacceptedCallers);
   }
   #hasFeedFor({ feed }) {
-    return feed === void 0 || this.#confirmed.feed === "list" || this.#confirmed.feed === feed;
-  }
-  /** The retry state of the call that the request depends on. A member that only lacks its feed is treated like a watcher. */
-  #retryOf(request) {
-    const { membership } = this.#confirmed;
-    const lacksFeed = membership && !this.#hasObsoleteMembership && !this.#hasFeedFor(request);
-    return this.#retry[request.isPresent && !lacksFeed ? "join" : request.feed ? "watch" : "listen"];
+    return feed === void 0 || this.confirmed.feed === "list" || this.confirmed.feed === feed;
   }
   /** A step whose outcome goes to the callers of the requests. */
   #stepFor(requests, retry, kind, call) {
-    const confirmed = this.#confirmed;
-    const describeDesired = () => JSON.stringify([this.#desiredMembership, this.#desiredFeed]);
+    const confirmed = this.confirmed;
+    const describeDesired = () => JSON.stringify([this.#desired.membership, this.#desiredFeed]);
     let sent;
     return {
       kind,
@@ -2299,7 +2286,7 @@ var Topic = class Topic {
         try {
           sent = describeDesired();
           const ref = await call(session);
-          requests.filter((request) => !request.isPresent || retry === this.#retry.join).forEach((request) => request.acceptCall(ref ?? ""));
+          requests.filter((request) => !request.isPresent || retry === this.retry.join).forEach((request) => request.acceptCall(ref ?? ""));
           if (!confirmed.isUncertain) {
             retry.accepted();
           }
@@ -2312,101 +2299,82 @@ var Topic = class Topic {
       rejected: (error) => {
         const isOutdated = sent !== describeDesired();
         const unhandled = requests.filter((request) => !request.tryReject(error, { isUpdate: kind === "change" }));
-        if (isOutdated || unhandled.length < requests.length || confirmed !== this.#confirmed) {
+        if (isOutdated || unhandled.length < requests.length || confirmed !== this.confirmed) {
           return;
         }
         confirmed.isUncertain ||= kind === "change" && error.code === "NotJoined";
         retry.rejected(error);
-        this.#reportInterruption(unhandled, error);
+        this.#observer.interrupted(unhandled, error);
       }
     };
   }
   #removalStep() {
     const step = {
       kind: "remove",
-      run: (session) => this.#mustLeave ? this.#leave(session) : this.#confirmed.setListening(session, false),
+      run: (session) => this.mustLeave ? this.#leave(session) : this.confirmed.setListening(session, false),
       rejected: (error) => {
-        this.#leaveCallers.splice(0).forEach((caller) => caller.reject(error));
-        this.#retry.leave.revoked(error);
+        this.#observer.leaveRejected(error);
+        this.retry.leave.revoked(error);
       }
     };
-    return this.#retry.leave.isDue ? step : void 0;
+    return this.retry.leave.isDue ? step : void 0;
   }
   /** Joins the topic or, without a membership, starts or changes its feed. */
   async #enter(session, membership) {
-    const confirmed = this.#confirmed;
-    const feed = membership && !confirmed.feed && this.#joiners.every((request) => !request.feed) ? "none" : this.#desiredFeed;
-    if (!confirmed.feed && !confirmed.isListening && this.requests.some((request) => request.wantsMessages)) {
+    const confirmed = this.confirmed;
+    const feed = membership && !confirmed.feed && this.#desired.joiners.every((request) => !request.feed) ? "none" : this.#desiredFeed;
+    if (!confirmed.feed && !confirmed.isListening && this.#desired.requests.some((request) => request.wantsMessages)) {
       await confirmed.setListening(session, true).catch(() => {
       });
     }
     const ref = await (membership ? confirmed.join(session, membership, feed) : confirmed.setFeed(session, feed));
-    this.#retry.listen.restart();
+    this.retry.listen.restart();
     return ref;
   }
   async #leave(session) {
-    const confirmed = this.#confirmed;
-    const keepsList = !confirmed.isUncertain && this.#watchers.some((request) => request.feed === "list");
+    const confirmed = this.confirmed;
+    const keepsList = !confirmed.isUncertain && this.#desired.watchers.some((request) => request.feed === "list");
     if (!(keepsList && await confirmed.watch(session, "list").then(() => true, () => false))) {
       await confirmed.leave(session);
-      this.data.suspend();
+      this.#observer.left();
     }
   }
-  /** A moderator has removed the presence, and a rejoin would undo that. */
-  #endByRemoval(error) {
-    this.#generation++;
-    for (const request of this.#joiners) {
-      request.fail(error);
-      request.observer.removed?.(error);
-    }
+};
+
+// src/subscriptions/topic-publisher.ts
+var FIRST_DATA_TIMEOUT_MS = 5e3;
+var TopicPublisher = class {
+  #reconciler;
+  #desired;
+  #planner;
+  #data;
+  #firstDataTimer;
+  constructor(reconciler, desired, planner, data) {
+    this.#reconciler = reconciler;
+    this.#desired = desired;
+    this.#planner = planner;
+    this.#data = data;
   }
-  /** A presence that ends during a move may never reach the new connection, so the old one sends its last messages and leaves. */
-  #leavePreviousIfObsolete() {
-    const previous = this.#reconciler.previousSession;
-    if (previous && this.#isObsolete(this.#previousMembership)) {
-      this.#previousMembership = void 0;
-      this.#isLeavingPrevious = true;
-      this.#heldSends.splice(0).forEach((send) => send(previous));
-      this.requests.forEach((request) => request.markGap());
-      void previous.invoke("Leave", this.#name).catch(() => {
-      }).then(() => this.#reconciler.run(() => this.#isLeavingPrevious = false));
-    }
-  }
-  #clearObsoleteErrors() {
-    const { feed, membership, isListening, isUncertain } = this.#confirmed;
-    const isNeeded = {
-      join: this.#needsUpdate,
-      watch: (membership || this.#watchers.length > 0) && feed !== this.#desiredFeed,
-      listen: !isListening && this.requests.some((request) => request.wantsMessages),
-      leave: this.#hasSurplus
-    };
-    for (const call of ["join", "watch", "listen", "leave"]) {
-      if (!isNeeded[call] && !isUncertain) {
-        this.#retry[call].clear();
-      }
-    }
-  }
-  /** Publishes first, so that the status is up to date in the error callback. */
-  #reportInterruption(requests, error) {
-    this.publish();
-    requests.forEach((request) => request.closedBy ?? request.observer.interrupted?.(error));
+  publish() {
+    this.#desired.requests.forEach((request) => this.#publishTo(request));
+    this.#limitWaitForData();
   }
   // Updates the request's data, callers and status. Callers stop waiting for the first list on an error, or if the hub is old or custom
   // (not `isStandardHub`) and may send none. While a move restores subscriptions, `keepActive` hides the interruption from the status.
   #publishTo(request) {
-    if (this.serves(request) && !request.isPresent) {
+    if (this.#planner.serves(request) && !request.isPresent) {
       request.acceptWithoutCall();
     }
-    if (this.serves(request) || request.isSending || request.isDeclarative) {
-      this.data.attach(request);
+    if (this.#planner.serves(request) || request.isSending || request.isDeclarative) {
+      this.#data.attach(request);
     }
     if (request.closedBy) {
       return;
     }
-    const [isServed, isListening] = [this.serves(request), this.#confirmed.isListening];
+    const [isServed, isListening] = [this.#planner.serves(request), this.#planner.confirmed.isListening];
     const lacksMessages = request.wantsMessages && !isListening;
-    const hasData = this.data.isLiveFor(request);
-    const error = (request.isPresent || !isServed ? this.#retryOf(request).error : void 0) ?? (!isServed ? this.#retry.leave.error : lacksMessages ? this.#retry.listen.error : void 0);
+    const hasData = this.#data.isLiveFor(request);
+    const error = (request.isPresent || !isServed ? this.#planner.retryOf(request).error : void 0) ?? (!isServed ? this.#planner.retry.leave.error : lacksMessages ? this.#planner.retry.listen.error : void 0);
     if (error || isServed && !lacksMessages && (hasData || !this.#reconciler.session?.isStandardHub)) {
       request.resolveAcceptedCallers();
     }
@@ -2417,26 +2385,151 @@ var Topic = class Topic {
     }
   }
   #limitWaitForData() {
-    if (this.requests.some((request) => request.hasAcceptedCallers)) {
+    if (this.#desired.requests.some((request) => request.hasAcceptedCallers)) {
       this.#firstDataTimer ??= setTimeout(() => {
         this.#firstDataTimer = void 0;
-        const unsubscribed = this.requests.filter((request) => request.hasAcceptedCallers && request.wantsMessages && !request.isSubscribed);
-        unsubscribed.forEach((request) => request.markGap());
-        this.requests.forEach((request) => request.resolveAcceptedCallers());
+        this.#desired.requests.filter((request) => request.hasAcceptedCallers && request.wantsMessages && !request.isSubscribed).forEach((request) => request.markGap());
+        this.#desired.requests.forEach((request) => request.resolveAcceptedCallers());
       }, FIRST_DATA_TIMEOUT_MS);
     } else {
       clearTimeout(this.#firstDataTimer);
       this.#firstDataTimer = void 0;
     }
   }
-  /** Runs the sends that `afterJoin` holds, unless a move, join, watch or listen is still to come. Without a connection, they fail. */
-  #releaseSends() {
-    const willListen = !this.#confirmed.isListening && this.#retry.listen.isDue;
-    const isEntering = (request) => this.serves(request) ? request.wantsMessages && willListen : this.#retryOf(request).isDue;
-    const { session, moveStage } = this.#reconciler;
-    if (!session || !moveStage && (!this.#retry.leave.isDue || !this.requests.some(isEntering))) {
-      this.#heldSends.splice(0).forEach((send) => send());
+};
+
+// src/subscriptions/topic.ts
+var Topic = class Topic {
+  data = new TopicData(() => this.requests);
+  retries;
+  #name;
+  #reconciler;
+  #onUnused;
+  #desired = new DesiredTopic();
+  #planner;
+  #publisher;
+  #sends;
+  #previous;
+  #leaveCallers = [];
+  /** @param onUnused Called when neither the client nor the server has any state for the topic. */
+  constructor(name, reconciler, onUnused) {
+    this.#name = name;
+    this.#reconciler = reconciler;
+    this.#onUnused = onUnused;
+    this.#planner = new TopicPlanner(reconciler, this.#desired, new ConfirmedTopic(name), {
+      interrupted: (requests, error) => this.#reportInterruption(requests, error),
+      left: () => this.data.suspend(),
+      leaveRejected: (error) => this.#leaveCallers.splice(0).forEach((caller) => caller.reject(error))
+    });
+    this.#publisher = new TopicPublisher(reconciler, this.#desired, this.#planner, this.data);
+    this.#sends = new HeldSends(reconciler);
+    this.#previous = new PreviousPresence(name, reconciler);
+    this.retries = Object.values(this.#planner.retry);
+  }
+  get requests() {
+    return this.#desired.requests;
+  }
+  /** Adds a request, or applies its new key or meta, which then take precedence over those of other requests. */
+  put(request) {
+    this.#reconciler.run(() => {
+      this.#desired.put(request);
+      this.#planner.retryOf(request).restart();
+      this.#planner.retry.leave.restart();
+    });
+  }
+  /** Resolves when the server no longer has anything that only this request needed. */
+  remove(request, reason) {
+    return new Promise(
+      (resolve, reject) => this.#reconciler.run(() => {
+        this.#desired.remove(request, reason);
+        this.#leaveCallers.push({ resolve, reject });
+        this.retries.forEach((retry) => retry.restart());
+        request.setStatus("ended", void 0);
+      })
+    );
+  }
+  /** Calls `send` once no join or move is pending. */
+  afterJoin(send) {
+    this.#sends.add(send);
+    this.#sends.release(this.#planner.isEntering);
+  }
+  /** Whether the server has accepted the request's join or watch on the current connection. */
+  serves(request) {
+    return this.#planner.serves(request);
+  }
+  /** Handles the notice that the server has ended the subscription, or only its messages. "Disconnected" means by a moderator. */
+  takeEnded(error, { onlyMessages }) {
+    const confirmed = this.#planner.confirmed;
+    const affected = this.requests.filter((request) => onlyMessages ? !request.feed && !request.isPresent : this.serves(request));
+    confirmed.isUncertain ||= this.#reconciler.isBusy(this);
+    confirmed.isListening = false;
+    if (!onlyMessages) {
+      confirmed.feed = confirmed.membership = void 0;
+      this.data.suspend();
     }
+    this.#reconciler.run(() => {
+      if (error.code === "Disconnected" && !onlyMessages) {
+        this.#desired.endByRemoval(error);
+      }
+      for (const retry of new Set(affected.filter((request) => !request.closedBy).map((request) => this.#planner.retryOf(request)))) {
+        if (confirmed === this.#planner.confirmed) {
+          retry.revoked(error);
+        }
+      }
+      this.#reportInterruption(affected, error);
+    });
+  }
+  /** The old connection of a move has lost its presence to a moderator. */
+  takeRemovedOfPrevious(error) {
+    if (this.#previous.membership) {
+      this.#reconciler.run(() => this.#desired.endByRemoval(error));
+    }
+  }
+  /** The server acknowledged a meta update, but rejected it later. Sends the meta again, so that the new call returns the error. */
+  resendMeta() {
+    this.#reconciler.run(() => this.#planner.confirmed.isMetaUncertain = true);
+  }
+  /** Whether the leave waits for pending joins. A user who switches rooms must never be in none, or friends would see them go offline. */
+  mustOutlastAdditions() {
+    const key = this.#planner.confirmed.membership?.key;
+    const keepsUserOnline = (other) => other instanceof Topic && other.#planner.confirmed.membership?.key === key && !other.#planner.mustLeave;
+    return this.#planner.hasObsoleteMembership && ![...this.#reconciler.subscriptions].some(keepsUserOnline);
+  }
+  /** The connection has ended or is being replaced, so everything must be set up again on the next one. */
+  reset() {
+    this.#previous.membership = this.#planner.confirmed.membership;
+    this.#planner.confirmed = new ConfirmedTopic(this.#name);
+    this.data.suspend();
+  }
+  nextStep() {
+    return this.#planner.nextStep();
+  }
+  publish() {
+    const confirmed = this.#planner.confirmed;
+    const isIdle = !this.#reconciler.isBusy(this);
+    if (isIdle) {
+      confirmed.isUncertain &&= Boolean(confirmed.feed || confirmed.isListening);
+      this.#planner.clearObsoleteErrors();
+      if (confirmed.feed === "none") {
+        this.data.suspend();
+        this.data.discardUnusedList();
+      }
+    }
+    this.#previous.leaveIfUnwanted(this.#desired, this.#sends);
+    this.#publisher.publish();
+    this.#sends.release(this.#planner.isEntering);
+    if (!this.#reconciler.isBusy(this) && !this.#planner.hasSurplus && !this.#previous.isLeaving) {
+      this.#leaveCallers.splice(0).forEach((caller) => caller.resolve());
+      if (this.requests.length === 0 && this.#sends.isEmpty) {
+        this.retries.forEach((retry) => retry.clear());
+        this.#onUnused();
+      }
+    }
+  }
+  /** Publishes first, so that the status is up to date in the error callback. */
+  #reportInterruption(requests, error) {
+    this.publish();
+    requests.forEach((request) => request.closedBy ?? request.observer.interrupted?.(error));
   }
 };
 

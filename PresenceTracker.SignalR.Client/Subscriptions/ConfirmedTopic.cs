@@ -1,0 +1,66 @@
+using Microsoft.AspNetCore.SignalR;
+
+namespace PresenceTracker.SignalR.Client.Subscriptions;
+
+/// <param name="Key">Null for the id of the authenticated user.</param>
+internal readonly record struct OwnPresence(string? Key, MetaVersion Meta);
+
+/// <summary>
+/// What the server has confirmed for one topic on the current connection: its own presence, a feed (the member list, only the count, or
+/// neither), and a message listener. The steps that it returns record their effect when the server accepts them.
+/// </summary>
+internal sealed class ConfirmedTopic(Reconciler reconciler, string topic, TopicMembers members)
+{
+    public Feed Feed { get; private set; }
+
+    public OwnPresence? Presence { get; set; }
+
+    /// <summary>False if the hub lacks TrackPresence: it is older than 0.4, or custom. Join is then used, and its list ignored.</summary>
+    public bool CanTrack { get; set; } = true;
+
+    /// <summary>Whether the server sends the topic's messages. Null if unknown, after a rejected Leave.</summary>
+    public bool? IsListening { get; set; } = false;
+
+    /// <summary>The server has ended the subscription, before or after a call in flight. A Leave restores a known state.</summary>
+    public bool IsUncertain { get; set; }
+
+    public void Clear(bool? isListening) => (Feed, Presence, IsListening, IsUncertain) = (Feed.None, null, isListening, false);
+
+    public Step Watch(StepKind kind, Feed feed, Action accepted, Action<HubException> rejected)
+    {
+        var snapshotCount = members.SnapshotCount;
+        return new Step(kind, feed == Feed.List ? "Watch" : "WatchCount", [topic], OnAccepted, rejected);
+
+        void OnAccepted()
+        {
+            (Feed, Presence) = (feed, feed == Feed.List ? null : Presence);
+            members.ExpectSnapshotAfter(snapshotCount);
+            accepted();
+        }
+    }
+
+    /// <summary>Calls Join or, without a feed, TrackPresence.</summary>
+    public Step SetPresence(StepKind kind, OwnPresence presence, bool hasFeed, Action accepted, Action<HubException> rejected)
+    {
+        var snapshotCount = members.SnapshotCount;
+        return new Step(kind, hasFeed ? "Join" : "TrackPresence", [topic, presence.Key, presence.Meta.Json], OnAccepted, OnRejected);
+
+        void OnAccepted()
+        {
+            reconciler.Connector.OnJoined();
+            Presence = presence;
+            var selected = Feed == Feed.Count ? Feed.Count : Feed.List;
+            Feed = hasFeed ? selected : Feed.None;
+            members.ExpectSnapshotAfter(snapshotCount);
+            accepted();
+        }
+
+        void OnRejected(HubException error)
+        {
+            if (!hasFeed && error.GetErrorCode() == PresenceErrorCodes.InvalidRequest)
+                CanTrack = false;
+            else
+                rejected(error);
+        }
+    }
+}

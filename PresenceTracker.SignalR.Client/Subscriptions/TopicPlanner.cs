@@ -1,0 +1,242 @@
+using Microsoft.AspNetCore.SignalR;
+using PresenceTracker.SignalR.Client.Connections;
+
+namespace PresenceTracker.SignalR.Client.Subscriptions;
+
+/// <summary>
+/// Chooses the next hub call that brings a topic's confirmed state closer to the desired one, and handles its outcome. A rejected call is
+/// blocked until its <see cref="Retry"/> is due. A UI component's request has no caller to fail, so it is retried, never rolled back.
+/// </summary>
+internal sealed class TopicPlanner(
+    Reconciler reconciler,
+    string topic,
+    DesiredTopic desired,
+    ConfirmedTopic confirmed,
+    Action<HubException> leaveRejected
+)
+{
+    private readonly Retry _reduceFeedRetry = new(reconciler);
+
+    // Set when listening before the join was rejected, as it is in topics that only members may read.
+    private bool _listensAfterJoin;
+
+    public Retry UpdateRetry { get; } = new(reconciler);
+
+    public Retry ListenRetry { get; } = new(reconciler);
+
+    public Retry RemovalRetry { get; } = new(reconciler);
+
+    // The hub methods have these effects:
+    //   Watch          selects the list, and removes the presence.
+    //   WatchCount     selects the count, and keeps the presence.
+    //   Join           adds the presence, and selects the list unless the count is selected. It cannot change the key.
+    //   TrackPresence  adds the presence like Join, and selects neither the list nor the count.
+    //   Leave          removes the presence, the list or count, and the message listener.
+    public Step? Plan()
+    {
+        var feed = desired.ActiveRequests.Select(request => request.Feed).DefaultIfEmpty().Max();
+        var presence = desired.Presence();
+        var hasUnwantedPresence = confirmed.Presence is { } listed && (presence is null || presence.Value.Key != listed.Key);
+        if (hasUnwantedPresence && presence is null && feed == Feed.List && !confirmed.IsUncertain)
+            return Watch(StepKind.Removal, Feed.List);
+        if (hasUnwantedPresence || confirmed.IsUncertain || (feed == Feed.None && presence is null && confirmed.Feed != Feed.None))
+            return RemovalRetry.IsBlocked ? null : Leave();
+
+        // The listener goes first, so that no message is missed after the join.
+        var joinOrWatch = PlanJoinOrWatch(feed, presence);
+        var wantsMessages = desired.ActiveRequests.Any(request => request.WantsMessages);
+        if (wantsMessages && confirmed.IsListening != true && !ListenRetry.IsBlocked && (joinOrWatch is null || !_listensAfterJoin))
+            return Listen(isBeforeJoin: joinOrWatch is not null);
+        if (joinOrWatch is not null)
+            return joinOrWatch;
+        if (!wantsMessages && confirmed.IsListening != false && !RemovalRetry.IsBlocked)
+            return Unlisten();
+        if (feed == Feed.Count && confirmed.Feed == Feed.List && !_reduceFeedRetry.IsBlocked)
+            return Watch(StepKind.Update, Feed.Count) with { Rejected = error => _reduceFeedRetry.Fail(error) };
+        if (feed == Feed.None && confirmed.Feed != Feed.None && confirmed.CanTrack && !_reduceFeedRetry.IsBlocked)
+            return SelectFeedKeepingPresence(StepKind.Update, Feed.None, error => _reduceFeedRetry.Fail(error));
+        return presence is { Owner: var owner } && owner.Meta!.Latest != confirmed.Presence?.Meta && !UpdateRetry.IsBlocked
+            ? Update(owner)
+            : null;
+    }
+
+    public bool Serves(RoomRequest request) =>
+        !request.Retry.IsBlocked
+        && !confirmed.IsUncertain
+        && confirmed.Feed >= request.Feed
+        && (!request.WantsPresence || (confirmed.Presence is not null && (request.IsFromComponent || request.Meta!.Accepted is not null)));
+
+    /// <summary>The desired key or meta has changed, so a request that had failed permanently may now succeed.</summary>
+    public void OnPresenceChanged()
+    {
+        if (UpdateRetry.Error is not { } error || !ErrorPolicy.IsTransient(error))
+            UpdateRetry.Unblock();
+        foreach (
+            var join in desired.Requests.Where(request =>
+                request.WantsPresence && request.Retry.Status == PresenceSubscriptionStatus.Failed
+            )
+        )
+            join.Retry.Unblock();
+    }
+
+    public void RetryNow()
+    {
+        confirmed.CanTrack = true;
+        desired.Requests.ForEach(request => request.Retry.Restart());
+        Array.ForEach([UpdateRetry, ListenRetry, _reduceFeedRetry, RemovalRetry], retry => retry.Restart());
+    }
+
+    public void OnUnsubscribed(bool? isListening, bool hasGap = true)
+    {
+        confirmed.Clear(isListening);
+        _listensAfterJoin = false;
+        ListenRetry.Clear();
+        if (hasGap)
+            desired.Requests.ForEach(request => request.MarkGap());
+    }
+
+    private Step? PlanJoinOrWatch(Feed feed, (string? Key, RoomRequest Owner)? presence)
+    {
+        if (
+            feed == Feed.List
+            && confirmed.Presence is not null
+            && (confirmed.Feed == Feed.None || (confirmed.Feed == Feed.Count && confirmed.CanTrack))
+        )
+        {
+            // Watch would remove the presence. Join selects the list only after TrackPresence has dropped the count.
+            var requests = desired.ActiveRequests.Where(request => request.Feed == Feed.List).ToList();
+            var next = confirmed.Feed == Feed.None ? Feed.List : Feed.None;
+            return SelectFeedKeepingPresence(StepKind.Addition, next, error => desired.Reject(requests, error));
+        }
+
+        var joinSelectsFeed = presence is not null && feed == Feed.List && confirmed.Feed == Feed.None; // Then no Watch is needed.
+        if (confirmed.Feed < feed && !joinSelectsFeed)
+            return Watch(StepKind.Addition, feed);
+        // Join also if the presence is left over from an earlier room, and the server has yet to accept this room's first meta.
+        return presence is var (key, owner) && (confirmed.Presence is null || owner is { IsFromComponent: false, Meta.Accepted: null })
+            ? Join(key, owner, hasFeed: feed != Feed.None || !confirmed.CanTrack)
+            : null;
+    }
+
+    private Step Watch(StepKind kind, Feed feed)
+    {
+        var requests = desired.ActiveRequests.Where(request => request.Feed == feed).ToList();
+        return confirmed.Watch(kind, feed, _reduceFeedRetry.Clear, error => desired.Reject(requests, error));
+    }
+
+    private Step SelectFeedKeepingPresence(StepKind kind, Feed feed, Action<HubException> rejected) =>
+        confirmed.SetPresence(kind, confirmed.Presence!.Value, hasFeed: feed != Feed.None, _reduceFeedRetry.Clear, rejected);
+
+    private Step Join(string? key, RoomRequest owner, bool hasFeed)
+    {
+        var (meta, version) = (owner.Meta!, owner.Meta!.Latest);
+        var requests = desired.Requests.FindAll(request => request.WantsPresence);
+        return confirmed.SetPresence(StepKind.Addition, new(key, version), hasFeed, OnAccepted, OnRejected) with
+        {
+            Sending = meta.OnSending,
+        };
+
+        void OnAccepted()
+        {
+            meta.Accept(version);
+            foreach (var request in desired.Requests.Where(request => request.WantsPresence))
+                request.Retry.Unblock();
+            ListenRetry.Unblock();
+        }
+
+        void OnRejected(HubException error)
+        {
+            var hasNoUser = key is null && error.GetErrorCode() == PresenceErrorCodes.Unauthenticated;
+            if (owner.IsFromComponent && hasNoUser && requests.TrueForAll(request => request.Meta!.Accepted is null))
+            {
+                requests.ForEach(request => request.IsAnonymous = true);
+            }
+            else if (!owner.IsFromComponent && meta.Accepted is not null && meta.Accepted != version && !ErrorPolicy.IsTransient(error))
+            {
+                // A rejoin with a changed meta was rejected. The server may object only to that meta, so retry with the previous one.
+                meta.RollBack(version, error);
+            }
+            else
+            {
+                desired.Reject(requests, error);
+                // The meta or its owner has changed during the call, so the rejection may not apply to the next join.
+                if (meta.Latest != version || !desired.Requests.Contains(owner))
+                    OnPresenceChanged();
+            }
+        }
+    }
+
+    private Step Update(RoomRequest owner)
+    {
+        var (meta, version) = (owner.Meta!, owner.Meta!.Latest);
+        return new Step(StepKind.Update, "Update", [topic, version.Json], OnAccepted, OnRejected) { Sending = meta.OnSending };
+
+        void OnAccepted()
+        {
+            confirmed.Presence = new(confirmed.Presence?.Key, version);
+            UpdateRetry.Clear();
+            meta.Accept(version);
+        }
+
+        void OnRejected(HubException error)
+        {
+            // No caller awaits a meta resent by OnUpdateRejected, so the room reports the error as an event.
+            if (version.IsResent && desired.Requests.Contains(owner))
+                owner.Room.RaiseRefused(error);
+            if (!owner.IsFromComponent && !version.IsResent)
+                meta.RollBack(version, error);
+            else if (desired.Presence()?.Owner.Meta!.Latest == version)
+                UpdateRetry.Fail(error);
+        }
+    }
+
+    private Step Listen(bool isBeforeJoin)
+    {
+        return new Step(StepKind.Addition, "ListenToTopic", [topic], OnAccepted, OnRejected) { IsOptional = isBeforeJoin };
+
+        void OnAccepted()
+        {
+            confirmed.IsListening = true;
+            ListenRetry.Clear();
+        }
+
+        void OnRejected(HubException error)
+        {
+            _listensAfterJoin = true;
+            if (isBeforeJoin)
+                return;
+
+            ListenRetry.Fail(error);
+            desired.OnMessagesMissed();
+        }
+    }
+
+    private Step Unlisten() => Removal("UnlistenToTopic", _ => confirmed.IsListening = false);
+
+    // After a rejected Leave, a listener may remain on the server, so IsListening becomes unknown (null) unless there was none.
+    private Step Leave() => Removal("Leave", isAccepted => OnUnsubscribed(isAccepted || confirmed.IsListening == false ? false : null));
+
+    /// <param name="finish">Called when the call is not going to be repeated, with whether the server accepted it.</param>
+    private Step Removal(string method, Action<bool> finish)
+    {
+        return new Step(StepKind.Removal, method, [topic], () => Finish(isAccepted: true), OnRejected);
+
+        void Finish(bool isAccepted)
+        {
+            RemovalRetry.Clear();
+            finish(isAccepted);
+        }
+
+        void OnRejected(HubException error)
+        {
+            var isAlreadyRemoved = error.GetErrorCode() == PresenceErrorCodes.NotJoined;
+            if (!isAlreadyRemoved)
+                leaveRejected(error);
+
+            if (!isAlreadyRemoved && ErrorPolicy.IsTransient(error))
+                RemovalRetry.Fail(error);
+            else
+                Finish(isAccepted: false);
+        }
+    }
+}
