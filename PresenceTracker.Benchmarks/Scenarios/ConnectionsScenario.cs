@@ -26,11 +26,10 @@ internal sealed class ConnectionsScenario(int perHost, int seconds) : Scenario
 
     public override string Method =>
         "Three Hosts serve Phoenix Channels clients in rooms of ten, and every room has members on all three. The clients send a "
-        + $"heartbeat every 30 s, and 1,000 updates per second in total, starting with a {WarmUpSeconds} s warm-up. The Hosts and the "
-        + "clients share the machine. The run fails if a connection is dropped or a member misses an update. Memory is the growth of the "
+        + $"heartbeat every 30 s, and 1,000 updates per second in total, starting with a {WarmUpSeconds} s warm-up. "
+        + "The run fails if a connection is dropped or a member misses an update. Memory is the growth of the "
         + "largest server process at the end, per connection. It includes the presences of the other two Hosts. The baseline is one bare "
-        + $"WebSocket server with the connections and update rate of one Host, measured for up to {BaselineSecondsMax} s. `--connections` "
-        + $"sets the connections per Host, and `--hold` the duration, which is {SecondsDefault} s by default.";
+        + $"WebSocket server with the connections and update rate of one Host, measured for up to {BaselineSecondsMax} s.";
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {

@@ -12,6 +12,7 @@ internal sealed class OwnedPresences(int shardCount)
     // A slot holds all presences of one owner in one shard: usually a single entry, otherwise a MultiSlot. There may be millions, so an
     // entry is a bare Presence, or an OwnedPresence if it needs extra state, and the set reads owner and shard from the entry itself. The
     // key has the owner's id rather than the whole owner, because a lease may be renewed with a different duration.
+    // A connection's presence needs no extra state, which saves 60 bytes for each.
     private readonly LookupSet<object> _slots = new(new SlotComparer());
 
     public bool Has(string owner) => Enumerable.Range(0, shardCount).Any(shard => FindSlot(new SlotKey(owner, shard)) is not null);

@@ -175,6 +175,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
     }
 
     // A batch's first request puts EndOfBatch last in this shard's mailbox, so the batch collects only requests that have already arrived.
+    // They share the cost of publishing. ShardCall has the measured gain.
     private void AddToBatch(ShardRequest request, IPartContext context)
     {
         if (_requests.Add(request))

@@ -12,6 +12,7 @@ internal sealed class TopicTable
     private const int PooledEventsMax = 16;
 
     // A TopicView, or a TopicBatch while this batch changes the topic. One table, because each lookup hashes the name again.
+    // A batch of the initial synchronization changes many topics, so they are found by hash. MemberNames has the measured gain.
     private readonly LookupTable<string, object> _topics = new();
 
     // The first _batchCount items are this batch's topics, in the order of their first change. The rest are spares from earlier batches.

@@ -5,6 +5,7 @@ namespace PresenceTracker.SignalR.Sending;
 /// A source produces payloads, and writes each to the transport when asked. Its <see cref="Overflow"/> policy selects a lane (a FIFO
 /// queue): <c>Collapse</c> for presence changes, <c>ReportGap</c> for topic messages, <c>Disconnect</c> for SignalR backplane messages.
 /// The lanes are served round-robin, so that a backlog of messages does not delay presence. Outbox.Overflow.cs handles a full queue.
+/// It sets no timer per payload, because writing to clients takes most of a busy server's CPU time. See <see cref="StallMonitor"/>.
 /// </remarks>
 /// <param name="owner">The connection's session. Null in an application that uses only the backplane, which has no sessions.</param>
 internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner, TimeProvider time) : IThreadPoolWorkItem

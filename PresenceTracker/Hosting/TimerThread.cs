@@ -2,7 +2,7 @@ namespace PresenceTracker.Hosting;
 
 /// <summary>
 /// The system clock, with timers that run on a dedicated thread. A busy thread pool cannot delay them. The thread sleeps until a timer
-/// is due, whereas Akka.NET's scheduler wakes a pool thread 100 times per second.
+/// is due, whereas Akka.NET's scheduler wakes a pool thread 100 times per second. That keeps the CPU use of an idle node low.
 /// </summary>
 internal sealed class TimerThread : TimeProvider, IDisposable
 {
