@@ -15,7 +15,7 @@ public sealed class MeasureTests
         await measure.AssertCleanExitAsync();
         Assert.Equal(
             4,
-            Regex.Matches(printed, @"^  G12: .*: 0 · 40 \(target 0 · 40; reference .*Phoenix.*\) met$", RegexOptions.Multiline).Count
+            Regex.Matches(printed, @"^  clock set .*: 0 · 40 \(target 0 · 40; reference .*Phoenix.*\) met$", RegexOptions.Multiline).Count
         );
         Assert.EndsWith("All 4 targets are met.\n", printed, StringComparison.Ordinal);
     }

@@ -1,16 +1,16 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>Measures how one node with a faulty network affects a cluster of 100.</summary>
+/// <remarks>
+/// Runs the membership cores of 100 nodes in a full mesh with default options, in five clusters per case. For five minutes, one node either
+/// loses 80 % of its traffic in both directions, or cannot receive or cannot send for 20 s of every 40 s. We count how often a healthy node
+/// marks a healthy node, or the faulty one, as down. The faulty node may be marked down once per fault (one or eight times).
+/// </remarks>
 internal sealed class BadNodeMeasurement()
     : Measurement(
         "bad-nodes",
-        "One faulty node among 100 (G10)",
-        "Runs the membership cores of 100 nodes in a full mesh with default options, in five clusters per case. For five minutes, one "
-            + "node either loses 80 % of its traffic in both directions, or cannot receive or cannot send for 20 s of every 40 s. "
-            + "We count how "
-            + "often a healthy node marks a healthy node, or the faulty one, as down. "
-            + "The faulty node may be marked down once per fault (one or "
-            + "eight times)."
+        "One faulty node among 100",
+        "Five minutes in a full mesh. The faulty node may be marked down once per fault: once for the loss, and otherwise eight " + "times."
     )
 {
     private const int Nodes = 100;
@@ -49,7 +49,7 @@ internal sealed class BadNodeMeasurement()
             longestRecovery = Math.Max(longestRecovery, recoverySeconds);
             figures.Add(
                 new Figure(
-                    $"G10: {name}: healthy nodes down · faulty node down, max per observer",
+                    $"{name}: healthy nodes down · faulty node down, max per observer",
                     $"{healthy} · {bad.Max:f0}",
                     $"0 · ≤ {faults}",
                     "memberlist oscillates, Akka removes healthy nodes (Rapid paper)",

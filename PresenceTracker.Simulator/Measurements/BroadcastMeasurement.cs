@@ -1,18 +1,19 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>Runs the broadcast workload of Maelstrom, Jepsen's workbench, and counts messages as it does.</summary>
+/// <remarks>
+/// Runs Maelstrom's broadcast workload, counted as in its challenges 3d and 3e: 100 operations per second for 20 s on random nodes. Half
+/// are reads, which send nothing, and half are tracks in one topic. All messages between nodes count, including those in the 10 s after the
+/// load, except failure detector probes. Latency is the time until the last node shows the change. The targets apply to tuned settings
+/// (<c>gossip.interval</c>, <c>gossip.fan-out</c>, <c>flush-window</c>), because the defaults are for local networks. On these links, a
+/// change is in transit for half a round.
+/// </remarks>
 internal sealed class BroadcastMeasurement()
     : Measurement(
         "broadcast",
-        "Messages and latency of a broadcast among 25 nodes on 100 ms links (G3)",
-        "Runs Maelstrom's broadcast workload, counted as in its challenges 3d and 3e: 100 operations per second for 20 s on random nodes. "
-            + "Half are reads, which send nothing, and half are tracks in one topic. "
-            + "All messages between nodes count, including those in the "
-            + "10 s after the load, except failure detector probes. Latency is the time until the last node shows the change. "
-            + "The targets apply "
-            + "to tuned settings (`gossip.interval`, `gossip.fan-out`, `flush-window`), because the defaults are for local "
-            + "networks. On these "
-            + "links, a change is in transit for half a round."
+        "Messages and latency of a broadcast among 25 nodes on 100 ms links",
+        "Maelstrom's broadcast workload: 100 operations per second, half of them reads. Probes are not counted. The settings are "
+            + "tuned, because the defaults are for local networks."
     )
 {
     private const int Nodes = 25;
@@ -63,7 +64,7 @@ internal sealed class BroadcastMeasurement()
             {
                 figures.Add(
                     new Figure(
-                        $"G3: challenge {target.Challenge}, {setting.Name}: messages per operation · median · max",
+                        $"challenge {target.Challenge}, {setting.Name}: messages per operation · median · max",
                         $"{Sample.Text(perOperation, 1)} · {median:f0} ms · {latencies.Max:f0} ms",
                         $"< {target.Messages} · < {target.Median} ms · < {target.Max} ms",
                         "27.8 · 452 · 791 ms (guide, grid); 12.0 · 386 · 505 ms (tree)",

@@ -1,14 +1,16 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>Measures whether traffic depends on the size of a change, and not on the size of the state.</summary>
+/// <remarks>
+/// Two nodes with one shard hold identical presences, and then one makes a batch of changes. <em>Pushed</em> is all bytes that deliver
+/// them, including acknowledgements and excluding digests; anything over the 256 KB window is pulled. <em>Repaired</em> is all bytes of the
+/// digest rounds and pulls that deliver the same changes when the push is lost, until both nodes are idle.
+/// </remarks>
 internal sealed class ChangeSizeMeasurement()
     : Measurement(
         "change-size",
         "Bytes per change, for states of 100 to 100,000 presences",
-        "Two nodes with one shard hold identical presences, and then one makes a batch of changes. *Pushed* is all bytes that deliver "
-            + "them, including acknowledgements and excluding digests; anything over the 256 KB window is pulled. "
-            + "*Repaired* is all bytes of "
-            + "the digest rounds and pulls that deliver the same changes when the push is lost, until both nodes are idle."
+        "Two nodes with one shard. *Pushed* includes acknowledgements. *Repaired* is the digests and pulls that follow a lost " + "push."
     )
 {
     private const int PresencesPerBatch = 1_000;

@@ -1,13 +1,16 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>Measures the effect of a wall clock jump. It should affect only the incarnation counter of a starting process.</summary>
+/// <remarks>
+/// Runs the membership cores of five nodes. A running node uses only monotonic time, so a wall clock jump does not affect it. A starting
+/// process takes the first part of its incarnation from the wall clock. Each node in turn is restarted with its clock wrong by the given
+/// amount, and with a correct clock on its next restart.
+/// </remarks>
 internal sealed class ClockMeasurement()
     : Measurement(
         "clocks",
-        "Restarts after a wall clock jump (G12)",
-        "Runs the membership cores of five nodes. A running node uses only monotonic time, so a wall clock jump does not affect it. A "
-            + "starting process takes the first part of its incarnation from the wall clock. Each node in turn is restarted with its clock "
-            + "wrong by the given amount, and with a correct clock on its next restart."
+        "Restarts after a wall clock jump",
+        "Five nodes restart in turn with a wrong clock. A running node uses only monotonic time."
     )
 {
     private const int Nodes = 5;
@@ -32,7 +35,7 @@ internal sealed class ClockMeasurement()
             progress(name);
             figures.Add(
                 new Figure(
-                    $"G12: clock set {name}, {Restarts} restarts: other nodes down · new process up everywhere",
+                    $"clock set {name}, {Restarts} restarts: other nodes down · new process up everywhere",
                     $"{downs} · {rejoins}",
                     $"0 · {Restarts}",
                     "all nodes down at +30 s (Phoenix)",

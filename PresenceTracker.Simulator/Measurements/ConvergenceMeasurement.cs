@@ -1,18 +1,19 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>Measures how many digest rounds a change needs to reach all nodes when push is disabled.</summary>
+/// <remarks>
+/// Runs the gossip cores and shards of N nodes in a full mesh with push disabled, so only digest rounds spread changes (push-pull, fan-out
+/// 2, 0.5 ms links). One node writes, and we count 200 ms intervals until the last node shows the change. Each node runs its own rounds
+/// with jitter. They never stop, because the next change arrives within one interval. There are 1,000 changes each for 3, 10 and 50 nodes,
+/// and fewer for other sizes. The theory assumes synchronous rounds with random partners. Loss is modeled in two ways. As in the theory, a
+/// quarter of all contacts fail. In the harder case, each message is lost with that probability.
+/// </remarks>
 internal sealed class ConvergenceMeasurement()
     : Measurement(
         "convergence",
-        "Rounds until all nodes have a change, using only digests (G1, G2)",
-        "Runs the gossip cores and shards of N nodes in a full mesh with push disabled, so only digest rounds spread changes (push-pull, "
-            + "fan-out 2, 0.5 ms links). One node writes, and we count 200 ms intervals until the last node shows the change. "
-            + "Each node runs "
-            + "its own rounds with jitter. They never stop, because the next change arrives within one interval. "
-            + "There are 1,000 changes each "
-            + "for 3, 10 and 50 nodes, and fewer for other sizes. The theory assumes synchronous rounds with random partners. "
-            + "Loss is modeled in two ways. As in the theory, a quarter of all contacts "
-            + "fail. In the harder case, each message is lost with that probability."
+        "Rounds until all nodes have a change, using only digests",
+        "A full mesh without pushes, with a fan-out of 2 and rounds of 200 ms. The theory loses whole contacts; losing single "
+            + "messages is harder."
     )
 {
     private const double LossRate = 0.25;
@@ -58,10 +59,10 @@ internal sealed class ConvergenceMeasurement()
 
             if (setting.Targets is var (target, lossyTarget))
             {
-                figures.Add(FigureOf($"G1: rounds to all {setting.Nodes:n0} nodes, healthy, p99 of", healthy, target, setting.P99));
+                figures.Add(FigureOf($"rounds to all {setting.Nodes:n0} nodes, healthy, p99 of", healthy, target, setting.P99));
                 figures.Add(
                     FigureOf(
-                        $"G2: rounds to all {setting.Nodes:n0} nodes, 25 % of contacts lost, p99 of",
+                        $"rounds to all {setting.Nodes:n0} nodes, 25 % of contacts lost, p99 of",
                         contacts,
                         lossyTarget,
                         setting.LossyP99
@@ -69,7 +70,7 @@ internal sealed class ConvergenceMeasurement()
                 );
                 figures.Add(
                     FigureOf(
-                        $"G2: rounds to all {setting.Nodes:n0} nodes, 25 % of messages lost, p99 of",
+                        $"rounds to all {setting.Nodes:n0} nodes, 25 % of messages lost, p99 of",
                         messages,
                         lossyTarget,
                         setting.LossyP99

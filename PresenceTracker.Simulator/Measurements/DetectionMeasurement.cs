@@ -1,20 +1,20 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>Measures the time from a node's failure until it is probed, suspected and marked down.</summary>
+/// <remarks>
+/// Runs the membership cores with default options (SWIM with Lifeguard, 1 s periods, α = 4, β = 6). Links have no loss, and a delay of 0.2
+/// ms plus 0.3 ms on average. One random node at a time fails at a random moment, and is restarted later. <em>Killed</em> means that its
+/// machine closes its connections and refuses new ones, as after kill −9. <em>Silent</em> means that nothing responds, as when the machine
+/// is lost. As in the SWIM paper, the first probe is counted in periods from the first period in which the failed node could be probed.
+/// <em>Confirmed</em> means that enough nodes reported a failed probe to reduce the suspicion timeout to its minimum. <em>Gone</em> means
+/// that the node's presences are hidden, ignoring leave graces.
+/// </remarks>
 internal sealed class DetectionMeasurement()
     : Measurement(
         "detection",
-        "Time to detect a failed node and remove its presences everywhere (G6, G7)",
-        "Runs the membership cores with default options (SWIM with Lifeguard, 1 s periods, α = 4, β = 6). Links have no loss, and a delay "
-            + "of 0.2 ms plus 0.3 ms on average. One random node at a time fails at a random moment, and is restarted later. "
-            + "*Killed* means "
-            + "that its machine closes its connections and refuses new ones, as after kill −9. "
-            + "*Silent* means that nothing responds, as when "
-            + "the machine is lost. "
-            + "As in the SWIM paper, the first probe is counted in periods from the first period in which the failed node "
-            + "could be probed. "
-            + "*Confirmed* means that enough nodes reported a failed probe to reduce the suspicion timeout to its minimum. "
-            + "*Gone* means that the node's presences are hidden, ignoring leave graces."
+        "Time to detect a failed node and remove its presences everywhere",
+        "A *killed* node's connections close, and a *silent* node's do not. *Confirmed* means that the suspicion timeout has "
+            + "reached its minimum. *Gone* ignores leave graces."
     )
 {
     private const int DeathsPerCluster = 50;
@@ -66,7 +66,7 @@ internal sealed class DetectionMeasurement()
             {
                 figures.Add(
                     new Figure(
-                        $"G7: one of {setting.Nodes} nodes {setting.Kind}, gone everywhere, p99",
+                        $"one of {setting.Nodes} nodes {setting.Kind}, gone everywhere, p99",
                         $"{Sample.Text(gone.Quantile(0.99))} s",
                         $"≤ {target} s",
                         $"≈ {setting.Memberlist} s (memberlist), 13.5–31.5 s (Phoenix)",
@@ -138,7 +138,7 @@ internal sealed class DetectionMeasurement()
         var probed = new Sample(deaths.Select(death => Math.Ceiling(death.Probed / Swim.ProtocolPeriod)));
         var suspected = new Sample(deaths.Select(death => death.Suspected / Swim.ProtocolPeriod));
         return new Figure(
-            $"G6: periods to the first probe of the failed node, {nodes} nodes: mean · p99 · worst; to the first suspicion",
+            $"periods to the first probe of the failed node, {nodes} nodes: mean · p99 · worst; to the first suspicion",
             $"{Sample.Text(probed.Mean)} · {Sample.Text(probed.Quantile(0.99), 0)} · {Sample.Text(probed.Max, 0)}; "
                 + $"{Sample.Text(suspected.Mean)} · {Sample.Text(suspected.Quantile(0.99))} · {Sample.Text(suspected.Max)}",
             $"≤ 1.6 · ≤ 5 · ≤ {limit}",

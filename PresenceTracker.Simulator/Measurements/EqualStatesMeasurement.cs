@@ -1,15 +1,13 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>Measures the traffic between nodes that compare identical states.</summary>
+/// <remarks>
+/// Runs nodes with identical presences, 8 shards and default options. Idle nodes exchange no digests, so each is given a false report that
+/// a peer's root differs, and all compare for 2 s. An exchange is one root hash over all shards and its response. The target is for one
+/// shard, but is applied to all eight together.
+/// </remarks>
 internal sealed class EqualStatesMeasurement()
-    : Measurement(
-        "equal-states",
-        "The cost of comparing equal states (G17)",
-        "Runs nodes with identical presences, 8 shards and default options. Idle nodes exchange no digests, so each is given a false "
-            + "report that a peer's root differs, and all compare for 2 s. "
-            + "An exchange is one root hash over all shards and its response. The "
-            + "target is for one shard, but is applied to all eight together."
-    )
+    : Measurement("equal-states", "The cost of comparing equal states", "One exchange of a root hash over all 8 shards, with its response.")
 {
     private const int Shards = 8;
     private const int BytesPerReplica = 24;
@@ -35,7 +33,7 @@ internal sealed class EqualStatesMeasurement()
             progress($"{nodes} nodes with {presences} presences each: {Sample.Text(bytes, 1)} bytes an exchange");
             figures.Add(
                 new Figure(
-                    $"G17: {nodes} nodes with {nodes * presences:n0} presences: bytes, presences sent",
+                    $"{nodes} nodes with {nodes * presences:n0} presences: bytes, presences sent",
                     $"{Sample.Text(bytes, 1)} B, {presencesSent}",
                     $"≤ {target} B, 0",
                     "20 min of transfers (Phoenix issue 135)",

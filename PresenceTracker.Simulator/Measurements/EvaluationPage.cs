@@ -15,7 +15,7 @@ internal static class EvaluationPage
         # Evaluation
 
         This page measures the protocol: convergence, bandwidth, failure detection and behavior in large clusters. Each figure is compared with
-        a target, and with a reference value from theory, a paper or another system. For CPU and memory, see [Performance](performance.md).
+        a reference value from theory, a paper or another system. For CPU and memory, see [Performance](performance.md).
 
         The simulator runs on virtual time with fixed seeds, so the results are exactly reproducible. After you change the protocol,
         regenerate the page. This takes a few minutes on two cores:
@@ -26,7 +26,7 @@ internal static class EvaluationPage
 
         To measure one section and keep the others, replace `all` with its name. Run `measure` to list the names.
 
-        G1 to G30 identify the project's goals. A missed target is not relaxed; it is shown in bold with the reason. Byte counts are upper
+        The command also prints the targets. This page shows the missed ones in bold. Byte counts are upper
         bounds of the wire size, excluding TCP and IP, and a test compares them with the real encoding.
 
         """;
@@ -44,7 +44,8 @@ internal static class EvaluationPage
         var sections = new StringBuilder();
         foreach (var measurement in MeasurementCatalog.All)
         {
-            var head = $"\n## {measurement.Name}\n\n**{measurement.Title}.** {measurement.Method}\n";
+            var source = $"../../PresenceTracker.Simulator/Measurements/{measurement.GetType().Name}.cs";
+            var head = $"\n## {measurement.Name}\n\n**{measurement.Title}.** {measurement.Method} [Setup]({source})\n";
             if (entries.FirstOrDefault(entry => entry.Measurement.Name == measurement.Name).Report is { } report)
             {
                 sections.Append(head);
@@ -88,14 +89,13 @@ internal static class EvaluationPage
             page.Append('\n');
             AddTable(
                 page,
-                [FirstColumn, "measured", "target", "reference"],
+                [FirstColumn, "measured", "reference"],
                 report.Figures.Select(
                     (figure, index) =>
                         (string[])
                             [
                                 figure.Description,
-                                figure.Measured,
-                                TargetOf(figure),
+                                ResultOf(figure),
                                 index > 0 && figure.Reference == report.Figures[index - 1].Reference ? "same" : figure.Reference,
                             ]
                 )
@@ -119,7 +119,8 @@ internal static class EvaluationPage
         }
     }
 
-    private static string TargetOf(Figure figure) => figure.IsMet ? figure.Target : $"**{figure.Target}, {figure.Verdict}**";
+    private static string ResultOf(Figure figure) =>
+        figure.IsMet ? figure.Measured : $"**{figure.Measured}. Target {figure.Target}, {figure.Verdict}**";
 
     private static string FileNameOf(Plot plot) => $"{plot.Name}.svg";
 

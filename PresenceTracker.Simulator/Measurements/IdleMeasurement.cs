@@ -1,13 +1,12 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>Measures the failure detector's traffic in an idle cluster.</summary>
+/// <remarks>
+/// Runs the membership cores of a healthy full mesh with default options, and counts every message for two minutes. In an overlay, each
+/// neighbor is probed in every period (see large-clusters).
+/// </remarks>
 internal sealed class IdleMeasurement()
-    : Measurement(
-        "idle",
-        "Failure detector messages in an idle cluster (G18)",
-        "Runs the membership cores of a healthy full mesh with default options, and counts every message for two minutes. In an overlay, "
-            + "each neighbor is probed in every period (see large-clusters)."
-    )
+    : Measurement("idle", "Failure detector messages in an idle cluster", "A healthy full mesh, for two minutes.")
 {
     private const double Target = 2.2;
 
@@ -29,7 +28,7 @@ internal sealed class IdleMeasurement()
             progress($"{nodes} nodes: {Sample.Text(perNodeAndPeriod)}");
             figures.Add(
                 new Figure(
-                    $"G18: messages per node and period, {nodes} nodes",
+                    $"messages per node and period, {nodes} nodes",
                     Sample.Text(perNodeAndPeriod),
                     $"≤ {Target}",
                     "2.0 (SWIM)",

@@ -1,16 +1,17 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>Measures the time until all nodes of an overlay have marked a killed node down.</summary>
+/// <remarks>
+/// Runs complete nodes as in large-clusters. One node at a time is killed at a random moment and restarted. Its machine closes and refuses
+/// connections, so its peers notice immediately. In a second experiment, half of 128 nodes lose power together, in ten new clusters. No
+/// connection closes, and many of them fail together with every node that probed them. By default, 30 of 128 nodes are killed; --full kills
+/// 100 of 500 and takes most of an hour.
+/// </remarks>
 internal sealed class LargeClusterDeathMeasurement()
     : Measurement(
         "large-cluster-deaths",
-        "Time from killing a node to its leaves on all other nodes, in an overlay (G7)",
-        "Runs complete nodes as in large-clusters. One node at a time is killed at a random moment and restarted. Its machine closes and "
-            + "refuses connections, so its peers notice immediately. "
-            + "In a second experiment, half of 128 nodes lose power together, in ten new "
-            + "clusters. No connection closes, and many of them fail together with every node that probed them. "
-            + "By default, 30 of 128 nodes are "
-            + "killed; --full kills 100 of 500 and takes most of an hour."
+        "Time from killing a node to its leaves on all other nodes, in an overlay",
+        "A killed node's connections close. After a power loss, they do not."
     )
 {
     private const double Target = 16.5;
@@ -39,7 +40,7 @@ internal sealed class LargeClusterDeathMeasurement()
         return new MeasurementReport(
             [
                 new Figure(
-                    $"G7: one of {nodes} nodes killed, to leaves on all others, p99 of {deaths}",
+                    $"one of {nodes} nodes killed, to leaves on all others, p99 of {deaths}",
                     $"{Sample.Text(sample.Quantile(0.99))} s",
                     $"≤ {Sample.Text(Target, 1)} s",
                     "≈ 13.8 s (memberlist)",

@@ -1,20 +1,19 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>Measures complete nodes in an overlay: idle traffic, propagation time, and delivery after half of the nodes fail.</summary>
+/// <remarks>
+/// Runs complete nodes with default options, except for one shard and an address book of twice the cluster size. They start within 2 s, and
+/// links have a delay of 0.2 ms plus 0.3 ms on average. Idle traffic is measured for one minute, starting 30 s after the last change. A
+/// change is one presence tracked on a random node. Finally, half of the largest cluster is killed at once, which closes those connections,
+/// and random survivors make 1,000 changes, 10 ms apart. <em>Reliability</em> is the mean share of survivors that receive a change by
+/// broadcast. It is measured again two cycles later with 100 more changes. <em>Redundancy</em> is the number of duplicate payloads. The
+/// default is up to 200 nodes; --full uses up to 1,000 and takes most of an hour.
+/// </remarks>
 internal sealed class LargeClusterMeasurement()
     : Measurement(
         "large-clusters",
-        "Complete nodes in an overlay (G13 to G15)",
-        "Runs complete nodes with default options, except for one shard and an address book of twice the cluster size. They start within "
-            + "2 s, and links have a delay of 0.2 ms plus 0.3 ms on average. "
-            + "Idle traffic is measured for one minute, starting 30 s after the "
-            + "last change. A change is one presence tracked on a random node. "
-            + "Finally, half of the largest cluster is killed at once, which "
-            + "closes those connections, and random survivors make 1,000 changes, 10 ms apart. "
-            + "*Reliability* is the mean share of survivors "
-            + "that receive a change by broadcast. It is measured again two cycles later with 100 more changes. "
-            + "*Redundancy* is the number of "
-            + "duplicate payloads. The default is up to 200 nodes; --full uses up to 1,000 and takes most of an hour."
+        "Complete nodes in an overlay",
+        "Each node has one shard. Reliability and redundancy are defined as in overlay and tree."
     )
 {
     private const int Changes = 200;
@@ -56,7 +55,7 @@ internal sealed class LargeClusterMeasurement()
                     growth <= GrowthTarget
                 ),
                 new Figure(
-                    $"G13: {overlay.Nodes:n0} complete nodes, half of them killed: reliability of 1,000 changes",
+                    $"{overlay.Nodes:n0} complete nodes, half of them killed: reliability of 1,000 changes",
                     Percent(overlay.Reliability),
                     $"≥ {Percent(ReliabilityTarget)}",
                     "almost no visible impact (HyParView)",
@@ -66,21 +65,21 @@ internal sealed class LargeClusterMeasurement()
                     WhyMissed = "a node that lost all of its neighbors gets changes only through digests until it finds new ones.",
                 },
                 new Figure(
-                    "G14: the same of 100 changes two cycles later",
+                    "the same of 100 changes two cycles later",
                     Percent(overlay.Healed),
                     "100 %",
                     "1 to 2 cycles (HyParView)",
                     overlay.Healed == 1
                 ),
                 new Figure(
-                    "G14: before that, nodes with a full active view · symmetric links · nodes in one component",
+                    "before that, nodes with a full active view · symmetric links · nodes in one component",
                     $"{Percent(overlay.FullShare)} · {Percent(overlay.SymmetricShare)} · {overlay.Component:n0}",
                     $"≥ {Percent(FullViewTarget)} · 100 % · {overlay.Nodes:n0}",
                     "almost all have 5 (HyParView)",
                     overlay.FullShare >= FullViewTarget && overlay.SymmetricShare == 1 && overlay.Component == overlay.Nodes
                 ),
                 new Figure(
-                    $"G15: redundancy of {Changes} changes of many senders, {overlay.Nodes:n0} complete nodes",
+                    $"redundancy of {Changes} changes of many senders, {overlay.Nodes:n0} complete nodes",
                     Sample.Text(costs[^1].Redundancy, 4),
                     $"≤ {RedundancyTarget}",
                     "0 (Plumtree)",

@@ -1,12 +1,15 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>Measures how many digest rounds a change needs to reach all nodes of an overlay.</summary>
+/// <remarks>
+/// Like convergence, but each node exchanges digests with its neighbors once a second, and with one other node in every tenth round. The
+/// overlay cores select the neighbors in 10 cycles. One of ten nodes writes at a time.
+/// </remarks>
 internal sealed class LargeClusterRoundMeasurement()
     : Measurement(
         "large-cluster-rounds",
-        "Rounds until all nodes have a change, in an overlay (G1, G2)",
-        "Like convergence, but each node exchanges digests with its neighbors once a second, and with one other node in every tenth "
-            + "round. The overlay cores select the neighbors in 10 cycles. One of ten nodes writes at a time."
+        "Rounds until all nodes have a change, in an overlay",
+        "Like convergence, but nodes exchange digests with their neighbors once a second."
     )
 {
     private const int Changes = 50;
@@ -34,13 +37,13 @@ internal sealed class LargeClusterRoundMeasurement()
         }
 
         mesh.Advance(Settling);
-        yield return Measure(mesh, $"G1: rounds to all {nodes:n0} nodes, healthy, p99 of {Changes}", healthyTarget, progress);
+        yield return Measure(mesh, $"rounds to all {nodes:n0} nodes, healthy, p99 of {Changes}", healthyTarget, progress);
 
         mesh.ContactLoss = LossRate;
-        yield return Measure(mesh, $"G2: rounds to all {nodes:n0} nodes, 25 % of contacts lost, p99 of {Changes}", lossyTarget, progress);
+        yield return Measure(mesh, $"rounds to all {nodes:n0} nodes, 25 % of contacts lost, p99 of {Changes}", lossyTarget, progress);
 
         mesh.Loss = LossRate;
-        yield return Measure(mesh, $"G2: rounds to all {nodes:n0} nodes, 25 % of messages lost, p99 of {Changes}", lossyTarget, progress);
+        yield return Measure(mesh, $"rounds to all {nodes:n0} nodes, 25 % of messages lost, p99 of {Changes}", lossyTarget, progress);
     }
 
     private static Figure Measure(GossipMesh mesh, string what, int target, Action<string> progress)

@@ -1,12 +1,15 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>Counts the healthy nodes that are wrongly marked down while some nodes of an overlay are partitioned.</summary>
+/// <remarks>
+/// Runs complete nodes as in large-clusters. 16 of them are partitioned together for 33 s, repeatedly for 100 s. SWIM is configured as in
+/// lifeguard. The default is 128 nodes; --full uses 500.
+/// </remarks>
 internal sealed class LargeClusterSuspicionMeasurement()
     : Measurement(
         "large-cluster-suspicions",
-        "False positives in a Lifeguard experiment, in an overlay (G9)",
-        "Runs complete nodes as in large-clusters. 16 of them are partitioned together for 33 s, repeatedly for 100 s. SWIM is configured "
-            + "as in lifeguard. The default is 128 nodes; --full uses 500."
+        "False positives in a Lifeguard experiment, in an overlay",
+        "The nodes are partitioned together for 33 s, repeatedly for 100 s."
     )
 {
     private const int PartitionedNodes = 16;
@@ -35,14 +38,14 @@ internal sealed class LargeClusterSuspicionMeasurement()
         progress($"Lifeguard: {lifeguard.Total} and {lifeguard.AtHealthy}");
         return new MeasurementReport([
             new Figure(
-                $"G9: false positives of Lifeguard (α = 5) where {PartitionedNodes} of {nodes} nodes are partitioned, relative to SWIM",
+                $"false positives of Lifeguard (α = 5) where {PartitionedNodes} of {nodes} nodes are partitioned, relative to SWIM",
                 Sample.Percent(lifeguard.Total, swim.Total),
                 "≤ 3 %",
                 "1.53 % (128 nodes)",
                 lifeguard.Total <= 0.03 * swim.Total
             ),
             new Figure(
-                "G9: the same at healthy nodes",
+                "the same at healthy nodes",
                 Sample.Percent(lifeguard.AtHealthy, swim.AtHealthy),
                 "≤ 2 %",
                 "1.89 % (128 nodes)",

@@ -1,23 +1,23 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>Repeats the experiments of the Lifeguard paper, in which some of 128 nodes are repeatedly blocked at the same time.</summary>
+/// <remarks>
+/// Runs the membership cores of 128 nodes. After 15 s, C nodes are blocked together for a duration D, repeatedly, with a gap I. A false
+/// positive is a healthy node that another node marks down. <em>Partitioned</em> nodes neither send nor receive, but their timers keep
+/// running, and the delayed messages are delivered at the end. Nothing indicates to them that the problem is local. This is harder than in
+/// the paper, where a blocked agent sends no further probes. <em>Paused</em> nodes also have their timers delayed. By default, C is 4, 16
+/// and 32, D is 33 s and I is 64 ms, for one minute; --full runs all 432 configurations of the paper for two minutes. Latency is measured
+/// on the first 33 s block, until the first healthy node and until every healthy node marks a blocked node down. SWIM is our implementation
+/// with a fixed suspicion timeout and without local health. It still sends updates in their own messages, and still includes the suspicion
+/// in every message to a suspect.
+/// </remarks>
 internal sealed class LifeguardMeasurement()
     : Measurement(
         "lifeguard",
-        "False positives and latency in the experiments of the Lifeguard paper (G9)",
-        "Runs the membership cores of 128 nodes. After 15 s, C nodes are blocked together for a duration D, repeatedly, with a gap I. A "
-            + "false positive is a healthy node that another node marks down. "
-            + "*Partitioned* nodes neither send nor receive, but their timers "
-            + "keep running, and the delayed messages are delivered at the end. "
-            + "Nothing indicates to them that the problem is local. This is "
-            + "harder than in the paper, where a blocked agent sends no further probes. *Paused* nodes also have their timers delayed. By "
-            + "default, C is 4, 16 and 32, D is 33 s and I is 64 ms, for one minute; --full runs all 432 configurations of the "
-            + "paper for two "
-            + "minutes. Latency is measured on the first 33 s block, until the first healthy node and until every healthy node "
-            + "marks a blocked "
-            + "node down. SWIM is our implementation with a fixed suspicion timeout and without local health. "
-            + "It still sends updates in their "
-            + "own messages, and still includes the suspicion in every message to a suspect."
+        "False positives and latency in the experiments of the Lifeguard paper",
+        "Of 128 nodes, 4, 16 or 32 are repeatedly blocked for 33 s. A false positive is a healthy node that is marked down. The "
+            + "timers of *partitioned* nodes keep running, which is harder than in the paper; those of *paused* nodes do not. SWIM is "
+            + "our implementation with a fixed suspicion timeout and without local health."
     )
 {
     private const int Nodes = 128;
@@ -74,21 +74,21 @@ internal sealed class LifeguardMeasurement()
         return new MeasurementReport(
             [
                 new Figure(
-                    "G9: false positives of Lifeguard (α = 5) where nodes are partitioned, relative to SWIM",
+                    "false positives of Lifeguard (α = 5) where nodes are partitioned, relative to SWIM",
                     Sample.Percent(lifeguard.Partitioned.Total, swim.Partitioned.Total),
                     "≤ 3 %",
                     "1.53 %",
                     lifeguard.Partitioned.Total <= 0.03 * swim.Partitioned.Total
                 ),
                 new Figure(
-                    "G9: the same at healthy nodes",
+                    "the same at healthy nodes",
                     Sample.Percent(lifeguard.Partitioned.AtHealthy, swim.Partitioned.AtHealthy),
                     "≤ 2 %",
                     "1.89 %",
                     lifeguard.Partitioned.AtHealthy <= 0.02 * swim.Partitioned.AtHealthy
                 ),
                 new Figure(
-                    "G9: false positives of Lifeguard (default) where nodes are paused",
+                    "false positives of Lifeguard (default) where nodes are paused",
                     $"{shipped.Paused.Total}",
                     "0",
                     "—",
@@ -140,7 +140,7 @@ internal sealed class LifeguardMeasurement()
         {
             var ratio = new Sample(lifeguard.First).Quantile(share) / new Sample(swim.First).Quantile(share);
             return new Figure(
-                $"G9: first detection of Lifeguard (α = 5) against SWIM, {name}",
+                $"first detection of Lifeguard (α = 5) against SWIM, {name}",
                 $"{(ratio - 1) * 100:+0.0;-0.0} %",
                 $"≤ +{(limit - 1) * 100:f0} %",
                 reference,

@@ -1,16 +1,19 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>Measures latency and traffic when every node of a large cluster writes at a high rate.</summary>
+/// <remarks>
+/// Runs 100 complete nodes with default options, on links with a delay of 0.2 ms plus 0.3 ms on average. 1 % of all messages are lost. Each
+/// node makes 500 changes per second at random times: joins, updates and leaves in equal shares, in rooms of ten. The load runs for 0.5 s
+/// before the measurement and 1.5 s during it, or 10 s with --full. <em>Propagation</em> is the time from a write until the last node has
+/// applied it and all earlier writes of its shard. Message counts include gossip, overlay and failure detector messages. The simulator does
+/// not model CPU time or bandwidth, and this run has no topic messages and does not replicate last-seen times.
+/// </remarks>
 internal sealed class ManyWritersMeasurement()
     : Measurement(
         "many-writers",
         "100 nodes that all write, with 50,000 changes per second in total",
-        "Runs 100 complete nodes with default options, on links with a delay of 0.2 ms plus 0.3 ms on average. 1 % of all messages are "
-            + "lost. Each node makes 500 changes per second at random times: joins, updates and leaves in equal shares, in rooms of ten. "
-            + "The load runs for 0.5 s before the measurement and 1.5 s during it, or 10 s with --full. *Propagation* is the time from "
-            + "a write until the last node has applied it and all earlier writes of its shard. Message counts include gossip, overlay "
-            + "and failure detector messages. The simulator does not model CPU time or bandwidth, and this run has no topic messages "
-            + "and does not replicate last-seen times."
+        "Complete nodes with rooms of ten, for 1.5 s, with 1 % of the messages lost. CPU time, bandwidth, topic messages and "
+            + "last-seen times are not modeled."
     )
 {
     private const int Nodes = 100;

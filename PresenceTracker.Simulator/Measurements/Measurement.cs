@@ -2,7 +2,7 @@ namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>An experiment that the <c>measure</c> command can run. It uses fixed seeds, so its results are reproducible.</summary>
 /// <param name="name">The name on the command line.</param>
-/// <param name="method">How it is measured, and what the simulation leaves out.</param>
+/// <param name="method">What a reader needs to understand the results. The class's remarks have the full setup.</param>
 internal abstract class Measurement(string name, string title, string method)
 {
     public string Name { get; } = name;

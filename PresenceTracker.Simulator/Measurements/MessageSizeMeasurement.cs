@@ -1,14 +1,16 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>Measures the largest messages for a million presences and 10,000 nodes.</summary>
+/// <remarks>
+/// One shard tracks a million presences, and every hundredth is as large as the limits allow (topic 512 bytes; key, owner and ref 256; meta
+/// 4 KB). We measure the messages that a joining node pulls, the messages that would push everything at once, and the digests of a node
+/// that knows 10,000 nodes with 8 shards, all of which differ.
+/// </remarks>
 internal sealed class MessageSizeMeasurement()
     : Measurement(
         "message-size",
-        "The largest message at ten times the largest state (G20)",
-        "One shard tracks a million presences, and every hundredth is as large as the limits allow (topic 512 bytes; key, owner and ref "
-            + "256; meta 4 KB). "
-            + "We measure the messages that a joining node pulls, the messages that would push everything at once, and the "
-            + "digests of a node that knows 10,000 nodes with 8 shards, all of which differ."
+        "The largest message at ten times the largest state",
+        "Every hundredth presence is as large as the limits allow."
     )
 {
     private const int MessageBytesMax = 64 * 1024;
@@ -56,7 +58,7 @@ internal sealed class MessageSizeMeasurement()
     }
 
     private static Figure FigureOf(string what, int bytes) =>
-        new($"G20: {what}", $"{bytes:n0} B", $"≤ {MessageBytesMax:n0} B", "128,000 B (a frame of Akka.Remote)", bytes <= MessageBytesMax);
+        new(what, $"{bytes:n0} B", $"≤ {MessageBytesMax:n0} B", "128,000 B (a frame of Akka.Remote)", bytes <= MessageBytesMax);
 
     private static List<int> Pulled(PresenceSet set)
     {

@@ -1,17 +1,13 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>Measures the replication metadata that nodes retain in addition to live presences.</summary>
+/// <remarks>
+/// Runs two nodes with one shard. One holds 10,000 presences and then tracks and untracks others, a million operations in total, while the
+/// second replicates them. In another pair, one node holds 100 presences while the second is restarted 1,000 times, each time as a new
+/// process with ten presences. We count the entries in the causal context, the ranges beyond it, and the bytes in the operation log.
+/// </remarks>
 internal sealed class MetadataMeasurement()
-    : Measurement(
-        "metadata",
-        "Metadata retained after a million operations and after a thousand restarts (G19)",
-        "Runs two nodes with one shard. One holds 10,000 presences and then tracks and untracks others, a million operations in total, "
-            + "while the second replicates them. "
-            + "In another pair, one node holds 100 presences while the second is restarted 1,000 times, each "
-            + "time as a new process with ten presences. "
-            + "We count the entries in the causal context, the ranges beyond it, and the bytes in the "
-            + "operation log."
-    )
+    : Measurement("metadata", "Metadata retained after a million operations and after a thousand restarts", "Two nodes with one shard.")
 {
     private const int Live = 10_000;
     private const int Operations = 1_000_000;
@@ -36,21 +32,21 @@ internal sealed class MetadataMeasurement()
         var logs = churned.Nodes.Select(node => node.Shards[0].Core.Set.LogBytes).ToList();
         return new MeasurementReport([
             new Figure(
-                "G19: context entries / ranges beyond, on either node, after 10⁶ operations with 10,000 live",
+                "context entries / ranges beyond, on either node, after 10⁶ operations with 10,000 live",
                 Describe(churned),
                 Expected,
                 "O(replicas + values) (DVVSet)",
                 IsClean(churned) && churned.Nodes.All(node => node.Shards[0].View.Contexts[replica] == Live + Operations)
             ),
             new Figure(
-                "G19: operation log after that, writer and follower",
+                "operation log after that, writer and follower",
                 $"{logs[0]:n0} B, {logs[1]:n0} B",
                 $"≤ {Limits.OperationLogBytesMax:n0} B",
                 "—",
                 logs.All(bytes => bytes <= Limits.OperationLogBytesMax)
             ),
             new Figure(
-                "G19: context entries / ranges beyond, on either node, after 1,000 restarts of one",
+                "context entries / ranges beyond, on either node, after 1,000 restarts of one",
                 Describe(restarted),
                 Expected,
                 "fails after a week of restarts (Phoenix issue 179)",

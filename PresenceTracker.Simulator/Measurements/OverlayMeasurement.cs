@@ -1,25 +1,24 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>Repeats the experiments of the HyParView paper with our overlay core.</summary>
+/// <remarks>
+/// Repeats the experiment of the HyParView paper on 1 ms links. 10,000 nodes, each with an overlay core and a broadcast core with default
+/// options, join one by one and shuffle for 50 cycles (by default 10 before failures, to save time). They build the tree with 50 messages.
+/// A fraction of them is then killed at once, and random survivors send 1,000 messages, 100 ms apart, before the next cycle.
+/// <em>Reliability</em> is the mean share of survivors that receive a message, including repairs up to 5 s after the last one. <em>Detected
+/// on sending</em> means that a node detects a dead neighbor only when it sends to it, as in the paper. <em>Connections close</em> means
+/// that it does so after 1 ms, as when a process is killed on a running machine. A node that knows no live node asks the membership for a
+/// contact, which can be any of the 10,000. By default at least half of the nodes are killed; --full adds smaller fractions. The graph and
+/// the healing time are measured by flooding the active views. The overlay has healed in the first cycle after which 10 messages all reach
+/// every survivor.
+/// </remarks>
 internal sealed class OverlayMeasurement()
     : Measurement(
         "overlay",
-        "An overlay of 10,000 nodes after a mass failure (G13, G14)",
-        "Repeats the experiment of the HyParView paper on 1 ms links. 10,000 nodes, each with an overlay core and a broadcast core with "
-            + "default options, join one by one and shuffle for 50 cycles (by default 10 before failures, to save time). "
-            + "They build the tree "
-            + "with 50 messages. "
-            + "A fraction of them is then killed at once, and random survivors send 1,000 messages, 100 ms apart, before the "
-            + "next cycle. *Reliability* is the mean share of survivors that receive a message, including repairs up to 5 s after "
-            + "the last one. "
-            + "*Detected on sending* means that a node detects a dead neighbor only when it sends to it, as in the paper. "
-            + "*Connections close* "
-            + "means that it does so after 1 ms, as when a process is killed on a running machine. A node that knows no live node asks the "
-            + "membership for a contact, which can be any of the 10,000. "
-            + "By default at least half of the nodes are killed; --full adds smaller "
-            + "fractions. The graph and the healing time are measured by flooding the active views. "
-            + "The overlay has healed in the first cycle "
-            + "after which 10 messages all reach every survivor."
+        "An overlay of 10,000 nodes after a mass failure",
+        "The HyParView paper's experiment, with only the overlay and broadcast cores. *Reliability* is the mean share of "
+            + "survivors that receive a message, including repairs. A dead neighbor is *detected on sending*, as in the paper, or when "
+            + "its *connections close*."
     )
 {
     private const int Nodes = 10_000;
@@ -97,7 +96,7 @@ internal sealed class OverlayMeasurement()
             : failure.Killed <= 90 ? 0.99
             : 0.90;
         return new Figure(
-            $"G13: reliability with {failure.Killed} % killed, {how}",
+            $"reliability with {failure.Killed} % killed, {how}",
             Percent(failure.Reliability),
             $"≥ {Percent(target)}",
             failure.Killed < 95 ? "almost no visible impact (HyParView)" : "about 90 % (HyParView)",
@@ -111,7 +110,7 @@ internal sealed class OverlayMeasurement()
 
     private static Figure FigureOf(Healing healing) =>
         new(
-            $"G14: {healing.Killed} % killed: cycles until every message reaches every survivor",
+            $"{healing.Killed} % killed: cycles until every message reaches every survivor",
             healing.Cycles is { } cycles ? $"{cycles}" : $"more than {HealingCyclesMax}",
             $"≤ {HealingCyclesTarget}",
             "1 to 2 (HyParView)",
@@ -121,34 +120,28 @@ internal sealed class OverlayMeasurement()
     private static IEnumerable<Figure> FiguresOf(Graph graph) =>
         [
             new(
-                "G14: clustering coefficient",
+                "clustering coefficient",
                 Sample.Text(graph.Clustering, 5),
                 $"≤ {Sample.Text(ClusteringTarget, 3)}",
                 "0.00092 (HyParView); 0.0068 (Cyclon)",
                 graph.Clustering <= ClusteringTarget
             ),
             new(
-                $"G14: max hops of {Messages:n0} messages",
+                $"max hops of {Messages:n0} messages",
                 $"{graph.HopsMax}",
                 $"≤ {HopsTarget}",
                 "9.0 (HyParView)",
                 graph.HopsMax <= HopsTarget
             ),
             new(
-                "G14: nodes with a full active view, which is their in-degree",
+                "nodes with a full active view, which is their in-degree",
                 Percent(graph.FullShare),
                 $"≥ {Percent(FullViewTarget)}",
                 "almost all have 5 (HyParView)",
                 graph.FullShare >= FullViewTarget
             ),
-            new(
-                "G14: links that are symmetric",
-                Percent(graph.SymmetricShare),
-                "100 %",
-                "70 to 88 % (dotNext 6.12)",
-                graph.SymmetricShare == 1
-            ),
-            new("G14: nodes in one component", $"{graph.Component:n0}", $"{Nodes:n0}", "—", graph.Component == Nodes),
+            new("links that are symmetric", Percent(graph.SymmetricShare), "100 %", "70 to 88 % (dotNext 6.12)", graph.SymmetricShare == 1),
+            new("nodes in one component", $"{graph.Component:n0}", $"{Nodes:n0}", "—", graph.Component == Nodes),
         ];
 
     private static OverlayMesh CreateOverlay(int cycles, BroadcastOptions? broadcast = null)

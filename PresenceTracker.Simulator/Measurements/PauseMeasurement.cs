@@ -1,14 +1,17 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>Measures how a cluster reacts to a paused process.</summary>
+/// <remarks>
+/// Runs the membership cores of ten nodes with default options. One node is paused, including its timers, 100 times for each duration. On
+/// resuming, it first handles the messages queued in its mailbox. <em>Down</em> means that another node hid its presences and showed them
+/// again without a transfer. <em>Removed</em> means that they had to be transferred again.
+/// </remarks>
 internal sealed class PauseMeasurement()
     : Measurement(
         "pauses",
-        "A process that pauses for 2, 8 and 30 s (G11)",
-        "Runs the membership cores of ten nodes with default options. One node is paused, including its timers, 100 times for each "
-            + "duration. On resuming, it first handles the messages queued in its mailbox. "
-            + "*Down* means that another node hid its presences and "
-            + "showed them again without a transfer. *Removed* means that they had to be transferred again."
+        "A process that pauses for 2, 8 and 30 s",
+        "One of ten nodes is paused 100 times for each duration. *Down* means that its presences were hidden, and *removed* that "
+            + "they had to be transferred again."
     )
 {
     private const int Nodes = 10;
@@ -29,7 +32,7 @@ internal sealed class PauseMeasurement()
             longestRecovery = Math.Max(longestRecovery, recoverySeconds.Max);
             figures.Add(
                 new Figure(
-                    $"G11: pauses of {seconds} s: times down on others · others down · removed",
+                    $"pauses of {seconds} s: times down on others · others down · removed",
                     $"{downs} · {otherDowns} · {removed}",
                     seconds == 2 ? "0 · 0 · 0" : "any · 0 · 0",
                     "—",

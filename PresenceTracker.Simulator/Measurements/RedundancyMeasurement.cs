@@ -1,18 +1,19 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>Measures how often a node receives a change (a dot) that it already has.</summary>
+/// <remarks>
+/// Runs the grow-only set workload of Enes et al. (ICDE 2019): each of 15 nodes adds an element about once a second, 100 times. Here, each
+/// element is a presence. Options are the defaults, and link delays vary by half, so a digest round can request data that a push is already
+/// delivering. Every dot that reaches a shard counts, and each other node needs it once. The partial mesh is an overlay with up to 4
+/// neighbors per node, as in the paper, and every copy of a broadcast counts. As in the paper, the targets are for links without loss. Lost
+/// data is requested again and may arrive twice.
+/// </remarks>
 internal sealed class RedundancyMeasurement()
     : Measurement(
         "redundancy",
-        "Dots received per new dot (G16)",
-        "Runs the grow-only set workload of Enes et al. (ICDE 2019): each of 15 nodes adds an element about once a second, 100 times. "
-            + "Here, each element is a presence. "
-            + "Options are the defaults, and link delays vary by half, so a digest round can request data "
-            + "that a push is already delivering. Every dot that reaches a shard counts, and each other node needs it once. "
-            + "The partial mesh is "
-            + "an overlay with up to 4 neighbors per node, as in the paper, and every copy of a broadcast counts. "
-            + "As in the paper, the targets "
-            + "are for links without loss. Lost data is requested again and may arrive twice."
+        "Dots received per new dot",
+        "The workload of Enes et al. (ICDE 2019): each of 15 nodes adds a presence per second. In the partial mesh, a node has up "
+            + "to 4 neighbors."
     )
 {
     private const int Nodes = 15;
@@ -49,7 +50,7 @@ internal sealed class RedundancyMeasurement()
             if (setting.Target is { } target)
             {
                 figures.Add(
-                    new Figure($"G16: {setting.Describe()}", text, $"≤ {target}", Reference, ratio <= target)
+                    new Figure(setting.Describe(), text, $"≤ {target}", Reference, ratio <= target)
                     {
                         WhyMissed = "data that is announced while still in transit is requested, and arrives twice.",
                     }

@@ -1,18 +1,18 @@
 namespace PresenceTracker.Simulator.Measurements;
 
 /// <summary>Measures the cost of broadcasting a change, by overlay size.</summary>
+/// <remarks>
+/// Overlay and broadcast cores with default options join one by one on 1 ms links, shuffle for 20 cycles, and build the tree with 50
+/// changes. Then 100 changes follow, either all from one node or each from a random node. They are one second apart, so that no two share
+/// an announcement. A change is a 256-byte payload, the size of a tracked presence. <em>Redundancy</em> (RMR) is the number of payloads
+/// that a node receives in addition to the one it needs. Without the tree, each node forwards a change to all neighbors except the sender.
+/// </remarks>
 internal sealed class TreeMeasurement()
     : Measurement(
         "tree",
-        "Messages, bytes and hops per change in overlays of 10 to 10,000 nodes (G15)",
-        "Overlay and broadcast cores with default options join one by one on 1 ms links, shuffle for 20 cycles, and build the tree with "
-            + "50 changes. Then 100 changes follow, either all from one node or each from a random node. "
-            + "They are one second apart, so that no "
-            + "two share an announcement. A change is a 256-byte payload, the size of a tracked presence. "
-            + "*Redundancy* (RMR) is the number of "
-            + "payloads that a node receives in addition to the one it needs. "
-            + "Without the tree, each node forwards a change to all neighbors "
-            + "except the sender."
+        "Messages, bytes and hops per change in overlays of 10 to 10,000 nodes",
+        "A change has 256 bytes. *Redundancy* is the number of extra copies that a node receives. Without the tree, nodes forward "
+            + "to all neighbors."
     )
 {
     private const int Cycles = 20;
@@ -45,21 +45,21 @@ internal sealed class TreeMeasurement()
         return new MeasurementReport(
             [
                 new Figure(
-                    $"G15: redundancy with the tree, {largest.Nodes:n0} nodes, one sender",
+                    $"redundancy with the tree, {largest.Nodes:n0} nodes, one sender",
                     Sample.Text(largest.OneSender.Redundancy, 4),
                     $"≤ {TreeTarget}",
                     "0 (Plumtree)",
                     largest.OneSender.Redundancy <= TreeTarget
                 ),
                 new Figure(
-                    $"G15: redundancy with the tree, {largest.Nodes:n0} nodes, 100 senders",
+                    $"redundancy with the tree, {largest.Nodes:n0} nodes, 100 senders",
                     Sample.Text(largest.ManySenders.Redundancy, 4),
                     $"≤ {TreeTarget}",
                     "0 (Plumtree)",
                     largest.ManySenders.Redundancy <= TreeTarget
                 ),
                 new Figure(
-                    $"G15: redundancy without the tree, {largest.Nodes:n0} nodes",
+                    $"redundancy without the tree, {largest.Nodes:n0} nodes",
                     Sample.Text(largest.FloodRedundancy, 4),
                     $"≤ {FloodTarget}",
                     "3 (eager push, fan-out 4)",

@@ -10,17 +10,12 @@ public sealed class EvaluationDocumentTests
     private const string RegenerateCommand =
         "dotnet run --project PresenceTracker.Simulator -c Release -- measure all --write docs/internals";
 
-    // The ids of the design goals for which the page must show a result.
-    private static readonly string[] ProtocolGoals =
-    [
-        .. new[] { 1, 2, 3, 4, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24, 30 }.Select(number => $"G{number}"),
-    ];
-
     private static readonly List<string[]> OtherResults =
     [
         .. EvaluationPage
             .OtherResults.Split('\n')
-            .Where(line => line.StartsWith("| G", StringComparison.Ordinal))
+            .Where(line => line.StartsWith('|'))
+            .Skip(2)
             .Select(line => line.Trim('|', ' ').Split(" | ")),
     ];
 
@@ -31,7 +26,10 @@ public sealed class EvaluationDocumentTests
     {
         var missing = MeasurementCatalog
             .All.Where(measurement =>
-                !Page.Contains($"\n## {measurement.Name}\n\n**{measurement.Title}.** {measurement.Method}\n", StringComparison.Ordinal)
+                !Page.Contains(
+                    $"\n## {measurement.Name}\n\n**{measurement.Title}.** {measurement.Method} [Setup]",
+                    StringComparison.Ordinal
+                )
             )
             .Select(measurement => measurement.Name)
             .ToList();
@@ -48,8 +46,7 @@ public sealed class EvaluationDocumentTests
             Assert.True(
                 Regex.IsMatch(
                     Page,
-                    Regex.Escape($"| {figure.Description} | {figure.Measured} | {figure.Target} | ")
-                        + $"({Regex.Escape(figure.Reference)}|same) \\|"
+                    Regex.Escape($"| {figure.Description} | {figure.Measured} | ") + $"({Regex.Escape(figure.Reference)}|same) \\|"
                 ),
                 $"{figure} has no row; regenerate the page: {RegenerateCommand}"
             )
@@ -63,31 +60,35 @@ public sealed class EvaluationDocumentTests
         );
 
     [Fact]
-    public void Every_protocol_goal_has_a_result()
-    {
-        var shown = Regex
-            .Matches(Page, @"^\| (G\d+): ", RegexOptions.Multiline)
-            .Select(row => row.Groups[1].Value)
-            .Concat(OtherResults.SelectMany(row => row[0].Split(", ")));
+    public void Every_measurement_has_a_result() =>
+        Assert.All(MeasurementCatalog.All, measurement => Assert.Matches($@"\n## {measurement.Name}\n\n.*\n\n\| figure .*\n.*\n\| ", Page));
 
-        Assert.Equal([], ProtocolGoals.Except(shown));
-    }
+    [Theory]
+    [InlineData("swarm")]
+    [InlineData("mutants")]
+    [InlineData("DepartureTests")]
+    [InlineData("Replication.Laws")]
+    [InlineData("Fuzz")]
+    public void A_protocol_check_outside_the_measurements_has_a_result(string command) =>
+        Assert.Contains(OtherResults, row => row[1].Contains(command, StringComparison.Ordinal));
 
     [Fact]
     public void Each_result_from_another_command_names_an_existing_command()
     {
-        var names = typeof(EvaluationDocumentTests).Assembly.GetTypes().Select(type => type.FullName!).ToList();
+        // From the sources, because some of the tests are in the end-to-end project. Namespaces match folders.
+        var names = Repository.SourceFiles().Select(path => path.Replace('/', '.')).ToList();
+        Assert.NotEmpty(OtherResults);
         Assert.All(OtherResults, row =>
         {
-            Assert.Equal(5, row.Length);
-            var filter = Regex.Match(row[2], @"^`.*--filter (?:FullyQualifiedName~)?(\S+)`$");
+            Assert.Equal(4, row.Length);
+            var filter = Regex.Match(row[1], @"^`.*--filter (?:FullyQualifiedName~)?(\S+)`$");
             Assert.True(
                 filter.Success
                     ? names.Any(name => name.Contains(filter.Groups[1].Value, StringComparison.Ordinal))
-                    : Regex.IsMatch(row[2], "^`(swarm|measure|mutants)[ `]"),
-                row[2]
+                    : Regex.IsMatch(row[1], "^`(swarm|measure|mutants)[ `]"),
+                row[1]
             );
-            Assert.NotEqual("", row[3].Trim());
+            Assert.NotEqual("", row[2].Trim());
         });
     }
 

@@ -8,10 +8,7 @@ namespace PresenceTracker.Tests.Simulator;
 /// <summary>Tests the generator of evaluation.md.</summary>
 public sealed class EvaluationPageTests : IDisposable
 {
-    private static readonly Figure Missed = new("G0: the missed one", "7", "≤ 5", "6 (somebody)", IsMet: false)
-    {
-        WhyMissed = "it is late.",
-    };
+    private static readonly Figure Missed = new("the missed one", "7", "≤ 5", "6 (somebody)", IsMet: false) { WhyMissed = "it is late." };
 
     private static readonly Plot TwoLines = new(
         "two-lines",
@@ -29,7 +26,7 @@ public sealed class EvaluationPageTests : IDisposable
     public void Dispose() => _folder.Delete(recursive: true);
 
     [Fact]
-    public void Each_figure_has_a_row_with_its_target_and_reference()
+    public void Each_figure_has_a_row_with_its_result_and_reference()
     {
         var clocks = new ClockMeasurement();
         var report = clocks.Run(_ => { });
@@ -41,7 +38,7 @@ public sealed class EvaluationPageTests : IDisposable
         Assert.Single(report.Figures.Select(figure => figure.Reference).Distinct());
         Assert.All(report.Figures, figure =>
             Assert.Contains(
-                $"| {figure.Description} | {figure.Measured} | {figure.Target} | {(figure == report.Figures[0] ? figure.Reference : "same")} |\n",
+                $"| {figure.Description} | {figure.Measured} | {(figure == report.Figures[0] ? figure.Reference : "same")} |\n",
                 page,
                 StringComparison.Ordinal
             )
@@ -55,7 +52,7 @@ public sealed class EvaluationPageTests : IDisposable
     {
         var page = Write((new ClockMeasurement(), new MeasurementReport([Missed])));
 
-        Assert.Contains("| G0: the missed one | 7 | **≤ 5, MISSED: it is late.** | 6 (somebody) |\n", page, StringComparison.Ordinal);
+        Assert.Contains("| the missed one | **7. Target ≤ 5, MISSED: it is late.** | 6 (somebody) |\n", page, StringComparison.Ordinal);
         Assert.Contains("\n0 of 1 targets are met.\n", page, StringComparison.Ordinal);
     }
 
