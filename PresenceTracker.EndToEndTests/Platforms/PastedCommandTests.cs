@@ -60,7 +60,7 @@ public sealed class PastedCommandTests : IDisposable
             var hello = Directory.CreateDirectory(Path.Combine(_folder.FullName, "Hello", "wwwroot")).Parent!;
             foreach (var (file, text) in ManualProgram.All.Single(program => program.Name == "Hello").Files)
                 _folder.Write($"Hello/{file}", text);
-            await ServeAsync(shell, _folder.FullName, Block("--project Hello"), "Application started", async () =>
+            await ServeAsync(shell, _folder.FullName, Block("--project Hello --urls"), "Application started", async () =>
             {
                 await using var ann = new HubConnectionBuilder().WithUrl("http://127.0.0.1:5100/hubs/presence").Build();
                 await ann.StartAsync().InTime();

@@ -17,6 +17,17 @@ public sealed class ManualContentTests
         Assert.Equal(["README.md", "docs/README.md"], Manual.Pages.Except(linked));
     }
 
+    /// <summary><c>ManualTests</c> runs every program that is followed by its output.</summary>
+    [Fact]
+    public void The_README_opens_with_a_program_that_tracks_lists_and_subscribes()
+    {
+        var first = Example.In("README.md").First();
+
+        Assert.Equal("csharp", first.Language);
+        Assert.Matches(@"(?s)\.TrackAsync\(.*\.List\(.*\.SubscribeAsync\(", first.Text);
+        Assert.NotEmpty(first.Printed);
+    }
+
     [Fact]
     public void Guides_leave_remarks_about_old_releases_to_the_upgrade_page() =>
         Assert.Empty(
