@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.ComponentModel;
 using System.Text.Json;
 using Microsoft.AspNetCore.SignalR;
 using PresenceTracker.SignalR.Client.Connections;
@@ -20,7 +21,7 @@ public sealed class PresenceRoom
     private RoomRequest? _removed;
     private volatile RoomState _state = RoomState.Empty;
     private Task _left = Task.CompletedTask;
-    private Action<RoomMessage>? _said;
+    private Action<RoomMessage>? _messageReceived;
 
     // The state as of the last Changed event.
     private RoomState _reported = RoomState.Empty;
@@ -54,7 +55,7 @@ public sealed class PresenceRoom
     /// <summary>
     /// Raised with the topic's name when messages may have been missed: the client or a handler was too slow, the room was rejoined
     /// after a reconnect, or two servers could not reach each other. Delivery has already resumed, so you can fetch the missed messages
-    /// from your own backend. Raised only if <see cref="Said"/> has a handler.
+    /// from your own backend. Raised only if <see cref="MessageReceived"/> has a handler.
     /// </summary>
     public event Action<string>? MessagesMissed;
 
@@ -66,16 +67,24 @@ public sealed class PresenceRoom
     /// delivered; see <see cref="MessagesMissed"/>. Add the first handler before you join: the room is then subscribed when the join
     /// completes, so a history that you load after that has no gap.
     /// </summary>
-    public event Action<RoomMessage>? Said
+    public event Action<RoomMessage>? MessageReceived
     {
         add =>
             Loop.Post(() =>
             {
-                _said += value;
-                _request?.WantsMessages |= _said is not null;
+                _messageReceived += value;
+                _request?.WantsMessages |= _messageReceived is not null;
             });
         // The room keeps listening until it is left, so that replacing a handler causes no gap.
-        remove => Loop.Post(() => _said -= value);
+        remove => Loop.Post(() => _messageReceived -= value);
+    }
+
+    /// <summary>The former name of <see cref="MessageReceived"/>.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    public event Action<RoomMessage>? Said
+    {
+        add => MessageReceived += value;
+        remove => MessageReceived -= value;
     }
 
     /// <summary>
@@ -185,7 +194,7 @@ public sealed class PresenceRoom
         await Loop.Run(() => Subscription.Send(name, json, waitsForFirstConnection)).ConfigureAwait(false);
     }
 
-    /// <summary>Raises <see cref="Said"/> for a UI component that wants neither a presence nor the list. Errors are retried.</summary>
+    /// <summary>Receives messages for a UI component that wants neither a presence nor the list. Errors are retried.</summary>
     internal void ListenWithoutJoining() => Loop.Post(() => AddRequest(new(_reconciler, this, Feed.None) { IsFromComponent = true }));
 
     // Called on every render of a UI component. Another key, feed (list, count or neither) or watchOnly replaces the request, and another
@@ -258,12 +267,12 @@ public sealed class PresenceRoom
 
     internal void RaiseMessage(RoomMessage message)
     {
-        if (_said is null)
+        if (_messageReceived is null)
             return;
 
         if (!Events.IsFull)
         {
-            RaiseUnlessLeft(() => Events.Invoke(_said, handler => handler(message)));
+            RaiseUnlessLeft(() => Events.Invoke(_messageReceived, handler => handler(message)));
         }
         else if (!_isMissedQueued)
         {
@@ -282,7 +291,7 @@ public sealed class PresenceRoom
     internal void RaiseMessagesMissed()
     {
         // An event that is still queued also covers this gap.
-        if (_said is null || _isMissedQueued)
+        if (_messageReceived is null || _isMissedQueued)
             return;
 
         _isMissedQueued = true;
@@ -315,7 +324,7 @@ public sealed class PresenceRoom
         if (_request is not null)
             throw new InvalidOperationException($"The room {Topic} is already joined or watched. Leave it first.");
 
-        request.WantsMessages = _said is not null;
+        request.WantsMessages = _messageReceived is not null;
         Subscription.Add(request);
         (_request, _removed) = (request, null);
         return request.Entered;

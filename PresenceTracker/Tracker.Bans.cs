@@ -107,17 +107,23 @@ public sealed partial class Tracker
         await ConfirmStoredAsync("unban", cancellationToken).ConfigureAwait(false);
     }
 
-    /// <summary>Returns the bans in force of the keys that match, in no order. They are those that <see cref="FindBan"/> applies.</summary>
+    /// <summary>Returns the bans in force on all nodes, each with the banned key, in ordinal order of key and topic.</summary>
+    /// <remarks>Await <see cref="Ready"/> first: until then, the node may not have loaded all bans.</remarks>
+    public IReadOnlyList<(string Key, PresenceBan Ban)> ListBans() => [.. FindBans(_ => true)];
+
+    /// <summary>Returns the bans in force of the keys that match, sorted. They are those that <see cref="FindBan"/> applies.</summary>
     internal IEnumerable<(string Key, PresenceBan Ban)> FindBans(Func<string, bool> matches)
     {
         var leases = List(BansTopic);
         var listed = leases.Select(BanLease.Read).OfType<BanLease>().Select(lease => lease.Key);
-        return from banKey in _runtime.Bans.Registers.Select(register => register.Key).Union(listed)
+        var bans =
+            from banKey in _runtime.Bans.Registers.Select(register => register.Key).Union(listed)
             where matches(banKey.Key)
             let value = BanLease.Resolve(banKey, _runtime.Bans[banKey], leases.GetByKey(PresenceBan.KeyPrefix + banKey.Key))
             let ban = BanView.InForce(banKey, value, Clock)
             where ban is not null
-            select (banKey.Key, ban);
+            select (banKey.Key, Ban: ban);
+        return bans.OrderBy(found => found.Key, StringComparer.Ordinal).ThenBy(found => found.Ban.Topic, StringComparer.Ordinal);
     }
 
     /// <summary>Waits for <see cref="BansEnforced"/>, unless that depends on a store that is failing.</summary>

@@ -9,11 +9,7 @@ internal static class BanEndpoints
     private const int ListedMax = 1_000;
 
     public static IEnumerable<BanRow> Find(Func<string, bool> matches, Tracker tracker) =>
-        tracker
-            .FindBans(matches)
-            .Select(found => new BanRow(found.Key, found.Ban.Topic, found.Ban.Until, found.Ban.Reason))
-            .OrderBy(row => row.Key, StringComparer.Ordinal)
-            .ThenBy(row => row.Topic, StringComparer.Ordinal);
+        tracker.FindBans(matches).Select(found => new BanRow(found.Key, found.Ban.Topic, found.Ban.Until, found.Ban.Reason));
 
     public static Ok<BanList> List(string? key, Tracker tracker)
     {

@@ -25,7 +25,7 @@ public sealed class RoomMessageTests : HubTest
     {
         var (failed, received) = (new TaskCompletionSource<Exception>(), new TaskCompletionSource<Text?>());
         _client.HandlerFailed += error => failed.TrySetResult(error);
-        _room.Said += message => received.TrySetResult(message.As<Text>());
+        _room.MessageReceived += message => received.TrySetResult(message.As<Text>());
         _client.Start();
         await _room.JoinAsync("alice").InTime();
 
@@ -37,13 +37,29 @@ public sealed class RoomMessageTests : HubTest
     }
 
     [Fact]
+    public async Task Said_is_the_same_event_as_MessageReceived()
+    {
+        var received = new TaskCompletionSource<string>();
+        Action<RoomMessage> removed = _ => received.TrySetResult("removed");
+        _room.MessageReceived += removed;
+        _room.Said += message => received.TrySetResult(message.Name);
+        _room.Said -= removed;
+        _client.Start();
+        await _room.JoinAsync("alice").InTime();
+
+        await _room.SendAsync("text").InTime();
+
+        Assert.Equal("text", await received.Task.InTime());
+    }
+
+    [Fact]
     public async Task A_handler_that_is_added_after_the_join_receives_later_messages()
     {
         var received = new TaskCompletionSource<string>();
         _client.Start();
         await _room.JoinAsync("alice").InTime();
 
-        _room.Said += message => received.TrySetResult(message.Name);
+        _room.MessageReceived += message => received.TrySetResult(message.Name);
         await _room.SendAsync("late").InTime();
 
         Assert.Equal("late", await received.Task.InTime());
@@ -53,7 +69,7 @@ public sealed class RoomMessageTests : HubTest
     public async Task A_message_that_is_sent_right_after_a_reconnect_waits_for_the_rejoin()
     {
         var received = new TaskCompletionSource<string>();
-        _room.Said += message => received.TrySetResult(message.Name);
+        _room.MessageReceived += message => received.TrySetResult(message.Name);
         var connected = new TaskCompletionSource();
         _client.Connected += () => connected.TrySetResult();
         _client.Start();
@@ -76,7 +92,7 @@ public sealed class RoomMessageTests : HubTest
         await using var app = await HubApp.StartInMemoryAsync(authorizer: new MembersOnly());
         await using var client = new PresenceHubClient(InMemoryServers.ConnectionBuilder().WithUrl(app.Hub).Build());
         var (room, received) = (new PresenceRoom(client, Topic), new TaskCompletionSource<string>());
-        room.Said += message => received.TrySetResult(message.Name);
+        room.MessageReceived += message => received.TrySetResult(message.Name);
         client.Start();
         await room.JoinAsync("alice").InTime();
 
@@ -89,7 +105,7 @@ public sealed class RoomMessageTests : HubTest
     public async Task Metas_and_payloads_work_at_their_depth_limits_and_a_deeper_payload_is_rejected()
     {
         var received = new TaskCompletionSource<string>();
-        _room.Said += message => received.TrySetResult(message.Name);
+        _room.MessageReceived += message => received.TrySetResult(message.Name);
         _client.Start();
         await _room.JoinAsync("alice", new { deep = Nested(31) }).InTime();
 

@@ -12,6 +12,22 @@ public sealed class BanTests() : SeveralNodesTest(count: 2, "akka.loglevel = OFF
     private static readonly Owner Lease = Owner.Lease(Hour, "ban");
 
     [Fact]
+    public async Task ListBans_returns_the_bans_in_force_of_all_nodes_in_order()
+    {
+        await A.BanAsync("bob", Hour, "spam", Room);
+        await B.BanAsync("bob", Hour, "abuse");
+        await B.BanAsync("cat", Hour, "mistake");
+        await A.BanAsync("ann", Hour, "flood");
+        await B.UnbanAsync("cat");
+
+        (string, string?, string)[] expected = [("ann", null, "flood"), ("bob", null, "abuse"), ("bob", Room, "spam")];
+        await UntilAsync(
+            node => node.ListBans().Select(row => (row.Key, row.Ban.Topic, row.Ban.Reason)).SequenceEqual(expected),
+            "three bans"
+        );
+    }
+
+    [Fact]
     public async Task Every_node_reports_a_ban_and_its_change_and_lists_it_until_the_unban()
     {
         var changes = Channel.CreateUnbounded<(string, string, string?)>();
