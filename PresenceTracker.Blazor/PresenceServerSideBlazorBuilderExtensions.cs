@@ -3,14 +3,12 @@ using Microsoft.AspNetCore.Components.Server.Circuits;
 using Microsoft.AspNetCore.Components.Web;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
 using PresenceTracker;
 using PresenceTracker.Blazor;
 using PresenceTracker.Blazor.Client;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.SignalR.Http;
-using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.SignalR.Hubs.Admission;
 using PresenceTracker.SignalR.Sessions;
 
@@ -36,7 +34,7 @@ public static class PresenceServerSideBlazorBuilderExtensions
         SessionRegistry.AddTo(builder.Services);
         HubAdmission.AddTo(builder.Services);
         ScriptCaching.AddTo(builder.Services);
-        builder.Services.TryAddSingleton(CreateDefaultPolicy);
+        builder.Services.TryAddSingleton(services => new CircuitPolicy(services.GetRequiredService<AccessPolicy>().WithTrustedTopics()));
         builder.Services.TryAddScoped<CircuitClient>();
         builder.Services.Replace(ServiceDescriptor.Singleton(new PresenceViewSource.Registration(typeof(CircuitViewSource))));
         builder.Services.Replace(
@@ -86,12 +84,6 @@ public static class PresenceServerSideBlazorBuilderExtensions
     {
         builder.Services.TryAddSingleton<ServerPrerenderedData.BrowserConsent>();
         return builder;
-    }
-
-    private static CircuitPolicy CreateDefaultPolicy(IServiceProvider services)
-    {
-        var (tracker, authorizer) = (services.GetRequiredService<Tracker>(), services.GetRequiredService<IPresenceAuthorizer>());
-        return new(new(tracker, authorizer, services.GetRequiredService<IOptions<PresenceHubOptions>>()) { TrustsTopics = true });
     }
 
     private static ServerPrerenderedData CreatePrerenderedData(IServiceProvider services) =>

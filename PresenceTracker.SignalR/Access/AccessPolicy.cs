@@ -28,7 +28,7 @@ internal sealed class AccessPolicy(
     public static readonly Refusal Anonymous = new(PresenceErrorCode.Unauthenticated, "This request requires authentication.");
 
     /// <summary>Set if the application's code chooses the topics and keys. Joins and lists then do not ask the authorizer.</summary>
-    public bool TrustsTopics { get; init; }
+    public bool TrustsTopics { get; private init; }
 
     /// <summary>The policy for sending and listening, which always asks an authorizer that the application has registered.</summary>
     public AccessPolicy ForMessages => TrustsTopics && HasAuthorizer ? field ??= new(tracker, authorizer, options, schemes) : this;
@@ -36,7 +36,13 @@ internal sealed class AccessPolicy(
     public bool HasAuthorizer => authorizer is not UserIdAuthorizer;
 
     /// <summary>Whether the authorizer implements <c>StampMessageAsync</c>. If not, a message skips that step and its cost.</summary>
-    public bool StampsMessages { get; } = ((Delegate)authorizer.StampMessageAsync).Method.DeclaringType != typeof(IPresenceAuthorizer);
+    public bool StampsMessages { get; } = ApplicationAuthorizer.StampsMessages(authorizer);
+
+    /// <summary>The policy for Blazor pages that choose their own topics and keys.</summary>
+    public AccessPolicy WithTrustedTopics() => new(tracker, authorizer, options) { TrustsTopics = true };
+
+    /// <inheritdoc cref="ApplicationAuthorizer.DecidesListingAsync"/>
+    public ValueTask<bool> DecidesListingAsync() => ApplicationAuthorizer.DecidesListingAsync(authorizer);
 
     /// <summary>Whether the application has an authentication scheme, so that a token can change the outcome.</summary>
     public async ValueTask<bool> CanAuthenticateAsync() =>
@@ -46,7 +52,13 @@ internal sealed class AccessPolicy(
     {
         var refusal = CheckRules(requester, topic, key: null);
         if (refusal is null && !TrustsTopics)
-            refusal = await AskAsync(requester, authorizer.MayJoinAsync(requester.Caller, topic, key, token), token).ConfigureAwait(false);
+            refusal = await AskAsync(
+                    requester,
+                    nameof(authorizer.MayJoinAsync),
+                    authorizer.MayJoinAsync(requester.Caller, topic, key, token),
+                    token
+                )
+                .ConfigureAwait(false);
 
         // Only a caller who may use the key learns of its ban and the reason.
         return refusal is null or { Scope: GrantScope.PublishOnly } ? Bans.RefusalOf(tracker, topic, key) ?? refusal : refusal;
@@ -56,7 +68,13 @@ internal sealed class AccessPolicy(
     {
         var refusal = CheckRules(requester, topic, key: null);
         if (refusal is null && !TrustsTopics)
-            refusal = await AskAsync(requester, authorizer.MayListAsync(requester.Caller, topic, token), token).ConfigureAwait(false);
+            refusal = await AskAsync(
+                    requester,
+                    nameof(authorizer.MayListAsync),
+                    authorizer.MayListAsync(requester.Caller, topic, token),
+                    token
+                )
+                .ConfigureAwait(false);
         return refusal;
     }
 
@@ -85,13 +103,20 @@ internal sealed class AccessPolicy(
         foreach (var key in keys)
             Bans.CheckNotReserved(key);
         return CheckRules(requester, topic: null, key: null)
-            ?? await AskAsync(requester, authorizer.MayWatchAsync(requester.Caller, keys, token), token).ConfigureAwait(false);
+            ?? await AskAsync(requester, nameof(authorizer.MayWatchAsync), authorizer.MayWatchAsync(requester.Caller, keys, token), token)
+                .ConfigureAwait(false);
     }
 
     /// <param name="key">The sender's key in the topic, which is known not to be banned; null if it has none.</param>
     public async ValueTask<Refusal?> CheckSendAsync(Requester requester, string topic, string? key, string name, CancellationToken token) =>
         CheckRules(requester, topic, key: null)
-        ?? await AskAsync(requester, authorizer.MaySendAsync(requester.Caller, topic, key, name, token), token).ConfigureAwait(false);
+        ?? await AskAsync(
+                requester,
+                nameof(authorizer.MaySendAsync),
+                authorizer.MaySendAsync(requester.Caller, topic, key, name, token),
+                token
+            )
+            .ConfigureAwait(false);
 
     /// <summary>Returns the message as the authorizer wants it delivered. Only the timeout cancels it, since it may be saving.</summary>
     /// <exception cref="PresenceException">The payload is not valid JSON, or the authorizer rejects the message.</exception>
@@ -102,11 +127,12 @@ internal sealed class AccessPolicy(
         try
         {
             var stamping = authorizer.StampMessageAsync(caller, message.WithJsonOptions(tracker.JsonSerializerOptions), timeout.Token);
-            var stamped = await stamping.AsTask().WaitAsync(timeout.Token).ConfigureAwait(false);
-            return (stamped?.Topic, stamped?.Name, stamped?.Sender) == (message.Topic, message.Name, message.Sender)
-                ? stamped!
+            var stamped = await stamping.AsTask().WaitAsync(timeout.Token).ConfigureAwait(false)
+                ?? throw NullResult(nameof(authorizer.StampMessageAsync), "the message or message.WithPayload(...)");
+            return (stamped.Topic, stamped.Name, stamped.Sender) == (message.Topic, message.Name, message.Sender)
+                ? stamped
                 : throw new InvalidOperationException(
-                    "StampMessageAsync returned null, or changed the topic, name or sender. Return the message or message.WithPayload(...)."
+                    "StampMessageAsync changed the topic, name or sender. Return the message or message.WithPayload(...)."
                 );
         }
         catch (OperationCanceledException) when (timeout.IsCancellationRequested)
@@ -120,7 +146,8 @@ internal sealed class AccessPolicy(
     public async ValueTask<Meta> CheckMetaAsync(PresenceCaller caller, string topic, string key, Meta meta, CancellationToken token)
     {
         meta = tracker.WithJsonOptions(meta);
-        var access = await WaitAsync(authorizer.MayShowAsync(caller, topic, key, meta, token), token).ConfigureAwait(false);
+        var access = await WaitAsync(authorizer.MayShowAsync(caller, topic, key, meta, token), token).ConfigureAwait(false)
+            ?? throw NullResult(nameof(authorizer.MayShowAsync), "a PresenceAccess");
         access.Refusal?.Throw();
         return await StampMetaAsync(caller, topic, key, meta, token).ConfigureAwait(false);
     }
@@ -130,7 +157,8 @@ internal sealed class AccessPolicy(
     public async ValueTask<Meta> StampMetaAsync(PresenceCaller caller, string topic, string key, Meta meta, CancellationToken token)
     {
         meta = tracker.WithJsonOptions(meta);
-        var stamped = await WaitAsync(authorizer.StampMetaAsync(caller, topic, key, meta, token), token).ConfigureAwait(false);
+        var stamped = await WaitAsync(authorizer.StampMetaAsync(caller, topic, key, meta, token), token).ConfigureAwait(false)
+            ?? throw NullResult(nameof(authorizer.StampMetaAsync), "the meta or meta.With(...)");
 
         // After stamping, because the type may require a field that only the authorizer sets.
         options.Value.RequiredMetas.Check(topic, stamped, tracker.JsonSerializerOptions);
@@ -145,9 +173,10 @@ internal sealed class AccessPolicy(
     /// </exception>
     public async ValueTask<HiddenKeys> GetHiddenKeysAsync(PresenceCaller caller, CancellationToken token)
     {
-        var keys = await WaitAsync(authorizer.GetHiddenKeysAsync(caller, token), token).ConfigureAwait(false);
-        if (keys is null || keys.Any(key => key is null))
-            throw new InvalidOperationException("GetHiddenKeysAsync returned null, or a collection that contains null.");
+        var keys = await WaitAsync(authorizer.GetHiddenKeysAsync(caller, token), token).ConfigureAwait(false)
+            ?? throw NullResult(nameof(authorizer.GetHiddenKeysAsync), "a collection, which can be empty");
+        if (keys.Any(key => key is null))
+            throw new InvalidOperationException("GetHiddenKeysAsync returned a collection that contains null.");
 
         // The other half of the connection's memory limit is left for its send queue.
         var (countMax, bytesMax) = (options.Value.HiddenKeysMax, options.Value.ConnectionQueueBytesMax / 2);
@@ -181,13 +210,24 @@ internal sealed class AccessPolicy(
         Bans.RefusalOf(tracker, requester.UserIds, topic, key)
         ?? (requester.IsAnonymous && !requester.HasApiKey && !options.Value.AllowAnonymous ? Anonymous : null);
 
+    private static InvalidOperationException NullResult(string method, string expected) =>
+        new(
+            $"{method} returned null. Return {expected}. If the authorizer is a mock, set up this method, let the mock call default "
+                + "implementations (CallBase = true in Moq), or derive a class from StandardPresenceAuthorizer instead."
+        );
+
     private ValueTask<T> WaitAsync<T>(ValueTask<T> answer, CancellationToken token) =>
         answer.IsCompleted ? answer : new(answer.AsTask().WaitAsync(AuthorizerTimeout, tracker.SystemClock, token));
 
     // An anonymous caller gets Unauthenticated instead of Forbidden, so that its client knows that a token helps.
-    private async ValueTask<Refusal?> AskAsync(Requester requester, ValueTask<PresenceAccess> answer, CancellationToken token)
+    private async ValueTask<Refusal?> AskAsync(
+        Requester requester,
+        string method,
+        ValueTask<PresenceAccess> answer,
+        CancellationToken token
+    )
     {
-        var refusal = (await WaitAsync(answer, token).ConfigureAwait(false)).Refusal;
+        var refusal = (await WaitAsync(answer, token).ConfigureAwait(false) ?? throw NullResult(method, "a PresenceAccess")).Refusal;
         if (refusal is { Code: PresenceErrorCode.Forbidden } && requester.IsAnonymous && await CanAuthenticateAsync().ConfigureAwait(false))
             return refusal with { Code = PresenceErrorCode.Unauthenticated };
         return refusal;

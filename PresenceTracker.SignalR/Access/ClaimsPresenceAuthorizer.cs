@@ -12,8 +12,9 @@ namespace PresenceTracker;
 /// <c>"invisible":true</c> makes the user appear offline. <c>hide</c> lists the exact keys that appear offline to the user.</para>
 /// <para>A pattern matches exactly, or by prefix if it ends in <c>*</c>. <c>{sub}</c> stands for the user id, taken literally. A user can
 /// only join under their user id.</para>
+/// <para>To add a rule, derive from this class. In an override, call the base method to keep the token's rule.</para>
 /// </remarks>
-public sealed class ClaimsPresenceAuthorizer : IPresenceAuthorizer
+public class ClaimsPresenceAuthorizer : StandardPresenceAuthorizer
 {
     /// <summary>The name of the claim that holds a user's presence permissions.</summary>
     public const string ClaimType = "presence";
@@ -28,7 +29,7 @@ public sealed class ClaimsPresenceAuthorizer : IPresenceAuthorizer
 
     private readonly PresenceClaim _default;
 
-    /// <summary>Creates an authorizer. Register it as a singleton <see cref="IPresenceAuthorizer"/>.</summary>
+    /// <summary>Creates an authorizer.</summary>
     /// <param name="defaultTopics">Patterns of the topics that a user without the claim may join, such as <c>user:{sub}</c>.</param>
     /// <exception cref="FormatException">A pattern is empty, or has a <c>*</c> before its end.</exception>
     public ClaimsPresenceAuthorizer(params IEnumerable<string> defaultTopics) => _default = PresenceClaim.OfTopics(defaultTopics);
@@ -40,44 +41,52 @@ public sealed class ClaimsPresenceAuthorizer : IPresenceAuthorizer
     public string? Validate(ClaimsPrincipal user) => ClaimOf(user).Error;
 
     /// <inheritdoc/>
-    public ValueTask<PresenceAccess> MayJoinAsync(PresenceCaller caller, string topic, string key, CancellationToken cancellationToken) =>
-        Decide(caller, (claim, user) => key != user ? Deny($"User {user} cannot join as {key}: the key must be the token's user id.")
+    public override ValueTask<PresenceAccess> MayJoinAsync(
+        PresenceCaller caller,
+        string topic,
+        string key,
+        CancellationToken cancellationToken
+    ) => DecideAsync(caller, topic, cancellationToken, (claim, user) => key != user
+                ? Deny($"User {user} cannot join as {key}: the key must be the token's user id.")
             : claim.MayJoin(topic, user) ? PresenceAccess.Allowed
             : claim.MayTrack(topic, user) ? PresenceAccess.PublishOnly
             : Deny($"The token does not allow joining {topic}."));
 
     /// <inheritdoc/>
-    public ValueTask<PresenceAccess> MayListAsync(PresenceCaller caller, string topic, CancellationToken cancellationToken) =>
-        Decide(caller, (claim, user) => claim.MayList(topic, user) ? PresenceAccess.Allowed
+    public override ValueTask<PresenceAccess> MayListAsync(PresenceCaller caller, string topic, CancellationToken cancellationToken) =>
+        DecideAsync(caller, topic, cancellationToken, (claim, user) => claim.MayList(topic, user) ? PresenceAccess.Allowed
             : claim.MayWatchFriendsIn(topic, user) ? PresenceAccess.WatchedKeysOnly
             : Deny($"The token does not allow reading {topic}."));
 
     /// <inheritdoc/>
-    public ValueTask<PresenceAccess> MayWatchAsync(
+    public override ValueTask<PresenceAccess> MayWatchAsync(
         PresenceCaller caller,
         IReadOnlyCollection<string> keys,
         CancellationToken cancellationToken
     ) =>
-        Decide(caller, (claim, user) =>
-            keys.FirstOrDefault(key => !claim.MayWatch(key, user)) is { } denied
-                ? Deny($"The token does not allow watching {denied}.")
-                : PresenceAccess.Allowed
+        new(
+            Decide(caller, (claim, user) =>
+                keys.FirstOrDefault(key => !claim.MayWatch(key, user)) is { } denied
+                    ? Deny($"The token does not allow watching {denied}.")
+                    : PresenceAccess.Allowed
+            )
         );
 
     /// <inheritdoc/>
-    public ValueTask<PresenceAccess> MaySendAsync(
+    public override ValueTask<PresenceAccess> MaySendAsync(
         PresenceCaller caller,
         string topic,
         string? key,
         string name,
         CancellationToken cancellationToken
-    ) => Decide(caller, (claim, user) => !claim.MayJoin(topic, user) ? Deny($"The token does not allow sending to {topic}.")
+    ) => DecideAsync(caller, topic, cancellationToken, (claim, user) => !claim.MayJoin(topic, user)
+                ? Deny($"The token does not allow sending to {topic}.")
             // A message without a sender would look like one from the backend.
-            : key != user ? Deny("Join the topic before you send messages to it.")
+            : key != user ? PresenceAccess.NotJoined
             : PresenceAccess.Allowed);
 
     /// <inheritdoc/>
-    public ValueTask<Meta> StampMetaAsync(
+    public override ValueTask<Meta> StampMetaAsync(
         PresenceCaller caller,
         string topic,
         string key,
@@ -87,12 +96,16 @@ public sealed class ClaimsPresenceAuthorizer : IPresenceAuthorizer
 
     /// <inheritdoc/>
     /// <exception cref="PresenceRefusedException">The claim is malformed.</exception>
-    public ValueTask<bool> IsInvisibleAsync(PresenceCaller caller, string topic, string key, CancellationToken cancellationToken) =>
-        new(ValidClaimOf(caller).IsInvisible);
+    public override ValueTask<bool> IsInvisibleAsync(
+        PresenceCaller caller,
+        string topic,
+        string key,
+        CancellationToken cancellationToken
+    ) => new(ValidClaimOf(caller).IsInvisible);
 
     /// <inheritdoc/>
     /// <exception cref="PresenceRefusedException">The claim is malformed.</exception>
-    public ValueTask<IReadOnlyCollection<string>> GetHiddenKeysAsync(PresenceCaller caller, CancellationToken cancellationToken) =>
+    public override ValueTask<IReadOnlyCollection<string>> GetHiddenKeysAsync(PresenceCaller caller, CancellationToken cancellationToken) =>
         new(ValidClaimOf(caller).HiddenKeys);
 
     /// <summary>
@@ -108,14 +121,21 @@ public sealed class ClaimsPresenceAuthorizer : IPresenceAuthorizer
     private PresenceClaim ValidClaimOf(PresenceCaller caller) =>
         ClaimOf(caller.User) is var claim && claim.Error is { } error ? throw new PresenceRefusedException(error) : claim;
 
+    private ValueTask<PresenceAccess> DecideAsync(
+        PresenceCaller caller,
+        string topic,
+        CancellationToken token,
+        Func<PresenceClaim, string, PresenceAccess> decide
+    ) => RestrictAsync(Decide(caller, decide), caller, topic, token);
+
     /// <param name="decide">Receives the claim and the user id.</param>
-    private ValueTask<PresenceAccess> Decide(PresenceCaller caller, Func<PresenceClaim, string, PresenceAccess> decide)
+    private PresenceAccess Decide(PresenceCaller caller, Func<PresenceClaim, string, PresenceAccess> decide)
     {
         if (caller.UserId is not { } user)
-            return new(Anonymous);
+            return Anonymous;
 
         var claim = ClaimOf(caller.User);
-        return new(claim.Error is { } error ? Deny(error) : decide(claim, user));
+        return claim.Error is { } error ? Deny(error) : decide(claim, user);
     }
 
     // A JSON array in the token becomes several claims.

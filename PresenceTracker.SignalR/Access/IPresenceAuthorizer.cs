@@ -4,16 +4,17 @@ using PresenceTracker.Messages;
 namespace PresenceTracker.SignalR.Access;
 
 /// <summary>
-/// Decides what clients may do on hubs and sockets, and in HTTP requests without the API key. Register one as a singleton. It must be
-/// thread-safe. If a method throws or takes more than 30 seconds, the request is rejected.
+/// Decides what clients may do on hubs and sockets, and in HTTP requests without the API key. If a method throws or takes more
+/// than 30 seconds, the request is rejected. To keep the default rules and add your own, derive from
+/// <see cref="StandardPresenceAuthorizer"/>.
 /// </summary>
 /// <remarks>
 /// <para><see cref="MayJoinAsync"/>, <see cref="MayListAsync"/> and <see cref="MayWatchAsync"/> are called again for a client's open
 /// subscriptions when it sends a new token and after <see cref="Tracker.ReauthorizeAsync"/>. A subscription that is rejected then, or is
 /// not decided within 5 seconds, ends. A call that is in progress at that moment is canceled and repeated. Up to 16 topics of one
 /// connection are authorized at the same time.</para>
-/// <para>Without an authorizer, every client can read everything, and an authenticated user can only join under their user id. An anonymous
-/// client can join under any key if the application has no authentication scheme, and cannot join otherwise.</para>
+/// <para>An authorizer that is registered with <c>AddPresenceAuthorizer</c> or <c>AddScoped</c> gets a service scope for each call. Any
+/// other is created once, and must be thread-safe.</para>
 /// </remarks>
 public interface IPresenceAuthorizer
 {
@@ -72,7 +73,7 @@ public interface IPresenceAuthorizer
         string? key,
         string name,
         CancellationToken cancellationToken
-    ) => new(key is null ? PresenceAccess.Refused("Join the topic before you send messages to it.") : PresenceAccess.Allowed);
+    ) => new(key is null ? PresenceAccess.NotJoined : PresenceAccess.Allowed);
 
     /// <summary>
     /// Checks, changes or saves a client's message before it is delivered. Called after <see cref="MaySendAsync"/>, at most once for each
@@ -144,6 +145,8 @@ public sealed class PresenceAccess
 
     /// <summary>The error code that the caller receives; null if it is fully authorized.</summary>
     public PresenceErrorCode? Code => Refusal?.Code;
+
+    internal static PresenceAccess NotJoined { get; } = Refused("Join the topic before you send messages to it.");
 
     internal Refusal? Refusal { get; }
 

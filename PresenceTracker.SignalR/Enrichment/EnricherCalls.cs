@@ -1,8 +1,10 @@
 using System.Collections.Frozen;
 using System.Diagnostics.Metrics;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using PresenceTracker.Diagnostics;
+using PresenceTracker.Handlers;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Enrichment;
@@ -63,6 +65,15 @@ internal sealed partial class EnricherCalls : IDisposable
         );
         _meter.Gauge("presence.enricher.cached", () => _cache.Bytes, "By", "Memory used by cached IPresenceEnricher results.");
     }
+
+    public static EnricherCalls Create(IServiceProvider services) =>
+        new(
+            services.GetRequiredService<Tracker>(),
+            services.GetRequiredService<IOptions<PresenceHubOptions>>(),
+            services.GetRequiredService<ILogger<EnricherCalls>>(),
+            services.GetRequiredService<CallbackLifetimes>().Resolve<IPresenceEnricher>(scopes => new ScopedEnricher(scopes)),
+            services.GetService<TimeProvider>()
+        );
 
     /// <summary>Gets the fields of the changed keys. Keys that only leave use the cache, so a mass leave needs no lookup.</summary>
     public ValueTask<IReadOnlyDictionary<string, Meta>> FetchAsync(string topic, IEnumerable<PresenceEvent> changes)

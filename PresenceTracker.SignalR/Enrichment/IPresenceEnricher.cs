@@ -2,7 +2,7 @@ namespace PresenceTracker.SignalR.Enrichment;
 
 /// <summary>
 /// Looks up fields that clients receive next to a key's metas, such as a user's name and picture. It corresponds to <c>fetch</c> in
-/// Phoenix. Register one as a singleton. It must be thread-safe.
+/// Phoenix. Register one as scoped to get a service scope for each call, or as a singleton, which must be thread-safe.
 /// </summary>
 /// <remarks>
 /// <para>All clients of a topic receive the same fields, in states, diffs and lists. The enricher therefore runs outside any request, and

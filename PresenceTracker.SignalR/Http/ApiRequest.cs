@@ -132,13 +132,16 @@ internal sealed class ApiRequest(HttpContext context)
     }
 
     /// <summary>
-    /// Whether a request that reveals topic names lacks the API key. An authorizer can stand in for the key, but not for an anonymous
+    /// Whether a request that reveals topic names lacks the API key. A rule for listing can stand in for the key, but not for an anonymous
     /// caller of an application with authentication: adding an authorizer must not open these routes to the public.
     /// </summary>
     public async ValueTask<bool> NeedsApiKeyForTopicNamesAsync() =>
         Options.ApiKey is not null
         && !HasApiKey
-        && (!Policy.HasAuthorizer || (RequesterOf(Caller).IsAnonymous && await Policy.CanAuthenticateAsync().ConfigureAwait(false)));
+        && (
+            !await Policy.DecidesListingAsync().ConfigureAwait(false)
+            || (RequesterOf(Caller).IsAnonymous && await Policy.CanAuthenticateAsync().ConfigureAwait(false))
+        );
 
     /// <returns>The key's last-seen time and those of its topics that the caller may list. A hidden key has neither.</returns>
     /// <exception cref="PresenceRefusedException">The caller may not see whether the key is online.</exception>

@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using PresenceTracker.Diagnostics;
+using PresenceTracker.Handlers;
 using PresenceTracker.SignalR.Configuration;
 using PresenceTracker.SignalR.Enrichment;
 using PresenceTracker.SignalR.Feeds;
@@ -106,9 +107,12 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
         services.TryAddSingleton<SignOuts>();
         services.AddHostedService<UserInspector.Starter>().TryAddSingleton<UserInspector>();
         services.TryAddSingleton<IPresenceAuthorizer, UserIdAuthorizer>();
-        services.TryAddSingleton<AccessPolicy>();
+        CallbackLifetimes.AddTo(services);
+        services.TryAddSingleton(provider =>
+            ActivatorUtilities.CreateInstance<AccessPolicy>(provider, ApplicationAuthorizer.Resolve(provider))
+        );
         services.TryAddSingleton<SessionRegistry>();
-        services.TryAddSingleton<EnricherCalls>();
+        services.TryAddSingleton(EnricherCalls.Create);
         services.TryAddSingleton(provider =>
         {
             var sessions = provider.GetRequiredService<SessionRegistry>();

@@ -52,13 +52,6 @@ public abstract class Given
         return new Cleanup(page);
     }
 
-    public sealed record User(string Id, string Name);
-
-    public interface Users
-    {
-        Task<IReadOnlyList<User>> FindAsync(IEnumerable<string> ids, CancellationToken cancellationToken);
-    }
-
     public interface Database
     {
         Task InsertAsync(string id, DateTimeOffset? at, string topic, string key, KeyChange change, CancellationToken cancellationToken);

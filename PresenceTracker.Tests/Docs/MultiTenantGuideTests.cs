@@ -89,7 +89,7 @@ public sealed class MultiTenantGuideTests(HelpDeskCluster cluster) : IClassFixtu
 
                 await using var page = new PageProbe(watchOnly: false, acme.Key);
                 await page.OpenAsync(globex);
-                await page.UntilAsync("You do not have access.");
+                await page.UntilAsync("the key must be the user id.");
                 Assert.DoesNotContain("spam", page.Received, StringComparison.Ordinal);
             }
         );

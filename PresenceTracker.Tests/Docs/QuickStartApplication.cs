@@ -23,6 +23,8 @@ internal sealed class QuickStartApplication : IAsyncDisposable
         Builder.Configuration["PresenceApiKey"] = "secret";
         Builder.Configuration["ConnectionStrings:redis"] = Builder.Configuration["REDIS_URL"] = "rediss://cache.invalid";
         Builder.Services.AddRouting().AddSignalR().AddPresence();
+        Builder.Services.AddDbContext<AppDb>();
+        Builder.Services.PostConfigure<RouteHandlerOptions>(routes => routes.ThrowOnBadRequest = false); // A route may require a query.
         foreach (var type in readersOwn)
             Builder.Services.AddSingleton(type, DispatchProxy.Create(type, typeof(StandIn)));
 

@@ -16,6 +16,7 @@ internal static class Snippets
         var trees = snippets
             .Select((snippet, index) => CSharpSyntaxTree.ParseText(WrapInClass(snippet, index, parameters)))
             .Prepend(CSharpSyntaxTree.ParseText($"{CompilerInputs.WebUsings}\nglobal using static PresenceTracker.Tests.Docs.Given;"))
+            .Append(CSharpSyntaxTree.ParseText($"global using {nameof(AppDb)} = {typeof(AppDb).FullName};"))
             .Append(CSharpSyntaxTree.ParseText($"global using static {typeof(AzureStandIn).FullName};"));
         using var assembly = new MemoryStream();
         var diagnostics = CSharpCompilation

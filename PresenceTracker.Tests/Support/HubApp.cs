@@ -1,6 +1,7 @@
 using System.Security.Claims;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.Extensions.Hosting;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Http;
 using PresenceTracker.SignalR.Hubs;
@@ -39,6 +40,7 @@ internal sealed class HubApp : WebServer
     /// <param name="configure">Sets the hub options.</param>
     /// <param name="map">Adds middleware and endpoints.</param>
     /// <param name="authorizer">Replaces the default authorizer.</param>
+    /// <param name="validatesServices">Whether the container checks scopes and dependencies, as it does in Development.</param>
     public static async Task<HubApp> StartAsync(
         string hocon = "",
         HubApp? first = null,
@@ -47,7 +49,8 @@ internal sealed class HubApp : WebServer
         Action<WebApplication>? map = null,
         Action<PresenceHubOptions>? configure = null,
         IPresenceAuthorizer? authorizer = null,
-        bool waitsUntilReady = true
+        bool waitsUntilReady = true,
+        bool validatesServices = false
     )
     {
         var builder = NewBuilder("akka.loglevel = WARNING, akka.stdout-loglevel = WARNING\n" + hocon, first, url);
@@ -64,6 +67,8 @@ internal sealed class HubApp : WebServer
         if (authorizer is not null)
             builder.Services.AddSingleton(authorizer);
         add?.Invoke(builder.Services);
+        if (validatesServices)
+            builder.Host.UseDefaultServiceProvider(container => container.ValidateOnBuild = container.ValidateScopes = true);
         var app = builder.Build();
         app.MapPresenceHub();
         app.MapPresenceSocket();

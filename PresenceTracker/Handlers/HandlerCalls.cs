@@ -9,7 +9,7 @@ internal sealed class HandlerCalls(IPresenceHandler handler, TimeProvider time, 
 {
     private readonly LogThrottle _traces = new(time);
 
-    public string Name { get; } = handler.GetType().Name;
+    public string Name { get; } = ScopedHandler.TypeOf(handler).Name;
 
     public async Task HandleAsync(HandlerEvent next, CancellationToken cancellationToken)
     {

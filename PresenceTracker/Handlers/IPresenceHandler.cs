@@ -2,11 +2,12 @@ namespace PresenceTracker.Handlers;
 
 /// <summary>
 /// Receives every join, update and leave in any topic, on the server. Use a handler to record attendance, clean up, or decide whether to
-/// send a push notification. Register it with <c>AddPresenceHandler</c>.
+/// send a push notification. Register it with <c>AddPresenceHandler</c>, or with <c>AddScopedPresenceHandler</c> to get a service
+/// scope for each call.
 /// </summary>
 /// <remarks>
 /// <para>The events of one key in one topic arrive in order, one call at a time. Events of different topics can arrive concurrently, so a
-/// handler must be thread-safe.</para>
+/// singleton handler must be thread-safe.</para>
 /// <para>If a handler throws, the exception is logged and the event is not repeated. A slow handler delays only its own events, provided
 /// that it awaits and does not block a thread. A handler that falls too far behind receives only the net change up to the current state,
 /// in which leaves have the reason <see cref="LeaveReason.Unobserved"/>. The limit is <c>presence.subscriber-queue</c> batches of changes

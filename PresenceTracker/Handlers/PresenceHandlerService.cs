@@ -71,7 +71,7 @@ internal sealed class PresenceHandlerService(
     }
 
     private EventReporter ReporterFor(IPresenceHandler handler) =>
-        new(tracker, handler.GetType().ToString(), new HandlerCalls(handler, tracker.SystemClock, logger), logger);
+        new(tracker, ScopedHandler.TypeOf(handler).ToString(), new HandlerCalls(handler, tracker.SystemClock, logger), logger);
 
     private async Task<ShardSubscription> SubscribeAsync(PresenceHandlerScope scope, int shard)
     {

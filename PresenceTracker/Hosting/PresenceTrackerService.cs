@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Diagnostics;
+using PresenceTracker.Handlers;
 
 namespace PresenceTracker.Hosting;
 
@@ -31,6 +32,7 @@ internal sealed class PresenceTrackerService(
     {
         var node = _node ??= NodeOf(services);
         services.GetRequiredService<ApplicationNode>().CheckSingleTracker(services);
+        services.GetRequiredService<CallbackLifetimes>().WarnOfUnusedHandlers();
 
         // The server must not accept a banned user just after a restart.
         await node.Tracker.WaitForStoreAsync(cancellationToken).ConfigureAwait(false);

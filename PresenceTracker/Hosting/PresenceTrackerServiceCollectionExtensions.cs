@@ -37,6 +37,7 @@ public static class PresenceTrackerServiceCollectionExtensions
         services.TryAddSingleton(_ => new ApplicationNode(services));
         services.TryAddSingleton(provider => provider.GetRequiredService<ApplicationNode>().Start(provider));
         services.TryAddSingleton(provider => provider.GetRequiredService<PresenceNode>().Tracker);
+        CallbackLifetimes.AddTo(services);
         services.AddHostedService<PresenceTrackerService>();
         return services;
     }
@@ -57,17 +58,29 @@ public static class PresenceTrackerServiceCollectionExtensions
         services.AddPresenceTracker(options => NodeSection.Read(section, options));
 
     /// <summary>Registers a server-side handler that is called for every join, update and leave after the node starts.</summary>
+    /// <remarks>The handler is a singleton. If it needs a scoped service, use <see cref="AddScopedPresenceHandler"/>.</remarks>
     public static IServiceCollection AddPresenceHandler<THandler>(this IServiceCollection services)
-        where THandler : class, IPresenceHandler
-    {
-        services.AddSingleton<IPresenceHandler, THandler>();
-        services.AddHostedService<PresenceHandlerService>();
-        return services;
-    }
+        where THandler : class, IPresenceHandler => services.AddSingleton<IPresenceHandler, THandler>().AddHandlerService();
+
+    /// <summary>
+    /// Registers a server-side handler that is created in a new service scope for each call, so that it can use a <c>DbContext</c>.
+    /// </summary>
+    /// <remarks>One more instance is created at startup, to read its <see cref="IPresenceHandler.Scope"/>.</remarks>
+    public static IServiceCollection AddScopedPresenceHandler<THandler>(this IServiceCollection services)
+        where THandler : class, IPresenceHandler => services.AddScoped<IPresenceHandler, THandler>().AddHandlerService();
 
     internal static void AddPresenceTrackerIfMissing(this IServiceCollection services)
     {
         if (services.All(service => service.ServiceType != typeof(Tracker)))
             services.AddPresenceTracker();
+    }
+
+    private static IServiceCollection AddHandlerService(this IServiceCollection services)
+    {
+        CallbackLifetimes.AddTo(services);
+        services.TryAddSingleton<RegisteredHandlers>();
+        return services.AddHostedService(provider =>
+            ActivatorUtilities.CreateInstance<PresenceHandlerService>(provider, provider.GetRequiredService<RegisteredHandlers>().All)
+        );
     }
 }

@@ -18,7 +18,7 @@ public enum SendingEndpoint
     SupabaseHttpSend,
 }
 
-/// <summary>The user ann, who is present in a topic and sends text to it. The server must use <see cref="HubApp.SignInByQuery"/>.</summary>
+/// <summary>A user who is present in a topic and sends text to it. The server must use <see cref="HubApp.SignInByQuery"/>.</summary>
 /// <param name="Send">Returns the code of the rejection, or null.</param>
 /// <param name="Disconnect">Ends the connection or the requests, without waiting for replies.</param>
 internal sealed record MessageSender(Func<string, Task<string?>> Send, Func<Task> Disconnect) : IAsyncDisposable
@@ -27,15 +27,21 @@ internal sealed record MessageSender(Func<string, Task<string?>> Send, Func<Task
 
     private const string Name = "new_msg";
 
-    public static Task<MessageSender> ConnectAsync(HubApp app, SendingEndpoint endpoint) =>
+    public static Task<MessageSender> ConnectAsync(HubApp app, SendingEndpoint endpoint, string user = "ann") =>
         endpoint switch
         {
-            SendingEndpoint.Hub => OfHubAsync(app),
-            SendingEndpoint.Phoenix or SendingEndpoint.Supabase => OfSocketAsync(app, isSupabase: endpoint == SendingEndpoint.Supabase),
-            SendingEndpoint.BlazorServer or SendingEndpoint.BlazorWebAssembly => OfPageAsync(app, endpoint),
-            SendingEndpoint.Http => OfHttpAsync(app, $"/api/topics/{Topic}/messages?name={Name}&user=ann", text => text),
-            SendingEndpoint.SupabaseHttpSend => OfHttpAsync(app, $"/realtime/v1/api/broadcast/chat/events/{Name}?user=ann", text => text),
-            _ => OfHttpAsync(app, "/realtime/v1/api/broadcast?user=ann", text =>
+            SendingEndpoint.Hub => OfHubAsync(app, user),
+            SendingEndpoint.Phoenix or SendingEndpoint.Supabase => OfSocketAsync(
+                app,
+                user,
+                isSupabase: endpoint == SendingEndpoint.Supabase
+            ),
+            SendingEndpoint.BlazorServer or SendingEndpoint.BlazorWebAssembly => OfPageAsync(app, user, endpoint),
+            SendingEndpoint.Http => OfHttpAsync(app, user, $"/api/topics/{Topic}/messages?name={Name}&user={user}", text => text),
+            SendingEndpoint.SupabaseHttpSend => OfHttpAsync(app, user, $"/realtime/v1/api/broadcast/chat/events/{Name}?user={user}", text =>
+                text
+            ),
+            _ => OfHttpAsync(app, user, $"/realtime/v1/api/broadcast?user={user}", text =>
                 JsonNode.Parse($$"""{"messages":[{"topic":"chat","event":"{{Name}}","payload":"{{text}}"}]}""")!
             ),
         };
@@ -45,9 +51,9 @@ internal sealed record MessageSender(Func<string, Task<string?>> Send, Func<Task
     private static string? CodeIn(string json) =>
         Regex.Match(json, "\"code\":\"(\\w+)\"") is { Success: true } code ? code.Groups[1].Value : null;
 
-    private static async Task<MessageSender> OfHubAsync(HubApp app)
+    private static async Task<MessageSender> OfHubAsync(HubApp app, string user)
     {
-        var client = new PresenceHubClient(new HubConnectionBuilder().WithUrl($"{app.Hub}?user=ann").Build());
+        var client = new PresenceHubClient(new HubConnectionBuilder().WithUrl($"{app.Hub}?user={user}").Build());
         var room = new PresenceRoom(client, Topic);
         client.Start();
         await room.JoinAsync().InTime();
@@ -59,11 +65,11 @@ internal sealed record MessageSender(Func<string, Task<string?>> Send, Func<Task
                 : null;
     }
 
-    private static async Task<MessageSender> OfSocketAsync(HubApp app, bool isSupabase)
+    private static async Task<MessageSender> OfSocketAsync(HubApp app, string user, bool isSupabase)
     {
-        var socket = await SocketClient.ConnectAsync(app.Url, "?vsn=2.0.0&user=ann");
+        var socket = await SocketClient.ConnectAsync(app.Url, $"?vsn=2.0.0&user={user}");
         Task<string?> previous = Task.FromResult<string?>(null);
-        Assert.Null(await PushAsync("phx_join", isSupabase ? """{"config":{"broadcast":{"ack":true}}}""" : """{"key":"ann"}"""));
+        Assert.Null(await PushAsync("phx_join", isSupabase ? """{"config":{"broadcast":{"ack":true}}}""" : $$"""{"key":"{{user}}"}"""));
         if (isSupabase)
             Assert.Null(await PushAsync("presence", """{"event":"track"}"""));
         return new(
@@ -81,10 +87,10 @@ internal sealed record MessageSender(Func<string, Task<string?>> Send, Func<Task
         }
     }
 
-    private static async Task<MessageSender> OfPageAsync(HubApp app, SendingEndpoint endpoint)
+    private static async Task<MessageSender> OfPageAsync(HubApp app, string user, SendingEndpoint endpoint)
     {
-        var circuit = endpoint == SendingEndpoint.BlazorServer ? new BlazorPage(app.Services, "ann") : null;
-        var browser = circuit is null ? InteractivePage.BrowserServices(app, "ann") : null;
+        var circuit = endpoint == SendingEndpoint.BlazorServer ? new BlazorPage(app.Services, user) : null;
+        var browser = circuit is null ? InteractivePage.BrowserServices(app, user) : null;
         await (circuit?.ConnectAsync() ?? Task.CompletedTask);
         var (page, chat) = (new InteractivePage(circuit?.Services ?? browser!), new ChatPage { Topic = Topic });
         await page.RenderAsync(chat);
@@ -100,9 +106,9 @@ internal sealed record MessageSender(Func<string, Task<string?>> Send, Func<Task
         );
     }
 
-    private static async Task<MessageSender> OfHttpAsync(HubApp app, string path, Func<string, object> bodyOf)
+    private static async Task<MessageSender> OfHttpAsync(HubApp app, string user, string path, Func<string, object> bodyOf)
     {
-        await app.Tracker.TrackAsync(Topic, "ann", Owner.Connection("ann"));
+        await app.Tracker.TrackAsync(Topic, user, Owner.Connection(user));
         var end = new CancellationTokenSource();
         return new(SendAsync, end.CancelAsync);
 

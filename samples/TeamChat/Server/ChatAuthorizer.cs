@@ -48,7 +48,7 @@ internal sealed class ChatAuthorizer(ChatDatabase database, Tracker tracker) : I
         string key,
         Meta meta,
         CancellationToken cancellationToken
-    ) => new(tracker.CreateMeta(meta.As<MemberMeta>()! with { Name = caller.User!.Identity!.Name!, Simulated = false }));
+    ) => new(tracker.CreateMeta(meta.As<MemberMeta>()! with { Name = caller.User!.FindFirst("name")!.Value, Simulated = false }));
 
     public async ValueTask<bool> IsInvisibleAsync(PresenceCaller caller, string topic, string key, CancellationToken cancellationToken) =>
         await database.FindUserAsync(key) is { Status: "invisible" };

@@ -1,0 +1,213 @@
+using System.Threading.Channels;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
+using PresenceTracker.Handlers;
+using PresenceTracker.Messages;
+using PresenceTracker.SignalR.Access;
+using PresenceTracker.SignalR.Enrichment;
+
+namespace PresenceTracker.Tests.Library.Handlers;
+
+/// <summary>The service lifetimes of authorizers, enrichers and handlers.</summary>
+public sealed class CallbackLifetimeTests : WebServerTest
+{
+    private readonly Channel<Call> _calls = Channel.CreateUnbounded<Call>();
+    private readonly RecordingLoggerProvider _log = new("PresenceTracker");
+    private readonly FakeTimeProvider _time = new();
+
+    [Fact]
+    public async Task The_scope_of_an_authorizer_outlives_its_timeout_and_ends_with_the_call()
+    {
+        var app = await StartAsync(HubApp.BatchingClock(_time) + (services => services.AddPresenceAuthorizer<Callback>()));
+        await using var ann = await SignalRClient.ConnectAsync(app);
+        await ann.JoinAsync(Room, "ann");
+        var sending = ann.CallAsync("SendToTopic", Room, "new_msg", "hello");
+        var call = await NextCallAsync();
+
+        _time.Advance(TimeSpan.FromSeconds(30));
+        await Assert.ThrowsAsync<HubException>(() => sending);
+
+        await call.EndAndAssertDisposalAsync();
+    }
+
+    [Fact]
+    public async Task An_enricher_gets_a_scope_for_each_call_which_outlives_its_timeout()
+    {
+        var app = await StartAsync(services => services.AddSingleton<TimeProvider>(_time).AddScoped<IPresenceEnricher, Callback>());
+        var (late, slowCall) = await ListAsync("slow");
+        _time.Advance(TimeSpan.FromSeconds(1));
+        Assert.Null((await late)["ann"]!["name"]);
+        await slowCall.EndAndAssertDisposalAsync();
+
+        var (list, call) = await ListAsync("quick");
+        await call.EndAndAssertDisposalAsync();
+        Assert.Equal("Ann", $"{(await list)["ann"]!["name"]}");
+
+        async Task<(Task<JsonObject>, Call)> ListAsync(string topic)
+        {
+            await app.Tracker.TrackAsync(topic, "ann", Owner.Connection("ann"));
+            return (app.GetAsync(WebServer.PathOf(topic, "presences")), await NextCallAsync());
+        }
+    }
+
+    [Fact]
+    public async Task A_scoped_handler_gets_a_scope_for_each_call_and_is_logged_by_its_own_name()
+    {
+        var app = await StartAsync(services => services.AddScopedPresenceHandler<Callback>());
+        await app.Tracker.TrackAsync(Room, "ann", Owner.Connection("ann"));
+        await app.Tracker.TrackAsync(Room, "bob", Owner.Connection("bob"));
+
+        var failing = await NextCallAsync();
+        failing.End.SetException(new IOException("The database is unreachable."));
+        await (await NextCallAsync()).EndAndAssertDisposalAsync();
+
+        Assert.True(failing.Service.Disposed.Task.IsCompleted);
+        AssertLogged("Handler Callback failed");
+    }
+
+    [Fact]
+    public async Task A_scoped_handler_for_one_node_is_reset_in_a_scope()
+    {
+        await StartAsync(services => services.AddScopedPresenceHandler<OneNodeHandler>());
+
+        await (await NextCallAsync()).EndAndAssertDisposalAsync();
+    }
+
+    [Fact]
+    public async Task Handlers_of_every_lifetime_run_side_by_side()
+    {
+        ConcurrentQueue<Counter> created = [];
+        var app = await StartAsync(services =>
+            services
+                .AddSingleton(created)
+                .AddTransient<IPresenceHandler>(_ => new Counter(created, "transient"))
+                .AddScoped<IPresenceHandler>(_ => new Counter(created, "scoped"))
+                .AddPresenceHandler<Counter>()
+        );
+
+        await app.Tracker.TrackAsync(Room, "ann", Owner.Connection("ann"));
+        await app.Tracker.TrackAsync(Room, "bob", Owner.Connection("bob"));
+
+        const string expected = "transient 2, scoped 0, singleton 2, scoped 1 disposed, scoped 1 disposed";
+        await Expect.UntilAsync(() => string.Join(", ", created) == expected, expected);
+        AssertLogged("IPresenceHandler is registered as transient");
+    }
+
+    [Fact]
+    public async Task A_transient_authorizer_stays_one_instance_and_causes_a_warning()
+    {
+        var created = 0;
+        var app = await StartAsync(services =>
+            services.AddTransient<IPresenceAuthorizer>(_ =>
+            {
+                Interlocked.Increment(ref created);
+                return new OpenAuthorizer();
+            })
+        );
+
+        await DisposeAfterTest(await SignalRClient.ConnectAsync(app)).JoinAsync(Room, "ann");
+
+        Assert.Equal(1, created);
+        AssertLogged("IPresenceAuthorizer is registered as transient");
+    }
+
+    [Fact]
+    public async Task A_registration_that_has_no_effect_causes_a_warning()
+    {
+        await StartAsync(services =>
+            services
+                .AddPresenceAuthorizer<Callback>()
+                .AddPresenceAuthorizer<ClaimsPresenceAuthorizer>()
+                .AddScoped<IPresenceHandler, Callback>()
+        );
+
+        AssertLogged("IPresenceAuthorizer is registered 2 times");
+        AssertLogged("IPresenceHandler is registered but receives no events");
+    }
+
+    private void AssertLogged(string text) => Assert.Single(_log.Entries, entry => entry.Text.Contains(text, StringComparison.Ordinal));
+
+    private Task<Call> NextCallAsync() => _calls.Reader.ReadAsync().AsTask().InTime();
+
+    private async Task<HubApp> StartAsync(Action<IServiceCollection> add)
+    {
+        add += services => services.AddSingleton<ILoggerProvider>(_log).AddSingleton(_calls).AddScoped<ScopedService>();
+        return DisposeAfterTest(await HubApp.StartAsync(url: null, add: add, validatesServices: true));
+    }
+
+    private sealed record Call(ScopedService Service, TaskCompletionSource End)
+    {
+        public Task EndAndAssertDisposalAsync()
+        {
+            Assert.False(Service.Disposed.Task.IsCompleted);
+            End.SetResult();
+            return Service.Disposed.Task.InTime();
+        }
+    }
+
+    /// <summary>Its calls ignore cancellation, and last until the test ends them.</summary>
+    private sealed class ScopedService(Channel<Call> calls) : IAsyncDisposable
+    {
+        public TaskCompletionSource Disposed { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public async ValueTask<T> CallAsync<T>(T result)
+        {
+            var call = new Call(this, new(TaskCreationOptions.RunContinuationsAsynchronously));
+            await calls.Writer.WriteAsync(call);
+            await call.End.Task;
+            return result;
+        }
+
+        public ValueTask DisposeAsync()
+        {
+            Disposed.SetResult();
+            return default;
+        }
+    }
+
+    private sealed class Callback(ScopedService service) : StandardPresenceAuthorizer, IPresenceEnricher, IPresenceHandler
+    {
+        public override ValueTask<TopicMessage> StampMessageAsync(PresenceCaller caller, TopicMessage message, CancellationToken token) =>
+            service.CallAsync(message);
+
+        public async ValueTask<IReadOnlyDictionary<string, Meta>> FetchAsync(
+            string topic,
+            IReadOnlyCollection<string> keys,
+            CancellationToken token
+        ) => await service.CallAsync(keys.ToDictionary(key => key, _ => Metas.From(new { name = "Ann" })));
+
+        public async ValueTask HandleAsync(PresenceEvent change, KeyChange key, CancellationToken token) => await service.CallAsync(change);
+    }
+
+    private sealed class OneNodeHandler(ScopedService service) : IPresenceHandler
+    {
+        public PresenceHandlerScope Scope => PresenceHandlerScope.OneNode;
+
+        public ValueTask HandleAsync(PresenceEvent change, KeyChange key, CancellationToken token) => default;
+
+        public async ValueTask ResetAsync(DateTimeOffset before, CancellationToken token) => await service.CallAsync(before);
+    }
+
+    private sealed class Counter : IPresenceHandler, IDisposable
+    {
+        private readonly string _name;
+        private int _events;
+        private bool _isDisposed;
+
+        public Counter(ConcurrentQueue<Counter> created, string name = "singleton")
+        {
+            _name = name;
+            created.Enqueue(this);
+        }
+
+        public ValueTask HandleAsync(PresenceEvent change, KeyChange key, CancellationToken token)
+        {
+            Interlocked.Increment(ref _events);
+            return default;
+        }
+
+        public void Dispose() => _isDisposed = true;
+
+        public override string ToString() => $"{_name} {_events}{(_isDisposed ? " disposed" : "")}";
+    }
+}
