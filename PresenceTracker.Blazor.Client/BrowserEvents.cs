@@ -3,7 +3,7 @@ using System.Runtime.Versioning;
 
 namespace PresenceTracker.Blazor.Client;
 
-/// <summary>Listens to the browser's window. It imports a global function, so that the package needs no script file.</summary>
+/// <summary>Listens to the browser's window. It imports a global function, so that it needs no script file.</summary>
 [SupportedOSPlatform("browser")]
 internal static partial class BrowserEvents
 {

@@ -11,7 +11,7 @@ namespace PresenceTracker.Blazor.Client;
 internal sealed class MessageChannel : IDisposable
 {
     private readonly PageConnection _connection; // The page's shared client, connected from Acquire or OpenRoom until the release.
-    private readonly PresenceRoom _room; // The client's handle for the topic. It raises Said for each message.
+    private readonly PresenceRoom _room; // The client's handle for the topic. It raises MessageReceived for each message.
     private readonly Func<Action, Task> _dispatch;
     private readonly Action _errorChanged;
     private readonly ILogger _logger;
@@ -40,7 +40,7 @@ internal sealed class MessageChannel : IDisposable
     {
         var wasPaused = _pausedTopics?.AddListener(Topic) == true;
         var callbacks = _callbacks = new MessageCallbacks(callback, _dispatch, _logger);
-        _room.Said += message =>
+        _room.MessageReceived += message =>
         {
             if (name is null || message.Name == name)
                 callbacks.Enqueue(new(MessageEventKind.Message, message));
@@ -59,22 +59,8 @@ internal sealed class MessageChannel : IDisposable
         return error is null;
     }
 
-    public void Dispose()
-    {
-        if (_isDisposed)
-            return;
-
-        _isDisposed = true;
-        _callbacks?.Dispose();
-        if (_callbacks is not null)
-            _pausedTopics?.RemoveListener(Topic);
-        _ = _connection.CloseRoomAsync(_room);
-    }
-
-    private static HubException Unavailable(string message, Exception? cause = null) =>
-        new HubException(message, cause).WithCode(PresenceErrorCodes.Unavailable);
-
-    private async Task<HubException?> SendAsync(string name, object? payload)
+    /// <returns>Why the message was not sent, or null. <see cref="Error"/> does not change.</returns>
+    public async Task<HubException?> SendAsync(string name, object? payload)
     {
         // The connection stays open for this message, even if the page navigates away now.
         var client = _connection.Acquire();
@@ -99,6 +85,21 @@ internal sealed class MessageChannel : IDisposable
             _ = _connection.ReleaseAsync(view: null);
         }
     }
+
+    public void Dispose()
+    {
+        if (_isDisposed)
+            return;
+
+        _isDisposed = true;
+        _callbacks?.Dispose();
+        if (_callbacks is not null)
+            _pausedTopics?.RemoveListener(Topic);
+        _ = _connection.CloseRoomAsync(_room);
+    }
+
+    private static HubException Unavailable(string message, Exception? cause = null) =>
+        new HubException(message, cause).WithCode(PresenceErrorCodes.Unavailable);
 
     private void UpdateError()
     {

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Components.Server.Circuits;
+using PresenceTracker.Blazor.Client;
 using PresenceTracker.SignalR.Hubs.Clients;
 
 namespace PresenceTracker.Blazor;
@@ -7,13 +8,14 @@ namespace PresenceTracker.Blazor;
 /// Forwards circuit lifecycle events to <see cref="CircuitPresence"/>. It does not await them, so that a slow or failed tracker cannot
 /// delay the page or terminate its circuit.
 /// </summary>
-internal sealed class PresenceCircuitHandler(CircuitPresence presence) : CircuitHandler
+internal sealed class PresenceCircuitHandler(CircuitPresence presence, CircuitEvents events) : CircuitHandler
 {
     public override Task OnConnectionUpAsync(Circuit circuit, CancellationToken cancellationToken)
     {
         // Link the circuit's SignalR connection to its session, so that a stopping node can look up the connection's presences.
         ClientActivity.Current?.Live?.Session = () => presence.Client.Session;
         presence.Background.Observe(nameof(PresenceCircuitHandler), presence.ConnectedAsync());
+        events.OnConnected();
         return Task.CompletedTask;
     }
 

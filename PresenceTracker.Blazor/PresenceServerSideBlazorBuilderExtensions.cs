@@ -35,6 +35,7 @@ public static class PresenceServerSideBlazorBuilderExtensions
         HubAdmission.AddTo(builder.Services);
         ScriptCaching.AddTo(builder.Services);
         builder.Services.TryAddSingleton(services => new CircuitPolicy(services.GetRequiredService<AccessPolicy>().WithTrustedTopics()));
+        builder.Services.TryAddScoped<CircuitEvents>();
         builder.Services.TryAddScoped<CircuitClient>();
         builder.Services.Replace(ServiceDescriptor.Singleton(new PresenceViewSource.Registration(typeof(CircuitViewSource))));
         builder.Services.Replace(

@@ -18,6 +18,8 @@ namespace PresenceTracker.EndToEndTests.Browser;
 /// </summary>
 public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFixture<Chromium>
 {
+    private const string UnsentLines = ".presence-unsent > p";
+
     private static readonly string Sample = SampleProcess.AssemblyPathOf("BlazorServer");
 
     [BrowserFact]
@@ -107,6 +109,120 @@ public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFi
         await chromium.ClosePagesAsync();
     }
 
+    [BrowserFact]
+    public async Task Lines_that_are_typed_during_a_stall_arrive_once_and_in_order_after_the_reconnect()
+    {
+        var (server, link, ann) = await OpenChatAsync();
+        await using var delivered = await server.Tracker.SubscribeMessagesAsync("lobby");
+
+        link.DropsReplies = true;
+        await ann.Keyboard.TypeAsync("one\n");
+        await delivered.Messages().FirstAsync(message => message.Name == "new_msg").AsTask().InTime();
+        link.DropsRequests = true;
+        await ann.Keyboard.TypeAsync("two\nthree\nfo");
+        link.Partition();
+        link.Heal();
+
+        await LogShowsAsync(ann, "ann: hi ann: one ann: two ann: three");
+        await ann.Keyboard.TypeAsync("ur\n");
+        await LogShowsAsync(ann, "ann: hi ann: one ann: two ann: three ann: four");
+        await Assertions.Expect(ann.Locator(UnsentLines)).ToHaveCountAsync(0);
+        await chromium.ClosePagesAsync();
+    }
+
+    [BrowserFact]
+    public async Task Enter_under_the_reconnect_overlay_keeps_the_page_and_the_line()
+    {
+        var (_, link, ann) = await OpenChatAsync();
+
+        link.Partition();
+        await Assertions.Expect(ann.GetByText("Rejoining the server")).ToBeVisibleAsync();
+        await ann.Keyboard.TypeAsync("one\n");
+        link.Heal();
+
+        await LogShowsAsync(ann, "ann: hi ann: one");
+        await chromium.ClosePagesAsync();
+    }
+
+    [BrowserFact]
+    public async Task Unconfirmed_lines_and_the_draft_survive_a_move_to_another_server_and_belong_to_their_user()
+    {
+        var (server, link, ann) = await OpenChatAsync();
+        link.DropsRequests = true;
+        await ann.Keyboard.TypeAsync("<b>one\ntwo\ndraft");
+        link.Preferred = (await StartAsync(server)).Url;
+        link.Partition();
+        link.Heal();
+        await Assertions.Expect(ann.Locator("[data-state=unconfirmed] > q")).ToHaveTextAsync(["<b>one", "two"]);
+
+        await ReloadAsAsync("bob");
+        await Assertions.Expect(ann.Locator("input")).ToBeEmptyAsync();
+        await Assertions.Expect(ann.Locator(UnsentLines)).ToHaveCountAsync(0);
+
+        await ReloadAsAsync("ann");
+        await ann.GetByText("Discard").Last.ClickAsync();
+        await ann.Locator(UnsentLines).GetByText("Retry").DblClickAsync();
+        await ann.Locator("input").PressAsync("Enter");
+        await LogShowsAsync(ann, "ann: <b>one ann: draft");
+        await Assertions.Expect(ann.Locator(UnsentLines)).ToHaveCountAsync(0);
+        await chromium.ClosePagesAsync();
+
+        async Task ReloadAsAsync(string user)
+        {
+            await ann.EvaluateAsync($"document.cookie = 'user={user}'");
+            await ann.ReloadAsync();
+            await Assertions.Expect(ann.Locator("input")).ToBeEnabledAsync();
+        }
+    }
+
+    [BrowserFact]
+    public async Task A_resumed_circuit_keeps_the_lines_and_the_draft_even_if_the_browser_stores_nothing()
+    {
+        var (_, _, ann) = await OpenChatAsync();
+        await ann.EvaluateAsync("() => { Storage.prototype.setItem = () => { throw new DOMException('Full', 'QuotaExceededError'); }; }");
+
+        await ann.EvaluateAsync("() => Blazor.pauseCircuit()");
+        await ann.Keyboard.TypeAsync("one\ntw");
+        await ann.EvaluateAsync("() => Blazor.resumeCircuit()");
+
+        await Assertions.Expect(ann.Locator(UnsentLines).GetByText("Retry")).ToBeVisibleAsync();
+        await ann.Keyboard.TypeAsync("o\n");
+        await ann.Locator(UnsentLines).GetByText("Retry").ClickAsync();
+        await LogShowsAsync(ann, "ann: two ann: one");
+        await chromium.ClosePagesAsync();
+    }
+
+    [BrowserFact]
+    public async Task The_Enter_that_confirms_a_composition_sends_nothing()
+    {
+        var (_, _, ann) = await OpenChatAsync();
+        var keyboard = await ann.Context.NewCDPSessionAsync(ann);
+
+        await keyboard.SendAsync(
+            "Input.imeSetComposition",
+            new()
+            {
+                ["text"] = "にほん",
+                ["selectionStart"] = 3,
+                ["selectionEnd"] = 3,
+            }
+        );
+        await keyboard.SendAsync(
+            "Input.dispatchKeyEvent",
+            new()
+            {
+                ["type"] = "keyDown",
+                ["key"] = "Enter",
+                ["windowsVirtualKeyCode"] = 229,
+            }
+        );
+        await ann.Keyboard.InsertTextAsync("日本");
+        await ann.Keyboard.TypeAsync("!\n");
+
+        await LogShowsAsync(ann, "ann: hi ann: 日本!");
+        await chromium.ClosePagesAsync();
+    }
+
     private static async Task SayAsync(IPage page, string text)
     {
         await page.Locator("input").FillAsync(text);
@@ -168,6 +284,19 @@ public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFi
                 }
             )
         );
+
+    /// <summary>Opens the chat through a link that can fail, and sends "hi".</summary>
+    private async Task<(HubApp Server, Balancer Link, IPage Page)> OpenChatAsync()
+    {
+        var server = await StartAsync(seed: null);
+        var link = DisposeAfterTest(new Balancer(server.Url));
+        var ann = await NewPageAsync(server, "ann");
+        await ann.GotoAsync($"{link.Url}?name=ann");
+        await SayAsync(ann, "hi");
+        await LogShowsAsync(ann, "ann: hi");
+        await Assertions.Expect(ann.Locator(UnsentLines)).ToHaveCountAsync(0);
+        return (server, link, ann);
+    }
 
     private async Task<IPage> NewPageAsync(HubApp server, string user)
     {

@@ -1,3 +1,4 @@
+using Microsoft.EntityFrameworkCore;
 using PresenceTracker.EndToEndTests.Clients;
 using PresenceTracker.Tests.Docs;
 
@@ -5,16 +6,16 @@ namespace PresenceTracker.EndToEndTests.Packages;
 
 /// <summary>
 /// The code of "Keep a chat history" in the Blazor template, with what the guide leaves to its reader. The pages are <c>/server</c>,
-/// <c>/webassembly</c> and <c>/react.html</c>. The user is in a cookie, and the option <c>Database</c> is the URL of the stored lines.
+/// <c>/webassembly</c> and <c>/react.html</c>. The user is in a cookie.
 /// </summary>
 internal static class ChatHistoryApplication
 {
+    public const string FirstRoom = "acme/general";
+
     private const string Services = """
         builder.Services.AddRazorComponents().AddInteractiveServerComponents().AddPresence().UsePresenceAuthorizer().PersistPrerenderedPresences();
-        builder.Services.AddSignalR().AddPresence();
+        builder.Logging.AddFilter("Microsoft.EntityFrameworkCore", LogLevel.Warning);
         builder.Services.AddAuthorization().AddAuthentication().AddScheme<Microsoft.AspNetCore.Authentication.AuthenticationSchemeOptions, CookieUsers>("test", null);
-        builder.Services.AddSingleton<IChatStore, RemoteStore>().AddSingleton<IChatHistory, RemoteStore>();
-        builder.Services.AddSingleton<ChatRules>().AddSingleton<IPresenceAuthorizer, SlowRules>();
         """;
 
     private const string Types = """
@@ -33,47 +34,36 @@ internal static class ChatHistoryApplication
                 : AuthenticateResult.NoResult());
         }
 
-        public sealed class RemoteStore(IConfiguration settings) : IChatStore
+        public sealed class SlowRules(ChatDb db) : ChatRules(db)
         {
-            private readonly HttpClient _http = new() { BaseAddress = new(settings["Database"]!) };
-
-            public async Task<ChatLine[]> LoadAsync(string room) => (await _http.GetFromJsonAsync<ChatLine[]>(room))!;
-
-            public async Task<ChatLine> AddAsync(string room, string author, string text, CancellationToken token)
+            public override async ValueTask<TopicMessage> StampMessageAsync(PresenceCaller caller, TopicMessage message, CancellationToken token)
             {
-                using var response = await _http.PostAsJsonAsync(room, new ChatLine(0, author, text), token);
-                return (await response.Content.ReadFromJsonAsync<ChatLine>(token))!;
+                var saved = await base.StampMessageAsync(caller, message, token);
+                if (saved.TryAs<ChatLine>(out var line) && line.Text == "stuck")
+                    await Task.Delay(Timeout.Infinite, token);
+                return saved;
             }
-        }
 
-        public sealed class SlowRules(ChatRules rules) : IPresenceAuthorizer
-        {
-            public ValueTask<TopicMessage> StampMessageAsync(PresenceCaller caller, TopicMessage message, CancellationToken token) =>
-                rules.StampMessageAsync(caller, message, token);
-
-            public ValueTask<PresenceAccess> MayJoinAsync(PresenceCaller caller, string topic, string key, CancellationToken token) =>
-                DelayAsync(rules.MayJoinAsync(caller, topic, key, token));
-
-            public ValueTask<PresenceAccess> MayListAsync(PresenceCaller caller, string topic, CancellationToken token) =>
-                DelayAsync(rules.MayListAsync(caller, topic, token));
-
-            public ValueTask<PresenceAccess> MayWatchAsync(PresenceCaller caller, IReadOnlyCollection<string> keys, CancellationToken token) =>
-                rules.MayWatchAsync(caller, keys, token);
-
-            private static async ValueTask<PresenceAccess> DelayAsync(ValueTask<PresenceAccess> answer)
+            public override async ValueTask<PresenceAccess> MayJoinAsync(PresenceCaller caller, string topic, string key, CancellationToken token)
             {
-                await Task.Delay(100);
-                return await answer;
+                await Task.Delay(100, token);
+                return await base.MayJoinAsync(caller, topic, key, token);
+            }
+
+            public override async ValueTask<PresenceAccess> MayListAsync(PresenceCaller caller, string topic, CancellationToken token)
+            {
+                await Task.Delay(100, token);
+                return await base.MayListAsync(caller, topic, token);
             }
         }
         """;
 
     private const string Page = """
-        <button id="change" disabled="@(!RendererInfo.IsInteractive)" @onclick="@(() => _room = _room == "a" ? "b" : "a")">@_room</button>
+        <button id="change" disabled="@(!RendererInfo.IsInteractive)" @onclick="@(() => _room = _room == "acme/general" ? "b" : "acme/general")">@_room</button>
         <ChatRoom Room="@_room" />
         <aside><Sidebar /></aside>
         <PresenceTracker.PresenceView Topic="online" WatchOnly="true" />
-        @code { private string _room = "a"; }
+        @code { private string _room = "acme/general"; }
         """;
 
     private const string TypingPage = """
@@ -90,8 +80,8 @@ internal static class ChatHistoryApplication
         import { ChatRoom } from "./ChatRoom.jsx";
 
         function Page() {
-          const [room, setRoom] = useState("a");
-          return <><button id="change" onClick={() => setRoom(room === "a" ? "b" : "a")}>{room}</button><ChatRoom room={room} /></>;
+          const [room, setRoom] = useState("acme/general");
+          return <><button id="change" onClick={() => setRoom(room === "acme/general" ? "b" : "acme/general")}>{room}</button><ChatRoom room={room} /></>;
         }
 
         createRoot(document.querySelector("main"))
@@ -101,17 +91,22 @@ internal static class ChatHistoryApplication
     public static async Task<UserPrograms> BuildAsync(string folder, string packages)
     {
         var guide = Example.InGuide("chat-history.md");
-        var script = await BundleAsync(guide.Single(example => example.Language == "jsx").Text);
+        var script = await BundleReactPageAsync();
         var programs = await UserPrograms.WithPackagesAsync(folder, packages);
         await programs.AddAutoAsync(application =>
         {
-            var (usings, services, route, rules) = guide[1].Text.Split("\n\n", count: 4) is [var a, var b, var c, var d]
-                ? (a, b, c, d)
-                : default;
-            Insert("Online/Program.cs", "var builder =", usings);
-            Insert("Online/Program.cs", "var app =", $"{services}\n{Services}");
-            Insert("Online/Program.cs", "app.Run();", $"{route}\napp.MapPresenceHub();");
-            Write("Online/ChatRules.cs", $"{usings}\n{rules}");
+            var (load, save) = (guide[1].Text.Split("\n\n", count: 4), guide[2].Text.Split("\n\n", count: 3));
+            var entityFramework = typeof(DbContext).Assembly.GetName().Version!.ToString(3);
+            Insert(
+                "Online/Online.csproj",
+                "</Project>",
+                $"""<ItemGroup><PackageReference Include="Microsoft.EntityFrameworkCore.Sqlite" Version="{entityFramework}" /></ItemGroup>"""
+            );
+            Insert("Online/Program.cs", "var builder =", load[0]);
+            Insert("Online/Program.cs", "var app =", $"{load[1]}\n{save[1].Replace("ChatRules", "SlowRules")}\n{Services}");
+            Insert("Online/Program.cs", "app.Run();", $"{load[2]}\napp.MapPresenceHub();");
+            Write("Online/ChatDb.cs", $"{load[0]}\n{load[3]}");
+            Write("Online/ChatRules.cs", $"{save[0]}\n{save[2].Replace("sealed class", "class")}");
             Write("Online/Types.cs", Types);
             Write("Online/wwwroot/react.js", script);
             Write("Online/wwwroot/react.html", """<!DOCTYPE html><main></main><script src="react.js"></script>""");
@@ -122,8 +117,8 @@ internal static class ChatHistoryApplication
                 """;
             Insert("Online.Client/Program.cs", "await builder.Build()", clientServices);
             Write("Online.Client/ChatLine.cs", guide[0].Text);
-            Write("Online.Client/HttpChatHistory.cs", guide[3].Text);
-            foreach (var component in Example.InGuide("blazor-views.md").Concat(Example.InGuide("blazor-messages.md")).Append(guide[2]))
+            Write("Online.Client/HttpChatHistory.cs", guide[4].Text);
+            foreach (var component in Example.InGuide("blazor-views.md").Concat(Example.InGuide("blazor-messages.md")).Append(guide[3]))
                 Write(component.File!, component.Text);
             Write("Online/Components/Pages/Typing.razor", TypingPage);
             foreach (var mode in (string[])["Server", "WebAssembly"])
@@ -140,12 +135,12 @@ internal static class ChatHistoryApplication
         return programs;
     }
 
-    private static async Task<string> BundleAsync(string component)
+    public static async Task<string> BundleReactPageAsync()
     {
         await JavaScriptClient.BuiltAsync();
         using var folder = new TestFolder();
         var (modules, bundle) = (Path.Combine(JavaScriptClient.Folder, "node_modules"), Path.Combine(folder.FullName, "bundle.js"));
-        folder.Write("ChatRoom.jsx", component);
+        folder.Write("ChatRoom.jsx", Example.InGuide("chat-history.md").Single(example => example.Language == "jsx").Text);
         await ConsoleProcess.ExecuteAsync(
             "env",
             $"NODE_PATH={modules}",

@@ -1,9 +1,5 @@
 using System.Text.RegularExpressions;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
-using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Connections;
-using Microsoft.Extensions.Logging;
 using Microsoft.Playwright;
 using PresenceTracker.EndToEndTests.Browser;
 using PresenceTracker.SignalR.Client;
@@ -20,6 +16,8 @@ public sealed class ChatHistoryTests(PackageFolder packages, Chromium chromium, 
     : WebServerTest,
         IClassFixture<Chromium>
 {
+    private const string FirstRoom = ChatHistoryApplication.FirstRoom;
+
     // The database returns this many lines, as the guide suggests. A page has at least these, and all later ones.
     private const int LoadedLines = 100;
 
@@ -28,11 +26,10 @@ public sealed class ChatHistoryTests(PackageFolder packages, Chromium chromium, 
     // Ports that survive a restart: two for HTTP, and two for the nodes.
     private readonly int[] _ports = [.. Enumerable.Range(0, 4).Select(_ => FreePorts.Take())];
     private readonly ConsoleProcess[] _servers = new ConsoleProcess[2];
-    private readonly List<(string Room, Line Line)> _saved = [];
     private readonly List<Balancer> _links = [];
     private readonly List<PresenceRoom> _senders = [];
     private readonly Dictionary<string, IPage> _pages = [];
-    private readonly TaskCompletionSource _stuckSave = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private ChatHistoryDatabase _database = null!;
     private Func<int, string[]> _argumentsOf = null!;
     private UserPrograms _programs = null!;
     private int _sent;
@@ -42,18 +39,18 @@ public sealed class ChatHistoryTests(PackageFolder packages, Chromium chromium, 
     {
         using var folder = new TestFolder();
         _programs = await ChatHistoryApplication.BuildAsync(folder.FullName, await packages.PackedAsync());
-        var database = await StartDatabaseAsync();
+        _database = new ChatHistoryDatabase(folder.FullName);
         _argumentsOf = server =>
             [
                 $"--urls={UrlOf(server)}",
                 $"--Presence:NodePort={_ports[2 + server]}",
                 $"--Presence:Seeds:0=127.0.0.1:{_ports[3 - server]}",
-                $"--Database={database}",
+                $"--ConnectionStrings:Chat={_database.ConnectionString}",
                 $"--contentRoot={Path.Combine(folder.FullName, "Online", "Online")}",
                 "--environment=Development",
             ];
         await Task.WhenAll(StartServerAsync(0), StartServerAsync(1));
-        await Task.WhenAll(AddSenderAsync("a", 0), AddSenderAsync("a", 1), AddSenderAsync("b", 0), AddSenderAsync("b", 1));
+        await Task.WhenAll(AddSenderAsync(FirstRoom, 0), AddSenderAsync(FirstRoom, 1), AddSenderAsync("b", 0), AddSenderAsync("b", 1));
         await CheckPrerenderingAsync();
         await CheckTypingNamesAsync();
 
@@ -69,6 +66,7 @@ public sealed class ChatHistoryTests(PackageFolder packages, Chromium chromium, 
             await StepAsync($"{clicks} room changes", () =>
                 EachPageAsync(page => page.Locator("#change").ClickAsync(new() { ClickCount = clicks }))
             );
+        await StepAsync("a stall in WebAssembly", () => RetryAfterStallAsync(_pages["webassembly@0"]));
         await StepAsync("a paused circuit", () => Task.WhenAll(PauseAsync(_pages["server@0"]), PauseAsync(_pages["server@1"])));
         await StepAsync("kill -9", KillDuringSaveAsync);
         await StepAsync("the restart", () => StartServerAsync(1));
@@ -149,7 +147,7 @@ public sealed class ChatHistoryTests(PackageFolder packages, Chromium chromium, 
         await sending.WaitAsync(Timeout);
         foreach (var (name, page) in _pages)
             await Eventually.HoldsAsync($"{name} to show the saved lines after {step}", Timeout, () => DifferenceAsync(page));
-        output.WriteLine($"[figure] After {step}: {_pages.Count} pages equal the database, which has {SavedCount()} lines");
+        output.WriteLine($"[figure] After {step}: {_pages.Count} pages equal the database, which has {_database.Count} lines");
     }
 
     private async Task<string?> DifferenceAsync(IPage page)
@@ -158,10 +156,10 @@ public sealed class ChatHistoryTests(PackageFolder packages, Chromium chromium, 
             "() => ['#change:enabled', '[role=log] p'].flatMap(all => [...document.querySelectorAll(all)].map(one => one.textContent))";
         try
         {
-            if (await page.EvaluateAsync<string[]>(read) is not [("a" or "b") and var room, .. var shown])
+            if (await page.EvaluateAsync<string[]>(read) is not [(FirstRoom or "b") and var room, .. var shown])
                 return "a page that is not interactive";
 
-            var saved = LinesOf(room).TakeLast(Math.Max(shown.Length, LoadedLines)).Select(line => $"{line.Author}: {line.Text}").ToList();
+            var saved = _database.LinesOf(room).TakeLast(Math.Max(shown.Length, LoadedLines)).ToList();
             return saved.SequenceEqual(shown)
                 ? null
                 : $"{shown.Length} of {saved.Count} lines, without {string.Join(", ", saved.Except(shown))}";
@@ -172,23 +170,11 @@ public sealed class ChatHistoryTests(PackageFolder packages, Chromium chromium, 
         }
     }
 
-    private Line[] LinesOf(string room)
-    {
-        lock (_saved)
-            return [.. _saved.Where(saved => saved.Room == room).Select(saved => saved.Line)];
-    }
-
-    private int SavedCount()
-    {
-        lock (_saved)
-            return _saved.Count;
-    }
-
     private Task MoreLinesAsync()
     {
-        var expected = SavedCount() + 40;
+        var expected = _database.Count + 40;
         return Eventually.HoldsAsync("more lines", Timeout, () =>
-            Task.FromResult(SavedCount() >= expected ? null : $"{SavedCount()} lines")
+            Task.FromResult(_database.Count >= expected ? null : $"{_database.Count} lines")
         );
     }
 
@@ -202,6 +188,27 @@ public sealed class ChatHistoryTests(PackageFolder packages, Chromium chromium, 
         await Task.WhenAll(sends);
     }
 
+    private async Task RetryAfterStallAsync(IPage page)
+    {
+        var link = _links.Single(link => link.Url.IsBaseOf(new Uri(page.Url)));
+        link.DropsRequests = true;
+        await page.GetByLabel("Message").PressSequentiallyAsync("stalled\ndraft");
+        link.Partition();
+        link.Heal();
+        await Expect(page.Locator("[data-state=unconfirmed] > q")).ToHaveTextAsync("stalled");
+
+        // Each room has its own draft and unsent lines.
+        await page.Locator("#change").ClickAsync();
+        await Expect(page.GetByLabel("Message")).ToBeEmptyAsync();
+        await Expect(page.Locator("q")).ToHaveCountAsync(0);
+
+        await page.ReloadAsync();
+        await page.GetByText("Retry").ClickAsync(new() { Timeout = (float)Timeout.TotalMilliseconds });
+        await Expect(page.Locator("q")).ToHaveCountAsync(0);
+        await Expect(page.GetByLabel("Message")).ToHaveValueAsync("draft");
+        Assert.Single(_database.LinesOf(FirstRoom), "Ann: stalled");
+    }
+
     private async Task PauseAsync(IPage page)
     {
         await page.EvaluateAsync("() => { window.isSamePage = true; return Blazor.pauseCircuit(); }");
@@ -213,7 +220,9 @@ public sealed class ChatHistoryTests(PackageFolder packages, Chromium chromium, 
     private async Task KillDuringSaveAsync()
     {
         _ = _senders[1].SendAsync("new_msg", new { text = "stuck" });
-        await _stuckSave.Task.InTime();
+        await Eventually.HoldsAsync("the save", Timeout, () =>
+            Task.FromResult(_database.LinesOf(FirstRoom).Contains("Bot1: stuck") ? null : "no line")
+        );
         RouteTo(0);
         await _servers[1].KillAsync();
     }
@@ -284,25 +293,4 @@ public sealed class ChatHistoryTests(PackageFolder packages, Chromium chromium, 
         await page.GotoAsync($"{url}{path}", new() { Timeout = (float)Timeout.TotalMilliseconds });
         await Expect(page.Locator("#change")).ToBeEnabledAsync(new() { Timeout = (float)Timeout.TotalMilliseconds });
     }
-
-    private async Task<string> StartDatabaseAsync()
-    {
-        var builder = WebApplication.CreateSlimBuilder();
-        builder.WebHost.UseUrls("http://127.0.0.1:0");
-        builder.Logging.ClearProviders();
-        var database = DisposeAfterTest(builder.Build());
-        database.MapGet("/{room}", (string room) => LinesOf(room).TakeLast(LoadedLines));
-        database.MapPost("/{room}", async (string room, Line line, HttpContext context) =>
-        {
-            lock (_saved)
-                _saved.Add((room, line = line with { Id = _saved.Count + 1 }));
-            if (line.Text == "stuck" && _stuckSave.TrySetResult())
-                await Task.Delay(Timeout, context.RequestAborted);
-            return line;
-        });
-        await database.StartAsync();
-        return database.Urls.Single();
-    }
-
-    private sealed record Line(long Id, string Author, string Text);
 }

@@ -33,6 +33,12 @@ internal sealed class Balancer : IAsyncDisposable
     /// <summary>The server that gets all new connections, as with sticky sessions; null for round robin.</summary>
     public Uri? Preferred { get; set; }
 
+    /// <summary>Discards what clients send, as a dead link does before either side notices. <see cref="Heal"/> resets it.</summary>
+    public bool DropsRequests { get; set; }
+
+    /// <summary>Discards what servers send. <see cref="Heal"/> resets it.</summary>
+    public bool DropsReplies { get; set; }
+
     /// <summary>Breaks all connections, and lets new ones wait until <see cref="Heal"/>.</summary>
     public void Partition()
     {
@@ -55,7 +61,11 @@ internal sealed class Balancer : IAsyncDisposable
         }
     }
 
-    public void Heal() => _healed.TrySetResult();
+    public void Heal()
+    {
+        DropsRequests = DropsReplies = false;
+        _healed.TrySetResult();
+    }
 
     public async ValueTask DisposeAsync()
     {
@@ -133,6 +143,9 @@ internal sealed class Balancer : IAsyncDisposable
         {
             for (var read = await from.ReceiveAsync(buffer); read > 0; read = await from.ReceiveAsync(buffer))
             {
+                if (_clientsByServer.ContainsKey(from) ? DropsReplies : DropsRequests)
+                    continue;
+
                 if (Latency == TimeSpan.Zero)
                     await SendAsync(to, buffer.AsMemory(0, read), after: delayed);
                 else

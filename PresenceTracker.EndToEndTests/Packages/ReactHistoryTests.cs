@@ -1,0 +1,66 @@
+using System.Security.Claims;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Playwright;
+using PresenceTracker.EndToEndTests.Browser;
+using PresenceTracker.Tests.Docs;
+
+namespace PresenceTracker.EndToEndTests.Packages;
+
+/// <summary>The server and the React page of "Keep a chat history".</summary>
+public sealed class ReactHistoryTests(Chromium chromium) : IClassFixture<Chromium>
+{
+    [BrowserFact]
+    public async Task The_page_shows_every_line_of_a_room_with_a_slash_and_with_IDs_too_large_for_a_number()
+    {
+        using var folder = new TestFolder();
+        await using var server = await StartAsync(new ChatHistoryDatabase(folder.FullName));
+        await using var ann = await SignalRClient.ConnectAsync(server);
+        await ann.JoinAsync(ChatHistoryApplication.FirstRoom, "ann");
+        foreach (var text in (string[])["one", "two", "three"])
+            await ann.CallAsync("SendToTopic", ChatHistoryApplication.FirstRoom, "new_msg", new { text });
+
+        var page = await chromium.NewPageAsync();
+        await page.GotoAsync($"{server.Url}");
+        await page.AddScriptTagAsync(new() { Content = await ChatHistoryApplication.BundleReactPageAsync() });
+
+        var lines = Assertions.Expect(page.Locator("[role=log] p"));
+        await lines.ToHaveTextAsync(["Ann: one", "Ann: two", "Ann: three"]);
+        await page.GetByLabel("Message").PressSequentiallyAsync("four\n");
+        await lines.ToHaveTextAsync(["Ann: one", "Ann: two", "Ann: three", "Ann: four"]);
+        await chromium.ClosePagesAsync();
+    }
+
+    private static Task<HubApp> StartAsync(ChatHistoryDatabase database)
+    {
+        var builder = WebApplication.CreateEmptyBuilder(new());
+        builder.Configuration["ConnectionStrings:Chat"] = database.ConnectionString;
+        var snippets = Example
+            .InGuide("chat-history.md")
+            .Where(example => example.Language == "csharp")
+            .Select(example => example with { Text = example.Text.Replace("builder.Services", "services") });
+        var guide = Snippets.Compile(snippets, "WebApplicationBuilder builder, IServiceCollection services, WebApplication app");
+        return HubApp.StartAsync(
+            validatesServices: true,
+            add: services => Run("AddServicesAsync", services, app: null),
+            map: app =>
+            {
+                app.Use(SignInAsync);
+                app.MapGet("/", () => Results.Content("<!DOCTYPE html><main></main>", "text/html"));
+                Run("RunAsync", new ServiceCollection(), app);
+            }
+        );
+
+        void Run(string method, IServiceCollection services, WebApplication? app)
+        {
+            foreach (var snippet in guide.GetTypes().Where(type => type.BaseType == typeof(Given)))
+                Assert.Null(((Task)snippet.GetMethod(method)!.Invoke(null, [builder, services, app])!).Exception);
+        }
+    }
+
+    private static Task SignInAsync(HttpContext context, RequestDelegate next)
+    {
+        context.User = new(new ClaimsIdentity([new(ClaimTypes.NameIdentifier, "ann"), new Claim("name", "Ann")], "test"));
+        return next(context);
+    }
+}
