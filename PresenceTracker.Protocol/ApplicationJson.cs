@@ -7,94 +7,86 @@ using System.Text.Json.Serialization.Metadata;
 namespace PresenceTracker;
 
 /// <summary>
-/// Serializes an application's types with the web defaults. If a type has no settable property, as is common in games, its public fields
-/// are included. Other types keep their fields out, as usual in System.Text.Json. The tracker and the client for .NET compile this file
-/// too.
+/// Builds the JSON options for an application's metas and payloads. The tracker and the client for .NET compile this file too, so that a
+/// value has the same JSON on both sides. It needs reflection.
 /// </summary>
 internal static class ApplicationJson
 {
-    public static JsonSerializerOptions Options { get; } = CreateOptions();
+    private static readonly ConditionalWeakTable<JsonSerializerOptions, JsonSerializerOptions> Extended = new();
 
-    /// <summary>
-    /// Whether a read-only property returns its own value type, so that serializing it would never end. A vector's normalized vector is an
-    /// example.
-    /// </summary>
-    public static bool IsEndless(JsonTypeInfo type, JsonPropertyInfo property) =>
-        property.PropertyType == type.Type && type.Type.IsValueType && property.Set is null;
+    /// <summary>The options of an application that sets none.</summary>
+    public static JsonSerializerOptions Options { get; } = Create(new JsonSerializerOptions(JsonSerializerDefaults.Web));
 
-    private static JsonSerializerOptions CreateOptions()
+    /// <summary>Returns a read-only copy that supports fields and Newtonsoft's tokens, and uses reflection for unknown types.</summary>
+    public static JsonSerializerOptions Create(JsonSerializerOptions options)
     {
-        var options = new JsonSerializerOptions(JsonSerializerDefaults.Web)
+        var resolvers = options.TypeInfoResolverChain.Append(new DefaultJsonTypeInfoResolver()).Select(Extend);
+        var copy = new JsonSerializerOptions(options)
         {
-            TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { IncludeFields } },
+            TypeInfoResolver = JsonTypeInfoResolver.Combine([new NewtonsoftTokenResolver(), .. resolvers]),
+
+            // Other clients, and code that merges metas, need not put "$type" first.
+            AllowOutOfOrderMetadataProperties = true,
         };
-        options.MakeReadOnly();
-        return options;
+        copy.MakeReadOnly();
+        return copy;
     }
 
-    private static void IncludeFields(JsonTypeInfo type)
+    /// <summary>Like <see cref="Create"/>, but cached, for the options that are passed to a single call. Returns null for null.</summary>
+    public static JsonSerializerOptions? ForCall(JsonSerializerOptions? options) =>
+        options is null ? null : Extended.GetValue(options, Freeze);
+
+    // As the serializer does at the first use. The cached copy would ignore a later change.
+    private static JsonSerializerOptions Freeze(JsonSerializerOptions options)
+    {
+        options.MakeReadOnly(populateMissingResolver: true);
+        return Create(options);
+    }
+
+    // Options have a resolver even if the application has set none, once they have been used.
+    private static IJsonTypeInfoResolver Extend(IJsonTypeInfoResolver resolver)
+    {
+        if (resolver.GetType() != typeof(DefaultJsonTypeInfoResolver))
+            return resolver.WithAddedModifier(type => Modify(type, addsFields: !type.Options.IncludeFields));
+
+        // The application's modifiers run last, so that they can rename or remove the fields.
+        var reflection = new DefaultJsonTypeInfoResolver { Modifiers = { type => Modify(type, addsFields: true) } };
+        foreach (var modifier in ((DefaultJsonTypeInfoResolver)resolver).Modifiers)
+            reflection.Modifiers.Add(modifier);
+        return reflection;
+    }
+
+    private static void Modify(JsonTypeInfo type, bool addsFields)
     {
         if (type.Kind != JsonTypeInfoKind.Object)
             return;
 
-        foreach (var endless in type.Properties.Where(property => IsEndless(type, property)))
-            endless.ShouldSerialize = (_, _) => false;
+        FieldContracts.Modify(type, addsFields);
+        if ((type.UnmappedMemberHandling ?? type.Options.UnmappedMemberHandling) == JsonUnmappedMemberHandling.Disallow)
+            IgnoreDiscriminators(type);
+    }
 
-        const BindingFlags publicInstance = BindingFlags.Instance | BindingFlags.Public;
-        var properties = type.Type.GetProperties(publicInstance);
-        if (properties.Any(property => property.GetSetMethod() is not null && property.GetIndexParameters().Length == 0))
-            return;
+    // A derived type is written with the discriminator of its base. Strict options would reject that when it is read as itself.
+    private static void IgnoreDiscriminators(JsonTypeInfo type)
+    {
+        var ancestors = type.Type.GetInterfaces().ToList();
+        for (var ancestor = type.Type.BaseType; ancestor is not null; ancestor = ancestor.BaseType)
+            ancestors.Add(ancestor);
 
-        foreach (var field in type.Type.GetFields(publicInstance).Where(IsSerializable))
+        foreach (var ancestor in ancestors.Where(ancestor => ancestor.IsDefined(typeof(JsonDerivedTypeAttribute), inherit: false)))
         {
-            // The type may already have a JSON property with the field's name.
-            var name = field.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name
-                ?? type.Options.PropertyNamingPolicy?.ConvertName(field.Name)
-                ?? field.Name;
-            var same = type.Properties.FirstOrDefault(property => property.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
-            if (same is { Get: null, Set: null })
-                type.Properties.Remove(same);
-            else if (same is not null)
+            var name = ancestor.GetCustomAttribute<JsonPolymorphicAttribute>()?.TypeDiscriminatorPropertyName ?? "$type";
+            if (type.Properties.Any(property => property.Name.Equals(name, StringComparison.OrdinalIgnoreCase)))
                 continue;
 
-            var property = type.CreateJsonPropertyInfo(field.FieldType, name);
-            property.AttributeProvider = field;
-            property.CustomConverter = ConverterOf(field);
-            property.NumberHandling = field.GetCustomAttribute<JsonNumberHandlingAttribute>()?.Handling;
-            property.IsRequired = field.IsDefined(typeof(JsonRequiredAttribute));
-            property.Get = field.GetValue;
-            if (!field.IsInitOnly && ConditionOf(field) != JsonIgnoreCondition.WhenReading)
-                property.Set = field.SetValue;
-            property.ShouldSerialize = ConditionOf(field) switch
+            var ignored = new JsonPropertyInfoValues<object>
             {
-                JsonIgnoreCondition.WhenWriting => (_, _) => false,
-                JsonIgnoreCondition.WhenWritingNull => (_, value) => value is not null,
-                JsonIgnoreCondition.WhenWritingDefault => (_, value) => value is not null && !value.Equals(DefaultOf(field.FieldType)),
-                _ => null,
+                DeclaringType = type.Type,
+                PropertyName = name,
+                JsonPropertyName = name,
+                IgnoreCondition = JsonIgnoreCondition.Always,
             };
-            type.Properties.Add(property);
+            type.Properties.Add(JsonMetadataServices.CreatePropertyInfo(type.Options, ignored));
         }
     }
-
-    // System.Text.Json throws for these field types.
-    private static bool IsSerializable(FieldInfo field) =>
-        ConditionOf(field) != JsonIgnoreCondition.Always
-        && field.FieldType != typeof(IntPtr)
-        && !typeof(Delegate).IsAssignableFrom(field.FieldType)
-        && !typeof(MemberInfo).IsAssignableFrom(field.FieldType);
-
-    private static JsonConverter? ConverterOf(FieldInfo field)
-    {
-        if (field.GetCustomAttribute<JsonConverterAttribute>() is not { } attribute)
-            return null;
-        var converter = attribute.CreateConverter(field.FieldType) ?? (JsonConverter)Activator.CreateInstance(attribute.ConverterType!)!;
-
-        // Going through the options lets an enum's converter serve a nullable field too.
-        return new JsonSerializerOptions(JsonSerializerOptions.Web) { Converters = { converter } }.GetConverter(field.FieldType);
-    }
-
-    private static JsonIgnoreCondition? ConditionOf(FieldInfo field) => field.GetCustomAttribute<JsonIgnoreAttribute>()?.Condition;
-
-    private static object? DefaultOf(Type type) =>
-        type.IsValueType && Nullable.GetUnderlyingType(type) is null ? RuntimeHelpers.GetUninitializedObject(type) : null;
 }

@@ -61,7 +61,23 @@ internal sealed class ClientJson
     public static HubException NotSerializable(Exception error) =>
         new HubException($"The arguments cannot be serialized: {error.Message}", error).WithCode(PresenceErrorCodes.InvalidRequest);
 
-    public JsonElement WriteMeta(object? meta) => meta is null ? EmptyObject : Write(meta, _metaOptions);
+    public static JsonElement WithoutMembers(JsonElement json, Func<string, bool> isRemoved)
+    {
+        var members = new Dictionary<string, JsonElement>();
+        foreach (var member in json.EnumerateObject().Where(member => !isRemoved(member.Name)))
+            members[member.Name] = member.Value;
+        return WireValues.ToJson(members);
+    }
+
+    public JsonElement WriteMeta(object? meta)
+    {
+        var json = meta is null ? EmptyObject : Write(meta, _metaOptions);
+
+        // A meta that was read from a list has the members that the server adds.
+        return json.ValueKind == JsonValueKind.Object && json.TryGetProperty("phx_ref", out _)
+            ? WithoutMembers(json, name => name is "phx_ref" or "phx_ref_prev" or "phx_since" or "phx_node")
+            : json;
+    }
 
     public JsonElement WritePayload(object? payload)
     {
@@ -103,13 +119,13 @@ internal sealed class ClientJson
     private static JsonSerializerOptions WithResolver(JsonSerializerOptions options)
     {
         // The trimmer treats IsReflectionEnabledByDefault as a constant, and removes the branch that needs reflection.
-        var resolver = options.TypeInfoResolver;
         if (JsonSerializer.IsReflectionEnabledByDefault)
-            resolver ??= ApplicationJson.Options.TypeInfoResolver;
+            return ApplicationJson.Create(options);
 
         var copy = new JsonSerializerOptions(options)
         {
-            TypeInfoResolver = JsonTypeInfoResolver.Combine(resolver, WireJsonContext.Default),
+            TypeInfoResolver = JsonTypeInfoResolver.Combine(options.TypeInfoResolver, WireJsonContext.Default),
+            AllowOutOfOrderMetadataProperties = true,
         };
         copy.MakeReadOnly();
         return copy;
@@ -117,7 +133,7 @@ internal sealed class ClientJson
 
     /// <summary>
     /// Whether the type, or a type within it, has fields to serialize or a property that would recurse forever.
-    /// <see cref="ApplicationJson"/> handles both, and SignalR's default options do not.
+    /// The connection's options have never applied to such a payload, and its readers rely on that.
     /// </summary>
     private static bool HasFields(Type type, HashSet<Type> seen)
     {
@@ -133,7 +149,7 @@ internal sealed class ClientJson
             return DefaultOptions.GetTypeInfo(type) is { Kind: JsonTypeInfoKind.Object } info
                 && info.Properties.Any(property =>
                     property.AttributeProvider is FieldInfo
-                    || ApplicationJson.IsEndless(info, property)
+                    || FieldContracts.IsEndless(info, property)
                     || HasFields(property.PropertyType, seen)
                 );
         }

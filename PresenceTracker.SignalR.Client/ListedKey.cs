@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
-using PresenceTracker.SignalR.Client.Connections;
 
 namespace PresenceTracker.SignalR.Client;
 
@@ -50,14 +49,8 @@ public sealed record ListedMeta(string Ref, JsonElement Json)
         ClientJson.TryRead(Json, Options, out meta) || ClientJson.TryRead(WithoutServerFields(), Options, out meta);
 
     // Some types read phx_ref, so it is removed only for those that reject it, such as a dictionary of numbers.
-    private JsonElement WithoutServerFields()
-    {
-        if (Json.ValueKind != JsonValueKind.Object)
-            return Json;
-
-        var fields = new Dictionary<string, JsonElement>();
-        foreach (var field in Json.EnumerateObject().Where(field => !field.Name.StartsWith("phx_", StringComparison.Ordinal)))
-            fields[field.Name] = field.Value;
-        return WireValues.ToJson(fields);
-    }
+    private JsonElement WithoutServerFields() =>
+        Json.ValueKind == JsonValueKind.Object
+            ? ClientJson.WithoutMembers(Json, name => name.StartsWith("phx_", StringComparison.Ordinal))
+            : Json;
 }

@@ -101,7 +101,7 @@ public sealed class Meta
     /// </param>
     /// <exception cref="JsonException">The JSON cannot be deserialized as <typeparamref name="T"/>.</exception>
     public T? As<T>(JsonSerializerOptions? options = null) =>
-        JsonSerializer.Deserialize<T>(Utf8.Span, options ?? JsonOptions ?? ApplicationJson.Options);
+        JsonSerializer.Deserialize<T>(Utf8.Span, ApplicationJson.ForCall(options) ?? JsonOptions ?? ApplicationJson.Options);
 
     /// <summary>Deserializes the meta if possible. Prefer it to <see cref="As"/> for metas from clients, which can send any JSON.</summary>
     /// <returns>False if the meta does not match <typeparamref name="T"/>.</returns>

@@ -16,7 +16,8 @@ public static class Metas
     /// </summary>
     /// <remarks>If your tracker has JSON options, call <c>Tracker.CreateMeta</c> instead, which applies them.</remarks>
     /// <exception cref="InvalidMetaException">The value does not serialize to a JSON object that is a valid meta.</exception>
-    public static Meta From<TMeta>(TMeta value, JsonSerializerOptions? options = null) => From(value, options, nameof(value));
+    public static Meta From<TMeta>(TMeta value, JsonSerializerOptions? options = null) =>
+        From(value, ApplicationJson.ForCall(options), nameof(value));
 
     /// <summary>Parses JSON text as a meta.</summary>
     /// <exception cref="InvalidMetaException">The text is not a JSON object that is a valid meta.</exception>
@@ -88,7 +89,7 @@ public static class Metas
     {
         try
         {
-            return JsonSerializer.SerializeToUtf8Bytes(value, options);
+            return PolymorphicJson.Serialize(value, options);
         }
         catch (Exception unserializable) when (unserializable is JsonException or NotSupportedException or ArgumentException)
         {

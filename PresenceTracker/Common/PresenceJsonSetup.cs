@@ -1,5 +1,4 @@
 using System.Text.Json;
-using System.Text.Json.Serialization.Metadata;
 using Akka.Actor.Setup;
 
 namespace PresenceTracker;
@@ -14,14 +13,9 @@ public sealed class PresenceJsonSetup : Setup
     public PresenceJsonSetup(JsonSerializerOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
-        Options = new JsonSerializerOptions(options)
-        {
-            TypeInfoResolver = JsonTypeInfoResolver.Combine(options.TypeInfoResolver, ApplicationJson.Options.TypeInfoResolver),
 
-            // Indentation would count toward the size limits, and be sent to every node and client.
-            WriteIndented = false,
-        };
-        Options.MakeReadOnly();
+        // Indentation would count toward the size limits, and be sent to every node and client.
+        Options = ApplicationJson.Create(new JsonSerializerOptions(options) { WriteIndented = false });
     }
 
     internal JsonSerializerOptions Options { get; }

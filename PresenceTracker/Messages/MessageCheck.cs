@@ -26,7 +26,7 @@ internal static class MessageCheck
         // Serialization runs the caller's getters and converters, which can throw any exception.
         try
         {
-            return JsonSerializer.SerializeToUtf8Bytes(payload, options);
+            return PolymorphicJson.Serialize(payload, options);
         }
         catch (Exception unserializable)
         {

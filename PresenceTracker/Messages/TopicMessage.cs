@@ -36,7 +36,7 @@ public sealed class TopicMessage(string topic, string name, ReadOnlyMemory<byte>
     /// </param>
     /// <exception cref="JsonException">The JSON cannot be deserialized as <typeparamref name="T"/>.</exception>
     public T? As<T>(JsonSerializerOptions? options = null) =>
-        JsonSerializer.Deserialize<T>(Payload.Span, options ?? _jsonOptions ?? ApplicationJson.Options);
+        JsonSerializer.Deserialize<T>(Payload.Span, ApplicationJson.ForCall(options) ?? _jsonOptions ?? ApplicationJson.Options);
 
     /// <summary>Deserializes the payload if possible. Prefer it to <see cref="As"/> for clients' messages, which can be any JSON.</summary>
     /// <returns>False if the payload is null or does not match <typeparamref name="T"/>.</returns>

@@ -1,0 +1,48 @@
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using System.Text.Json;
+
+namespace PresenceTracker;
+
+/// <summary>
+/// Serializes a value with its type discriminator, as the client does. System.Text.Json writes that only if the value is declared as its
+/// polymorphic base type, which an inferred type argument rarely is.
+/// </summary>
+/// <remarks>Serializing everything as <c>object</c> would also publish the members that the caller's declared type leaves out.</remarks>
+internal static class PolymorphicJson
+{
+    public static byte[] Serialize<T>(T value, JsonSerializerOptions options) =>
+        value is not null && Declared<T>.BaseOf(value.GetType(), options) is { } baseType
+            ? JsonSerializer.SerializeToUtf8Bytes(value, baseType, options)
+            : JsonSerializer.SerializeToUtf8Bytes(value, options);
+
+    private static Type? FindBase(Type declared, Type actual, JsonSerializerOptions options)
+    {
+        List<Type> classes = [];
+        for (var type = declared; type is not null; type = type.BaseType)
+            classes.Add(type);
+        return classes.Concat(declared.GetInterfaces()).FirstOrDefault(ancestor => HasDiscriminatorFor(ancestor, actual, options));
+    }
+
+    private static bool HasDiscriminatorFor(Type ancestor, Type actual, JsonSerializerOptions options)
+    {
+        try
+        {
+            var derivedTypes = options.GetTypeInfo(ancestor).PolymorphismOptions?.DerivedTypes ?? [];
+            return derivedTypes.Any(derived => derived.DerivedType == actual && derived.TypeDiscriminator is not null);
+        }
+        catch (Exception)
+        {
+            // The application's converter factories and modifiers need not support a type that it never serializes.
+            return false;
+        }
+    }
+
+    private static class Declared<T>
+    {
+        private static readonly ConditionalWeakTable<JsonSerializerOptions, ConcurrentDictionary<Type, Type?>> Bases = [];
+
+        public static Type? BaseOf(Type actual, JsonSerializerOptions options) =>
+            Bases.GetOrCreateValue(options).GetOrAdd(actual, static (actual, options) => FindBase(typeof(T), actual, options), options);
+    }
+}
