@@ -43,6 +43,7 @@ public sealed class PresenceRoom
     /// event, and is empty if nothing changed, as is usual after a reconnect. If a handler is slow, several updates are merged, and
     /// presences that both joined and left in between are omitted.
     /// </summary>
+    /// <remarks><see cref="Keys"/> can be ahead of this event. To continue from its value, use <see cref="RoomChange.Between"/>.</remarks>
     public event Action<ImmutableArray<RoomChange>>? Changed;
 
     /// <summary>

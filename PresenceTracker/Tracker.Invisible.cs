@@ -59,7 +59,20 @@ public sealed partial class Tracker
             return await _shards.WriteAsync(change, cancellationToken).ConfigureAwait(false);
         }
 
-        if (GetAllByKey(topic, key, id.Owner) is not [var lease, ..])
+        // The list may not show the caller's earlier writes yet, so the shard decides unless another node holds the lease.
+        var listed = GetAllByKey(topic, key, id.Owner);
+        if (owner is Owner.LeaseOwner { IsFromPresence: false } own && listed.TrueForAll(presence => presence.Node.Address == Self.Address))
+        {
+            var renew = new WriteOperation.Renew(id, _runtime.Refs.Next(), Meta: null, Lease: own.Duration)
+            {
+                IsInvisible = isInvisible,
+                Since = Clock.GetUtcNow().ToUnixTimeSeconds(),
+            };
+            var renewed = await _shards.WriteAsync(renew, cancellationToken).ConfigureAwait(false);
+            return renewed.Status == TrackStatus.AlreadyTracked ? renewed with { Status = TrackStatus.Unchanged } : renewed;
+        }
+
+        if (listed is not [var lease, ..])
             return new TrackResult(TrackStatus.NotTracked, null);
 
         // A renewal lets this node take the lease over if the node that holds it does not respond.

@@ -24,7 +24,7 @@ public sealed partial class Tracker
     /// </returns>
     /// <exception cref="LimitExceededException">
     /// The topic, name or sender is empty or too long, the payload exceeds <c>presence.messages.size</c>, or too much data is already
-    /// queued for another node.
+    /// queued for another node or waiting for this node to start.
     /// </exception>
     /// <exception cref="InvalidPayloadException">The payload is not valid JSON, or is nested more than 61 levels deep.</exception>
     /// <exception cref="TrackerStoppedException">The tracker has stopped.</exception>
@@ -66,14 +66,33 @@ public sealed partial class Tracker
     {
         ArgumentNullException.ThrowIfNull(message);
         MessageCheck.Check(message, Settings);
-        await _shards.GetShardsAsync(cancellationToken).ConfigureAwait(false);
+        cancellationToken.ThrowIfCancellationRequested();
+        var sent = _earlyMessages.IsOpen ? SendAsync(message) : SendWhenStartedAsync(message);
+        await sent.WaitAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    private Task<bool> SendWhenStartedAsync(TopicMessage message)
+    {
+        const int overheadBytes = 600; // The approximate memory of a waiting call.
+        return _earlyMessages.Enqueue(StartAsync, cost: message.Payload.Length + overheadBytes);
+
+        async Task<bool> StartAsync()
+        {
+            await SendAsync(message).ConfigureAwait(false);
+            return true;
+        }
+    }
+
+    private async Task SendAsync(TopicMessage message)
+    {
+        await _runtime.Shards.ConfigureAwait(false); // It has completed, and throws if the node never started.
         _runtime.ThrowIfStopped();
 
         var id = (ulong)Random.Shared.NextInt64(1, long.MaxValue); // Identifies this publication on all nodes. 0 means no ID.
 
         // Queue for other nodes first, so that a rejected message is not delivered locally. The hash selects the nodes with subscribers.
         var content = MessageCodec.Encode(message, id);
-        var remoteSend = _runtime.Messages.SendAsync(content, to: null, [LocalGroups.HashOf("", message.Topic)], cancellationToken);
+        var remoteSend = _runtime.Messages.SendAsync(content, to: null, [LocalGroups.HashOf("", message.Topic)], CancellationToken.None);
         if (remoteSend.IsFaulted)
             await remoteSend.ConfigureAwait(false);
 

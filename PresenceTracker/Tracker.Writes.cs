@@ -9,6 +9,8 @@ namespace PresenceTracker;
 // Tracking, updating and untracking presences.
 public sealed partial class Tracker
 {
+    private static readonly TrackResult NotTracked = new(TrackStatus.NotTracked, null);
+
     /// <summary>Tracks a key in a topic for the lifetime of its owner.</summary>
     /// <remarks>
     /// An owner is a connection, an actor or a lease, which expires unless it is tracked again, through any node, within its duration.
@@ -25,11 +27,11 @@ public sealed partial class Tracker
     /// </param>
     /// <returns>
     /// <see cref="TrackStatus.Tracked"/>, or <see cref="TrackStatus.AlreadyTracked"/> if the owner already tracks the key in the topic. In
-    /// both cases, a lease is renewed.
+    /// both cases, a lease is renewed. <see cref="TrackStatus.NotTracked"/> if the token of <see cref="Owner.Until"/> is canceled.
     /// </returns>
     /// <exception cref="LimitExceededException">
     /// The topic, key, owner or meta is too long; the grace is out of range; this node has reached its presence limit; or too many calls
-    /// are waiting for other nodes or for a restarting shard.
+    /// are waiting for this node or for others.
     /// </exception>
     /// <exception cref="ArgumentException">The owner came from <see cref="Owner.Of"/> and is not a connection.</exception>
     /// <exception cref="ShardUnavailableException">The topic's shard crashed during the call, or is permanently down.</exception>
@@ -61,7 +63,7 @@ public sealed partial class Tracker
     /// </param>
     /// <returns>
     /// <see cref="TrackStatus.Tracked"/>, <see cref="TrackStatus.Updated"/> or <see cref="TrackStatus.Unchanged"/>. In all cases, a lease
-    /// is renewed.
+    /// is renewed. <see cref="TrackStatus.NotTracked"/> if the token of <see cref="Owner.Until"/> is canceled.
     /// </returns>
     /// <inheritdoc cref="TrackAsync(string, string, Owner, Meta?, TimeSpan?, CancellationToken)"/>
     public Task<TrackResult> TrackOrUpdateAsync(
@@ -91,7 +93,7 @@ public sealed partial class Tracker
     /// <returns>The results, in the order of the requests.</returns>
     /// <exception cref="LimitExceededException">
     /// A topic, key, owner or meta is too long, a grace is out of range, or this node has reached its presence limit. Also thrown if too
-    /// many calls are waiting for other nodes or for a restarting shard; in that case, part of the batch may have been applied.
+    /// many calls are waiting for this node or for others; in that case, part of the batch may have been applied.
     /// </exception>
     /// <exception cref="ArgumentException">An owner came from <see cref="Owner.Of"/> and is not a connection.</exception>
     /// <exception cref="ShardUnavailableException">
@@ -123,7 +125,7 @@ public sealed partial class Tracker
     /// <see cref="TrackStatus.Unanswered"/> if the node that holds the lease did not respond within 1 second.
     /// </returns>
     /// <exception cref="LimitExceededException">
-    /// The topic, key, owner or meta is too long, or too many calls are waiting for other nodes or for a restarting shard.
+    /// The topic, key, owner or meta is too long, or too many calls are waiting for this node or for others.
     /// </exception>
     /// <exception cref="ShardUnavailableException">The topic's shard crashed during the call, or is permanently down.</exception>
     /// <exception cref="TrackerStoppedException">The tracker has stopped.</exception>
@@ -163,16 +165,16 @@ public sealed partial class Tracker
     }
 
     /// <summary>
-    /// Updates a presence on this node by applying a function to its current meta. If the presence changes concurrently, the function is
-    /// called again, possibly on another thread.
+    /// Updates a presence on this node by applying a function to its current meta. If an earlier or concurrent write changes the
+    /// presence, the function runs after it, possibly for a second time and on another thread.
     /// </summary>
     /// <remarks>
     /// Returns <see cref="TrackStatus.NotTracked"/> for any presence that another node holds, including a lease, because only that node can
-    /// detect concurrent changes.
+    /// detect concurrent changes. Later writes to the key, including those in a batch, wait up to 5 seconds for the function to return.
     /// </remarks>
     /// <returns><see cref="TrackStatus.Updated"/>, <see cref="TrackStatus.Unchanged"/> or <see cref="TrackStatus.NotTracked"/>.</returns>
     /// <exception cref="LimitExceededException">
-    /// The topic, key, owner or meta is too long, or too many calls are waiting for a restarting shard.
+    /// The topic, key, owner or meta is too long, or too many calls are waiting for this node.
     /// </exception>
     /// <exception cref="ShardUnavailableException">The topic's shard crashed during the call, or is permanently down.</exception>
     /// <exception cref="TrackerStoppedException">The tracker has stopped.</exception>
@@ -184,25 +186,8 @@ public sealed partial class Tracker
         CancellationToken cancellationToken = default
     )
     {
-        var id = _check.Id(topic, key, owner);
-        while (true)
-        {
-            var address = Self.Address;
-            var presence = GetAllByKey(topic, key, id.Owner).Find(presence => presence.Node.Address == address);
-            if (presence is null)
-            {
-                return new TrackResult(TrackStatus.NotTracked, null);
-            }
-
-            var meta = update(presence.Meta);
-            Settings.CheckMeta(meta);
-            var change = new WriteOperation.Update(id, _runtime.Refs.Next(), meta, presence.Ref);
-            var result = await _shards.WriteAsync(change, cancellationToken).ConfigureAwait(false);
-            if (result.Status != TrackStatus.Conflict)
-            {
-                return result;
-            }
-        }
+        ArgumentNullException.ThrowIfNull(update);
+        return await _shards.UpdateAsync(_check.Id(topic, key, owner), update, cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Removes a presence immediately, without the delay (leave grace) that applies when a connection is lost.</summary>
@@ -212,7 +197,7 @@ public sealed partial class Tracker
     /// holds the lease did not respond within 1 second.
     /// </returns>
     /// <exception cref="LimitExceededException">
-    /// The topic, key or owner is too long, or too many calls are waiting for other nodes or for a restarting shard.
+    /// The topic, key or owner is too long, or too many calls are waiting for this node or for others.
     /// </exception>
     /// <exception cref="ShardUnavailableException">The topic's shard crashed during the call, or is permanently down.</exception>
     /// <exception cref="TrackerStoppedException">The tracker has stopped.</exception>
@@ -240,6 +225,7 @@ public sealed partial class Tracker
     /// </summary>
     /// <remarks>The cost depends only on the number of the owner's presences, plus one message to each shard.</remarks>
     /// <returns>The number of presences removed.</returns>
+    /// <exception cref="LimitExceededException">Too many calls are waiting for this node to start.</exception>
     /// <exception cref="ShardUnavailableException">
     /// A shard is permanently down. The owner's presences in other shards were removed.
     /// </exception>
@@ -247,7 +233,17 @@ public sealed partial class Tracker
     public async Task<int> UntrackAsync(Owner owner, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(owner);
-        return await _shards.UntrackOwnerAsync(owner, cancellationToken).ConfigureAwait(false);
+        owner.Lifetime?.Unwatch(_connectionLost);
+        try
+        {
+            return await _shards.UntrackOwnerAsync(owner, cancellationToken).ConfigureAwait(false);
+        }
+        catch
+        {
+            // Presences may remain, and must still end with the token.
+            owner.Lifetime?.Watch(_connectionLost);
+            throw;
+        }
     }
 
     /// <summary>Removes a batch of presences. Those in the same topic leave in one diff.</summary>
@@ -269,8 +265,8 @@ public sealed partial class Tracker
     /// hubs or sockets, the grace is extended by up to 60 seconds. Returns without waiting for the change to be applied.
     /// </summary>
     /// <remarks>
-    /// <para>Call this method after the connection's own calls have completed, failed or been canceled. A presence from a canceled call is
-    /// also removed, but a call made afterwards is treated as coming from a live connection.</para>
+    /// <para>It also applies to the presences of earlier calls that are still pending or were canceled. A track call made afterwards is
+    /// treated as coming from a live connection. If that can happen, as after an asynchronous login, use <see cref="Owner.Until"/>.</para>
     /// <para>Calling this method again has no effect. The grace runs from the first call.</para>
     /// </remarks>
     public void ConnectionLost(string connectionId) => ConnectionTimedOut(connectionId, TimeSpan.Zero);
@@ -331,6 +327,8 @@ public sealed partial class Tracker
             var request = _check.ValidateAndApplyDefaults(
                 new TrackRequest(topic, key, owner, CreateMeta(meta), leaveGrace) { IsInvisible = isInvisible, Attempt = attempt }
             );
+            if (owner.HasEnded)
+                return Task.FromResult(NotTracked);
             if (Settings.PresencesMax > 0)
                 CheckCapacity([request]);
             track = _shards.TrackOf(request, orUpdate);
@@ -342,6 +340,7 @@ public sealed partial class Tracker
 
         var activity = PresenceActivities.Begin("presence.track", topic);
         var tracked = WriteAsync(owner, track, cancellationToken);
+        owner.Lifetime?.Watch(_connectionLost);
         return activity is null ? tracked : PresenceActivities.EndAsync(activity, tracked);
     }
 
@@ -356,14 +355,45 @@ public sealed partial class Tracker
     )
     {
         var complete = requests.Select(_check.ValidateAndApplyDefaults).ToList();
+        var hasEnded = complete.ConvertAll(request => request.Owner.HasEnded);
+        if (!hasEnded.Contains(true))
+            return await TrackBatchAsync(complete, orUpdate, cancellationToken).ConfigureAwait(false);
+
+        var live = complete.Where((_, index) => !hasEnded[index]).ToList();
+        var results = new Queue<TrackResult>(await TrackBatchAsync(live, orUpdate, cancellationToken).ConfigureAwait(false));
+        return hasEnded.ConvertAll(isSkipped => isSkipped ? NotTracked : results.Dequeue());
+    }
+
+    private async Task<IReadOnlyList<TrackResult>> TrackBatchAsync(
+        List<TrackRequest> requests,
+        bool orUpdate,
+        CancellationToken cancellationToken
+    )
+    {
         if (Settings.PresencesMax > 0)
-            CheckCapacity(complete);
-        var operations = complete.ConvertAll(request => _shards.TrackOf(request, orUpdate));
+            CheckCapacity(requests);
+        var operations = requests.ConvertAll(request => _shards.TrackOf(request, orUpdate));
 
         // Only leases can be held by other nodes.
-        return complete.Exists(request => request.Owner is Owner.LeaseOwner)
-            ? await _leases.WriteAsync(operations, cancellationToken).ConfigureAwait(false)
-            : await _shards.WriteAsync(operations, cancellationToken).ConfigureAwait(false);
+        var hasLeases = requests.Exists(request => request.Owner is Owner.LeaseOwner);
+        var tracked = hasLeases ? _leases.WriteAsync(operations, cancellationToken) : _shards.WriteAsync(operations, cancellationToken);
+        WatchOwners();
+        try
+        {
+            return await tracked.ConfigureAwait(false);
+        }
+        finally
+        {
+            // If the batch had to wait for other nodes, it may have been sent after the loss of an owner.
+            if (hasLeases)
+                WatchOwners();
+        }
+
+        void WatchOwners()
+        {
+            foreach (var lifetime in requests.Select(request => request.Owner.Lifetime).OfType<ConnectionLifetime>().Distinct())
+                lifetime.Watch(_connectionLost);
+        }
     }
 
     /// <summary>

@@ -2,9 +2,11 @@ using PresenceTracker.Actors;
 using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Leases;
+using PresenceTracker.Messages;
 using PresenceTracker.Owners;
 using PresenceTracker.Reading;
 using PresenceTracker.Subscriptions;
+using PresenceTracker.Threading;
 using PresenceTracker.Transport;
 
 namespace PresenceTracker;
@@ -13,6 +15,10 @@ namespace PresenceTracker;
 /// Tracks presences and queries who is present anywhere in the cluster. Thread-safe. Reads are served from this node's memory on the
 /// caller's thread. Writes are applied on this node and replicate to the others within milliseconds.
 /// </summary>
+/// <remarks>
+/// One caller's writes to a key in a topic apply in call order, awaited or not, and also while the node starts. Calls for a lease that
+/// another node holds are exempt.
+/// </remarks>
 public sealed partial class Tracker
 {
     private readonly NodeRuntime _runtime;
@@ -20,6 +26,8 @@ public sealed partial class Tracker
     private readonly ClusterView _invisibleView;
     private readonly IActorRef _supervisor;
     private readonly ShardCalls _shards;
+    private readonly StartupQueue _earlyMessages;
+    private readonly Action<string> _connectionLost;
     private readonly LeaseForwarding _leases;
     private readonly ReauthorizationRequests _reauthorizations;
     private readonly RequestCheck _check;
@@ -31,7 +39,11 @@ public sealed partial class Tracker
         _view = new ClusterView(runtime.Views);
         _invisibleView = new ClusterView([.. runtime.ViewPairs.Select(pair => pair.Invisible)]);
         _supervisor = supervisor;
-        _shards = new ShardCalls(runtime);
+        _shards = runtime.Calls;
+        _earlyMessages = new StartupQueue(runtime.Shards, MessageExchange.Options.WaitingBytesMax, () =>
+            runtime.ReportRejected(MessageExchange.QueueFull())
+        );
+        _connectionLost = ConnectionLost;
         _leases = new LeaseForwarding(runtime, _shards);
         _reauthorizations = new ReauthorizationRequests(runtime, _leases);
         _check = new RequestCheck(runtime.Settings);
@@ -189,7 +201,12 @@ public sealed partial class Tracker
     /// </summary>
     /// <remarks>It does not wait for other nodes, clients, view subscriptions or event handlers. A busy node may never be idle.</remarks>
     /// <exception cref="TrackerStoppedException">The tracker has stopped.</exception>
-    public Task WaitForIdleAsync(CancellationToken cancellationToken = default) => IdleProbe.WaitForIdleAsync(_runtime, cancellationToken);
+    public async Task WaitForIdleAsync(CancellationToken cancellationToken = default)
+    {
+        await _shards.FlushAsync(cancellationToken).ConfigureAwait(false);
+        await _earlyMessages.FlushAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
+        await IdleProbe.WaitForIdleAsync(_runtime, cancellationToken).ConfigureAwait(false);
+    }
 
     internal NodeDirectory Directory => _runtime.Directory;
 
@@ -279,6 +296,13 @@ public sealed partial class Tracker
             // The handlers go first, because the application can still publish messages while they run.
             var notified = Task.WhenAll(Leaving?.GetInvocationList().Cast<Func<Task>>().Select(handler => handler()) ?? []);
             await notified.ConfigureAwait(false);
+            if (_runtime.Shards.IsCompleted)
+            {
+                // A message handler that blocks must not prevent the shutdown.
+                var sent = _earlyMessages.FlushAsync().WaitAsync(MessageExchange.Options.DrainWaitMax, SystemClock, CancellationToken.None);
+                await sent.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+
             await Task.WhenAll(_runtime.Messages.DrainAsync(), _runtime.LastSeen.HandOverAsync(_supervisor)).ConfigureAwait(false);
             _supervisor.Tell(new MembershipInput.LeaveRequested(), ActorRefs.NoSender);
         }

@@ -52,6 +52,12 @@ public abstract class OwnerGone(string owner, int shard, bool isConnectionLost) 
     /// <summary>For a lost connection, the time that is added to the leave grace.</summary>
     public TimeSpan ExtraGrace { get; init; }
 
+    /// <summary>Selects the presences of the owner that this notice ends. Default: all.</summary>
+    public Predicate<PresenceId> AppliesTo { get; init; } = _ => true;
+
+    /// <summary>How many presences the shard has ended or disconnected for this notice so far.</summary>
+    internal int AppliedCount { get; set; }
+
     /// <param name="count">How many presences the owner had in the shard.</param>
     public abstract void OnCompleted(int count);
 
@@ -71,6 +77,9 @@ public abstract class OwnerGone(string owner, int shard, bool isConnectionLost) 
             context.Tell(Part.Owners, this);
         }
     }
+
+    internal WriteOperation EndOf(PresenceId id) =>
+        IsConnectionLost ? new WriteOperation.Disconnect(id, Silence, ExtraGrace) : new WriteOperation.Untrack(id, RemovalCause.Untracked);
 }
 
 /// <summary>Answers <see cref="OwnerGone"/>: the shard ends these presences of the owner, or starts their leave grace.</summary>
@@ -86,8 +95,10 @@ internal sealed class OwnerCleanup(OwnerGone notice, ImmutableArray<WriteOperati
 
     public override void Complete(ImmutableArray<WriteResult> results, IPartContext context)
     {
-        if (total is { } count)
-            Notice.OnCompleted(count);
+        // The total may include presences that an earlier notice has ended since.
+        Notice.AppliedCount += results.Count(written => written.Result.Status != TrackStatus.NotTracked);
+        if (IsLast)
+            Notice.OnCompleted(Notice.AppliedCount);
     }
 
     public override void Fail(RequestFault fault, IPartContext context)

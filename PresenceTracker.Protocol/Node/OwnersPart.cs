@@ -143,18 +143,13 @@ public sealed class OwnersPart(int shardCount)
     private void OnOwnerGone(OwnerGone notice, IPartContext context)
     {
         // Reply to the shard even if there is nothing to end. After a crash, callers may still see presences there that have ended here.
-        var ids = _owned.Of(notice.Owner, notice.Shard);
+        var ids = _owned.Of(notice.Owner, notice.Shard).FindAll(notice.AppliesTo);
         foreach (var (batch, isLast) in Batches(ids))
         {
             if (notice.IsConnectionLost)
                 Array.ForEach(batch, id => _owned.Get(id).IsDisconnected = true);
-            context.Tell(Part.Shard0 + notice.Shard, new OwnerCleanup(notice, [.. batch.Select(EndOf)], isLast ? ids.Count : null));
+            context.Tell(Part.Shard0 + notice.Shard, new OwnerCleanup(notice, [.. batch.Select(notice.EndOf)], isLast ? ids.Count : null));
         }
-
-        WriteOperation EndOf(PresenceId id) =>
-            notice.IsConnectionLost
-                ? new WriteOperation.Disconnect(id, notice.Silence, notice.ExtraGrace)
-                : new WriteOperation.Untrack(id, RemovalCause.Untracked);
     }
 
     /// <summary>Asks the shards to end these presences, because their owners are gone.</summary>

@@ -23,7 +23,7 @@ namespace PresenceTracker.Protocol.Node;
 public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options, Func<PublishedState> published)
 {
     private readonly List<ReplicationEffect> _effects = [];
-    private ShardRequests _requests = new();
+    private ShardRequests _requests = new(_ => []);
     private List<ShardRequest> _unanswered = [];
     private object? _currentMessage;
     private bool _isHandling;
@@ -37,7 +37,7 @@ public sealed class ShardPart(ShardIdentity identity, ReplicationOptions options
     /// <summary>Begins an epoch: the first, or the next one after <see cref="Crashed"/>.</summary>
     public void Start(IPartContext context)
     {
-        _requests = new ShardRequests();
+        _requests = new ShardRequests(id => Core!.Set.Listing.WithKey(id.Topic, id.Key));
         if (identity.IsDown)
         {
             Core = null;

@@ -12,13 +12,20 @@ internal sealed class ShardRequests
     // everything else and save little.
     private const int OperationsMax = 256;
 
+    // A key with more presences in one topic is shared by many users. A join there must not cost a visit to each of them.
+    private const int SameKeyMax = 100;
+
     private readonly LookupTable<ulong, ShardRequest> _pending = new();
-    private readonly TracksAfterOwnerGone _laterTracks = new();
+    private readonly Func<PresenceId, IEnumerable<Presence>> _withKey;
+    private readonly PendingCleanups _cleanups;
     private readonly List<ReplicationInput.Write> _batch = [];
     private readonly List<OwnerChange> _changes = [];
     private int _operations;
     private ulong _firstToken = 1;
     private ulong _lastToken;
+
+    /// <param name="withKey">Returns the listed presences with the topic and key of this id.</param>
+    public ShardRequests(Func<PresenceId, IEnumerable<Presence>> withKey) => (_withKey, _cleanups) = (withKey, new(OwnersOfKey));
 
     public bool IsFull => _operations >= OperationsMax;
 
@@ -26,14 +33,16 @@ internal sealed class ShardRequests
     /// <returns>Whether the request is the first of that batch.</returns>
     public bool Add(ShardRequest request)
     {
-        // The cleanup after a connection or actor that is gone must not remove the presences that were tracked for it since.
-        request = _laterTracks.Filter(request);
-        if (_pending.Count == 0)
-            _firstToken = _lastToken + 1;
-        _pending[++_lastToken] = request;
-        _batch.Add(new ReplicationInput.Write(_lastToken, request.Operations, request.MayBeRejected));
-        _operations += Math.Max(1, request.Operations.Length);
-        return _batch.Count == 1;
+        var isFirst = _batch.Count == 0;
+        if (request is OwnerGone notice)
+            _cleanups.Add(notice);
+        else if (request is OwnerCleanup cleanup)
+            request = _cleanups.TakeRemaining(cleanup);
+        else if (_cleanups.TakeDueBefore(request) is { Length: > 0 } due)
+            Array.ForEach(due, Append);
+
+        Append(request);
+        return isFirst;
     }
 
     /// <summary>Removes and returns the writes of the next batch; null if there are none.</summary>
@@ -64,7 +73,6 @@ internal sealed class ShardRequests
     {
         var request = Get(token);
         _pending.Remove(token);
-        _laterTracks.Reject(request);
         return request;
     }
 
@@ -94,5 +102,29 @@ internal sealed class ShardRequests
         var changes = _changes.Count == 0 ? null : new OwnerMessage.Changes([.. _changes]);
         _changes.Clear();
         return changes;
+    }
+
+    private void Append(ShardRequest request)
+    {
+        if (_pending.Count == 0)
+            _firstToken = _lastToken + 1;
+        _pending[++_lastToken] = request;
+        _batch.Add(new ReplicationInput.Write(_lastToken, request.Operations, request.MayBeRejected));
+        _operations += Math.Max(1, request.Operations.Length);
+    }
+
+    private IEnumerable<string> OwnersOfKey(PresenceId id)
+    {
+        foreach (var listed in _withKey(id).Take(SameKeyMax))
+            yield return listed.Owner;
+
+        foreach (var write in _batch)
+        {
+            foreach (var operation in write.Operations)
+            {
+                if (operation is WriteOperation.Track { Id: var other } && other.Key == id.Key && other.Topic == id.Topic)
+                    yield return other.Owner;
+            }
+        }
     }
 }

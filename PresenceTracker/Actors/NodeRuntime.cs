@@ -24,6 +24,7 @@ internal sealed class NodeRuntime : INodeContext
     private readonly TaskCompletionSource<string> _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _stopping = new();
     private readonly DateTimeOffset _createdAt;
+    private readonly LogThrottle _rejectionLog;
 
     // Created once, because every write calls WhenStopped.
     private readonly Action<object?> _reportStop;
@@ -56,6 +57,8 @@ internal sealed class NodeRuntime : INodeContext
         StoreHealth = new StoreHealth(Metrics, systemClock);
         Store = store is null ? null : new NodeStore(store, this, Bans, LastSeen, StoreHealth);
         Gauges = new NodeGauges(this);
+        Calls = new ShardCalls(this);
+        _rejectionLog = new LogThrottle(systemClock);
     }
 
     public PresenceSettings Settings { get; }
@@ -124,6 +127,8 @@ internal sealed class NodeRuntime : INodeContext
     public BackgroundTasks Background { get; }
 
     public NodeGauges Gauges { get; }
+
+    public ShardCalls Calls { get; }
 
     public NodeEvents Events { get; } = new();
 
@@ -209,6 +214,14 @@ internal sealed class NodeRuntime : INodeContext
 
         var shard = ShardOf(topic);
         return Volatile.Read(ref _shardsDown).Contains(shard) ? new ShardUnavailableException(shard, cause: null) : null;
+    }
+
+    /// <summary>Logs the error of a full queue and returns it. A caller that fills a queue is unlikely to await its calls.</summary>
+    public Exception ReportRejected(LimitExceededException error)
+    {
+        if (_rejectionLog.ShouldLog(error.Allowed))
+            Events.Log.WaitingCallsRejected(error.Message);
+        return error;
     }
 
     public void TellUnlessStopped(Part part, object message)

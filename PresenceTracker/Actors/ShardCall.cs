@@ -18,11 +18,12 @@ internal sealed class ShardCall<T>(ImmutableArray<WriteOperation> operations, Fu
     private CancellationTokenRegistration _stopRegistration;
 
     /// <summary>Fails when the node stops, so that no caller waits for a dead actor.</summary>
-    public Task<T> AskAsync(IActorRef shard, NodeRuntime runtime)
+    /// <param name="mayLendThread">False if the caller holds a lock, or has more calls to send.</param>
+    public Task<T> AskAsync(IActorRef shard, NodeRuntime runtime, bool mayLendThread = false)
     {
         _stopRegistration = runtime.WhenStopped(fault => _answer.TrySetException(fault));
         if (!runtime.Stopped.IsCompleted)
-            Tell(shard);
+            Tell(shard, mayLendThread);
         return _answer.Task;
     }
 
@@ -44,9 +45,9 @@ internal sealed class ShardCall<T>(ImmutableArray<WriteOperation> operations, Fu
 
     // A single update from a connection runs the shard actor on the caller's thread (see LentThread), which would otherwise only wait.
     // Other calls do not, because a caller that starts many calls at once wants all shards to work in parallel.
-    private void Tell(IActorRef shard)
+    private void Tell(IActorRef shard, bool mayLendThread)
     {
-        if (Operations is [WriteOperation.Update { Id: var id }] && Owner.ConnectionOwner.IsId(id.Owner))
+        if (mayLendThread && Operations is [WriteOperation.Update { Id: var id }] && Owner.ConnectionOwner.IsId(id.Owner))
             LentThread.Tell(shard, this);
         else
             shard.Tell(this, ActorRefs.NoSender);

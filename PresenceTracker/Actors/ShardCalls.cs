@@ -1,14 +1,25 @@
 using System.Runtime.InteropServices;
 using PresenceTracker.Owners;
+using PresenceTracker.Protocol.Node;
 using PresenceTracker.Protocol.Replication;
+using PresenceTracker.Threading;
 
 namespace PresenceTracker.Actors;
 
 /// <summary>Sends requests to the node's shards (actors that each store some topics). Fails them if the node stops. Thread-safe.</summary>
+/// <remarks>
+/// A shard's mailbox keeps the call order. On its way there, a write can wait in two queues that keep it too: for the node to start, and
+/// then for a <see cref="FunctionUpdate"/> of its key. So no method may await anything before it has sent or queued its write.
+/// </remarks>
 internal sealed class ShardCalls(NodeRuntime runtime)
 {
     // A shard applies a batch without interruption, so a larger one would delay its other callers.
     private const int BatchMax = 1_000;
+
+    private const int WaitingCallsMax = 100_000;
+
+    private readonly StartupQueue _startup = new(runtime.Shards, WaitingCallsMax, () => Reject(runtime, "the node to start"));
+    private readonly KeyQueues _keys = new(WaitingCallsMax, () => Reject(runtime, "update functions"));
 
     /// <summary>Builds a track operation. The request's leave grace (how long it outlives a lost connection) must be filled in.</summary>
     public WriteOperation TrackOf(TrackRequest request, bool orUpdate)
@@ -31,73 +42,60 @@ internal sealed class ShardCalls(NodeRuntime runtime)
         };
     }
 
-    // Not async, so that the caller awaits the shard's answer directly. Only the first calls of a node have to wait for the shards.
+    // Not async, so that the caller awaits the shard's answer directly.
     public Task<TrackResult> WriteAsync(WriteOperation operation, CancellationToken cancellationToken)
     {
         if (cancellationToken.IsCancellationRequested)
             return Task.FromCanceled<TrackResult>(cancellationToken);
-        if (!runtime.Shards.IsCompletedSuccessfully)
-            return WriteWhenStartedAsync(operation, cancellationToken);
 
-        var call = new ShardCall<TrackResult>([operation], results => results[0].Result);
-        return call.AskAsync(runtime.Shards.Result[runtime.ShardOf(operation.Id.Topic)], runtime).WaitAsync(cancellationToken);
+        var written =
+            !_startup.IsOpen ? WriteWhenStartedAsync(operation)
+            : _keys.HasLocks ? WriteWhenUnlockedAsync(operation)
+            : SendAsync(operation, mayLendThread: true);
+        return written.WaitAsync(cancellationToken);
     }
 
     /// <summary>Sends each shard the operations for its topics, in batches.</summary>
     /// <returns>The results in the order of the operations. If several shards fail, the caller gets the lowest shard's error.</returns>
-    public async Task<IReadOnlyList<TrackResult>> WriteAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken)
+    public Task<IReadOnlyList<TrackResult>> WriteAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken) =>
+        RunWhenStartedAsync(() => WriteBatchesAsync(operations), operations.Select(operation => operation.Id.Owner), cancellationToken);
+
+    public Task<TrackResult> UpdateAsync(PresenceId id, Func<Meta, Meta> function, CancellationToken cancellationToken)
     {
-        var shards = await GetShardsAsync(cancellationToken).ConfigureAwait(false);
-        var indexesByShard = new List<int>?[shards.Count];
-        for (var index = 0; index < operations.Count; index++)
-        {
-            (indexesByShard[runtime.ShardOf(operations[index].Id.Topic)] ??= []).Add(index);
-        }
-
-        // The token is not checked between the sends, so a call that is cancelled midway still reaches all its shards.
-        List<(int[] Indexes, Task<ImmutableArray<WriteResult>> Written)> batches = [];
-        for (var shard = 0; shard < shards.Count; shard++)
-        {
-            foreach (var indexes in indexesByShard[shard]?.ToArray().Chunk(BatchMax) ?? [])
-            {
-                var batch = ImmutableCollectionsMarshal.AsImmutableArray(Array.ConvertAll(indexes, index => operations[index]));
-                batches.Add((indexes, new ShardCall<ImmutableArray<WriteResult>>(batch, all => all).AskAsync(shards[shard], runtime)));
-            }
-        }
-
-        var written = await Task.WhenAll(batches.Select(batch => batch.Written)).WaitAsync(cancellationToken).ConfigureAwait(false);
-        var results = new TrackResult[operations.Count];
-        foreach (var (batch, (indexes, _)) in batches.Index())
-        {
-            for (var i = 0; i < indexes.Length; i++)
-            {
-                results[indexes[i]] = written[batch][i].Result;
-            }
-        }
-
-        return results;
+        // Usually the listed meta is current, and the function runs only here, on the caller's thread and without a lock.
+        var update = new FunctionUpdate(runtime, id, function);
+        var isComputed = !cancellationToken.IsCancellationRequested && _startup.IsOpen && !_keys.HasWritesOf(id) && update.TryCompute();
+        return RunWhenStartedAsync(
+            () => update.ApplyAsync(_keys, write => SendAsync(write, mayLendThread: isComputed)),
+            [],
+            cancellationToken
+        );
     }
 
     /// <summary>Ends the owner's presences, including those that earlier calls have yet to track.</summary>
     /// <returns>How many presences were ended.</returns>
-    public async Task<int> UntrackOwnerAsync(Owner owner, CancellationToken cancellationToken)
-    {
-        await GetShardsAsync(cancellationToken).ConfigureAwait(false);
-        return await TellOwnerGoneAsync(owner, silence: null, extraGrace: default, cancellationToken).ConfigureAwait(false);
-    }
+    public Task<int> UntrackOwnerAsync(Owner owner, CancellationToken cancellationToken) =>
+        RunWhenStartedAsync(() => TellOwnerGoneAsync(owner.Id, silence: null, extraGrace: default), [], cancellationToken);
 
     /// <summary>Completes when the leave grace of each of the connection's presences has started. Those without one have ended.</summary>
     public async Task ConnectionLostAsync(string connectionId, TimeSpan silence, TimeSpan extraGrace, CancellationToken cancellationToken)
     {
-        // Until the shards have started, no track call can have completed, so there is nothing to remove.
-        if (!runtime.Shards.IsCompleted)
-            return;
-
         // The caller's token may already be cancelled because the connection closed. The shards must still be notified.
-        await TellOwnerGoneAsync(new Owner.ConnectionOwner(connectionId), silence, extraGrace, cancellationToken).ConfigureAwait(false);
+        var owner = Owner.Connection(connectionId).Id;
+        var applied = _startup.IsOpen ? TellAsync() : _startup.EnqueueCleanup(owner, TellAsync);
+        await applied.WaitAsync(cancellationToken).ConfigureAwait(false);
 
         // Otherwise the result of a cancelled call would depend on whether the shards replied before the wait began.
         cancellationToken.ThrowIfCancellationRequested();
+
+        Task<int> TellAsync() => TellOwnerGoneAsync(owner, silence, extraGrace);
+    }
+
+    /// <summary>Completes when all earlier writes have reached the mailboxes of their shards.</summary>
+    public async Task FlushAsync(CancellationToken cancellationToken)
+    {
+        await GetShardsAsync(cancellationToken).ConfigureAwait(false);
+        await _keys.FlushAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
     /// <inheritdoc cref="ReplicationInput.ClientsWaiting"/>
@@ -110,36 +108,106 @@ internal sealed class ShardCalls(NodeRuntime runtime)
             shard.Tell(new ReplicationInput.ClientsWaiting(), ActorRefs.NoSender);
     }
 
+    /// <summary>Waits until the shards have started, and have been sent the writes that waited for that.</summary>
     public async ValueTask<IReadOnlyList<IActorRef>> GetShardsAsync(CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        return await runtime.Shards.WaitAsync(cancellationToken).ConfigureAwait(false);
+        var shards = await runtime.Shards.WaitAsync(cancellationToken).ConfigureAwait(false);
+        if (!_startup.IsOpen)
+            await _startup.FlushAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
+        return shards;
+    }
+
+    private static Exception Reject(NodeRuntime runtime, string awaited) =>
+        runtime.ReportRejected(RequestFaults.TooManyWaiting(WaitingCallsMax, awaited));
+
+    private Task<T> RunWhenStartedAsync<T>(Func<Task<T>> call, IEnumerable<string> owners, CancellationToken cancellationToken) =>
+        cancellationToken.IsCancellationRequested
+            ? Task.FromCanceled<T>(cancellationToken)
+            : (_startup.IsOpen ? call() : _startup.Enqueue(call, owners: owners)).WaitAsync(cancellationToken);
+
+    private Task<TrackResult> WriteWhenStartedAsync(WriteOperation operation) =>
+        _startup.Enqueue(() => WriteWhenUnlockedAsync(operation), owners: [operation.Id.Owner]);
+
+    private Task<TrackResult> WriteWhenUnlockedAsync(WriteOperation operation) =>
+        _keys.SendAsync(operation.Id, () => SendAsync(operation, mayLendThread: false));
+
+    private Task<TrackResult> SendAsync(WriteOperation operation, bool mayLendThread)
+    {
+        var call = new ShardCall<TrackResult>([operation], results => results[0].Result);
+        return call.AskAsync(runtime[Part.Shard0 + runtime.ShardOf(operation.Id.Topic)], runtime, mayLendThread);
+    }
+
+    private async Task<IReadOnlyList<TrackResult>> WriteBatchesAsync(IReadOnlyList<WriteOperation> operations)
+    {
+        var results = new TrackResult[operations.Count];
+        var isLocked = _keys.HasLocks ? _keys.AreLocked(operations.Select(operation => operation.Id)) : null;
+        var indexesByShard = new List<int>?[runtime.Settings.ShardCount];
+        List<(int[] Indexes, Task<ImmutableArray<WriteResult>> Written)> batches = [];
+        for (var index = 0; index < operations.Count; index++)
+        {
+            var shard = runtime.ShardOf(operations[index].Id.Topic);
+            if (isLocked?[index] == true)
+                SendWhenUnlocked(shard, index);
+            else
+                (indexesByShard[shard] ??= []).Add(index);
+        }
+
+        for (var shard = 0; shard < indexesByShard.Length; shard++)
+        {
+            foreach (var indexes in indexesByShard[shard]?.ToArray().Chunk(BatchMax) ?? [])
+                batches.Add((indexes, SendBatchAsync(shard, indexes)));
+        }
+
+        var written = await Task.WhenAll(batches.Select(batch => batch.Written)).ConfigureAwait(false);
+        foreach (var (batch, (indexes, _)) in batches.Index())
+        {
+            for (var i = 0; i < indexes.Length; i++)
+            {
+                results[indexes[i]] = written[batch][i].Result;
+            }
+        }
+
+        return results;
+
+        void SendWhenUnlocked(int shard, int index) =>
+            batches.Add(([index], _keys.SendAsync(operations[index].Id, () => SendBatchAsync(shard, [index]))));
+
+        Task<ImmutableArray<WriteResult>> SendBatchAsync(int shard, int[] indexes)
+        {
+            var batch = ImmutableCollectionsMarshal.AsImmutableArray(Array.ConvertAll(indexes, index => operations[index]));
+            return new ShardCall<ImmutableArray<WriteResult>>(batch, all => all).AskAsync(runtime[Part.Shard0 + shard], runtime);
+        }
     }
 
     /// <summary>
     /// Reports that an owner of presences, such as a connection, is gone. This goes through each shard's mailbox, after earlier writes,
-    /// because a cancelled write is no longer awaited but may still be queued there.
+    /// which may still be queued there. Each locked key gets a notice of its own, after the writes that wait for it.
     /// </summary>
     /// <param name="silence">For a lost connection, the time since its last sign of life. Null ends the presences at once.</param>
     /// <returns>How many presences the owner had.</returns>
-    private async Task<int> TellOwnerGoneAsync(Owner owner, TimeSpan? silence, TimeSpan extraGrace, CancellationToken cancellationToken)
+    private async Task<int> TellOwnerGoneAsync(string owner, TimeSpan? silence, TimeSpan extraGrace)
     {
-        var shards = await runtime.Shards.ConfigureAwait(false);
-        var counts = shards.Select(_ => new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously)).ToList();
-        using var stopRegistration = runtime.WhenStopped(fault => counts.ForEach(count => count.TrySetException(fault)));
-        for (var shard = 0; shard < shards.Count && !runtime.Stopped.IsCompleted; shard++)
+        var later = _keys.EnqueueCleanup(owner, locked => TellAsync([runtime.ShardOf(locked.Topic)], id => id == locked));
+        var now = TellAsync([.. Enumerable.Range(0, runtime.Settings.ShardCount)], id => !later.ContainsKey(id));
+        return (await Task.WhenAll(later.Values.Prepend(now)).ConfigureAwait(false)).Sum();
+
+        async Task<int> TellAsync(List<int> shards, Predicate<PresenceId> appliesTo)
         {
-            var call = new OwnerGoneCall(owner.Id, shard, isConnectionLost: silence is not null, counts[shard])
+            var counts = shards.ConvertAll(_ => new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously));
+            using var stopRegistration = runtime.WhenStopped(fault => counts.ForEach(count => count.TrySetException(fault)));
+            foreach (var (shard, count) in shards.Zip(counts))
             {
-                Silence = silence ?? default,
-                ExtraGrace = extraGrace,
-            };
-            shards[shard].Tell(call, ActorRefs.NoSender);
+                var call = new OwnerGoneCall(owner, shard, isConnectionLost: silence is not null, count)
+                {
+                    Silence = silence ?? default,
+                    ExtraGrace = extraGrace,
+                    AppliesTo = appliesTo,
+                };
+                runtime.TellUnlessStopped(Part.Shard0 + shard, call);
+            }
+
+            return (await Task.WhenAll(counts.Select(count => count.Task)).ConfigureAwait(false)).Sum();
         }
-
-        return (await Task.WhenAll(counts.Select(count => count.Task)).WaitAsync(cancellationToken).ConfigureAwait(false)).Sum();
     }
-
-    private async Task<TrackResult> WriteWhenStartedAsync(WriteOperation operation, CancellationToken cancellationToken) =>
-        (await WriteAsync([operation], cancellationToken).ConfigureAwait(false))[0];
 }

@@ -276,6 +276,16 @@ internal static partial class NodeLog
     [LoggerMessage(1071, LogLevel.Warning, "Node {Node} was rejected because it runs release {Release}. {Advice}.")]
     public static partial void PeerReleaseUnsupported(this ILogger log, string node, string release, string advice);
 
+    [LoggerMessage(
+        1075,
+        LogLevel.Warning,
+        "A function passed to UpdateAsync in topic {Topic} has run for {Seconds} s. Later writes to its key no longer wait for it."
+    )]
+    public static partial void UpdateFunctionOverdue(this ILogger log, string topic, double seconds);
+
+    [LoggerMessage(1076, LogLevel.Warning, "Calls to the tracker are being rejected because too many are waiting. {Error}")]
+    public static partial void WaitingCallsRejected(this ILogger log, string error);
+
     [LoggerMessage(1080, LogLevel.Error, "The background task {Task} failed with an unexpected exception.")]
     public static partial void BackgroundTaskFailed(this ILogger log, Exception error, string task);
 }

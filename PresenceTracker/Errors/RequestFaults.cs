@@ -13,15 +13,13 @@ internal static class RequestFaults
         {
             RequestFault.Crashed(var shard, var cause) => new ShardUnavailableException(shard, cause),
             RequestFault.StaysDown(var shard) => new ShardUnavailableException(shard, cause: null),
-            RequestFault.QueueFull(var max) => new LimitExceededException(
-                "waiting-writes",
-                $"more than {max} at one time",
-                $"at most {max} waiting for a restarting shard",
-                option: LimitExceededException.CallLater
-            )
-            {
-                IsTemporary = true,
-            },
+            RequestFault.QueueFull(var max) => TooManyWaiting(max, "a restarting shard"),
             _ => null,
+        };
+
+    public static LimitExceededException TooManyWaiting(int max, string awaited) =>
+        new("waiting-writes", $"more than {max} at one time", $"at most {max} waiting for {awaited}", LimitExceededException.CallLater)
+        {
+            IsTemporary = true,
         };
 }

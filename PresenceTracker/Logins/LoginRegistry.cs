@@ -53,6 +53,10 @@ internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<
             logins.Add(login);
             AddOwner(login, owner);
             NotifyChanged(key);
+
+            // Last, because a token that is already canceled calls back at once.
+            if (owner.Lifetime is { } lifetime)
+                login.OwnerEnded = lifetime.Token.UnsafeRegister(_ => login.Dispose(), state: null);
             return login;
         }
     }
@@ -94,6 +98,7 @@ internal sealed class LoginRegistry(INodeContext node, Func<string, IEnumerable<
     {
         lock (_gate)
         {
+            login.OwnerEnded.Unregister();
             Issuer.End(login.State);
             _closeSuperseded.Remove(login.State);
             if (_byKey.TryGetValue(login.State.Key, out var logins) && logins.Remove(login) && logins.Count == 0)

@@ -5,7 +5,7 @@ namespace PresenceTracker;
 
 /// <summary>
 /// A session of a key, which newer logins on any node can replace. Create it with <c>Tracker.LogIn</c>, and dispose it when its connection
-/// ends. Thread-safe.
+/// ends, unless its owner is an actor or came from <see cref="Owners.Owner.Until"/>. Thread-safe.
 /// </summary>
 public sealed class PresenceLogin : IDisposable
 {
@@ -27,6 +27,9 @@ public sealed class PresenceLogin : IDisposable
 
     /// <summary>The owners that track presences for this login. Accessed only under the lock of the registry.</summary>
     internal List<string> OwnerIds { get; } = [];
+
+    /// <summary>Disposes the login with its owner's token, if there is one. Accessed only under the lock of the registry.</summary>
+    internal CancellationTokenRegistration OwnerEnded { get; set; }
 
     /// <summary>Stops counting the session toward the limit. Its presences stay until their owner ends.</summary>
     public void Dispose() => _registry.Remove(this);

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using PresenceTracker.Subscriptions;
@@ -63,12 +64,21 @@ public sealed class MessageSubscription : IAsyncDisposable
         // Do not drain the queue after disposal. The client may have subscribed again, and would get messages out of order.
         while (!Volatile.Read(ref _isDisposed) && await _messages.Reader.WaitForMoreAsync(cancellationToken).ConfigureAwait(false))
         {
-            while (!Volatile.Read(ref _isDisposed) && _messages.Reader.TryRead(out var message))
-            {
-                Interlocked.Add(ref _queuedBytes, -CostOf(message));
+            while (TryRead(out var message))
                 yield return message;
-            }
         }
+    }
+
+    /// <summary>Takes the next message without waiting, for example in a tick loop.</summary>
+    /// <returns>False if no message is queued, or the subscription is disposed.</returns>
+    public bool TryRead([NotNullWhen(true)] out TopicMessage? message)
+    {
+        message = null;
+        if (Volatile.Read(ref _isDisposed) || !_messages.Reader.TryRead(out message))
+            return false;
+
+        Interlocked.Add(ref _queuedBytes, -CostOf(message));
+        return true;
     }
 
     public ValueTask DisposeAsync()

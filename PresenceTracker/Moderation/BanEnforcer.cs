@@ -29,7 +29,7 @@ internal sealed class BanEnforcer(Tracker tracker, NodeRuntime runtime, ILogger 
     {
         var ids = presences.Where(presence => presence.LeaveGrace > TimeSpan.Zero).Select(presence => presence.Id);
         List<WriteOperation> removals = [.. ids.Select(id => new WriteOperation.Untrack(id, RemovalCause.Removed, reason))];
-        return removals.Count == 0 ? Task.CompletedTask : new ShardCalls(runtime).WriteAsync(removals, CancellationToken.None);
+        return removals.Count == 0 ? Task.CompletedTask : runtime.Calls.WriteAsync(removals, CancellationToken.None);
     }
 
     // Enforces the bans loaded at startup. Raises no public event, because a slow handler must not delay the node's readiness.

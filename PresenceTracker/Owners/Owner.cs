@@ -12,10 +12,19 @@ public abstract record Owner
     /// </summary>
     internal static readonly Owner Reporter = new ConnectionOwner("presence handler");
 
+    // Keeps the generated ids apart from the application's own, and from those of other processes.
+    private static readonly string GeneratedIdPrefix = Guid.NewGuid().ToString("N")[..12];
+    private static long _lastGeneratedId;
+
     private Owner() { }
 
     /// <summary>The owner's id in the form <c>kind:name</c>, as it appears in <see cref="Protocol.Presences.Presence.Owner"/>.</summary>
     public abstract string Id { get; }
+
+    /// <summary>Null unless the owner came from <see cref="Until"/>.</summary>
+    internal ConnectionLifetime? Lifetime { get; private init; }
+
+    internal bool HasEnded => Lifetime is { Token.IsCancellationRequested: true };
 
     /// <summary>Creates an owner whose presences are removed when the actor stops.</summary>
     /// <exception cref="RemoteOwnerException">
@@ -39,6 +48,28 @@ public abstract record Owner
     {
         ArgumentNullException.ThrowIfNull(connectionId);
         return new ConnectionOwner(connectionId);
+    }
+
+    /// <summary>
+    /// Creates an owner for a connection that ends when a token is canceled. That starts the leave grace of its presences, and ends its
+    /// logins. Later track calls change nothing, and return <see cref="Protocol.Replication.TrackStatus.NotTracked"/>.
+    /// </summary>
+    /// <remarks>
+    /// Each call creates another owner, with a unique connection id, so keep the result. It equals <see cref="Connection"/> of the id that
+    /// <see cref="Tracker.ConnectionRemoved"/> reports.
+    /// </remarks>
+    /// <param name="closed">
+    /// Must be canceled however the connection ends. Disposing its source does not cancel it, and ASP.NET Core does not cancel the token of
+    /// a request that your handler ends.
+    /// </param>
+    /// <exception cref="ArgumentException">The token can never be canceled.</exception>
+    public static Owner Until(CancellationToken closed)
+    {
+        if (!closed.CanBeCanceled)
+            throw new ArgumentException("The token can never be canceled. Pass one that ends with the connection.", nameof(closed));
+
+        var id = string.Create(CultureInfo.InvariantCulture, $"{GeneratedIdPrefix}-{Interlocked.Increment(ref _lastGeneratedId)}");
+        return new ConnectionOwner(id) { Lifetime = new ConnectionLifetime(id, closed) };
     }
 
     /// <summary>
@@ -122,6 +153,11 @@ public abstract record Owner
         public static bool IsId(string ownerId) => ownerId.StartsWith(Prefix, StringComparison.Ordinal);
 
         public static ConnectionOwner Of(string ownerId) => new(ownerId[Prefix.Length..]);
+
+        // The lifetime is not part of the identity.
+        public bool Equals(ConnectionOwner? other) => Id == other?.Id;
+
+        public override int GetHashCode() => StringComparer.Ordinal.GetHashCode(Id);
     }
 
     /// <summary>An owning actor that is known only by its id, as read from a presence.</summary>

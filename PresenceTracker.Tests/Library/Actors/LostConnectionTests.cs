@@ -26,7 +26,7 @@ public sealed class LostConnectionTests : VirtualTimeTest
             shard.Tell(Crash.Delivery);
         shard.Resume();
 
-        Assert.Equal(TrackStatus.AlreadyTracked, (await again.InTime()).Status);
+        Assert.Equal(graceSeconds == 0 ? TrackStatus.Tracked : TrackStatus.AlreadyTracked, (await again.InTime()).Status);
         await AdvanceAsync(2 * Grace);
         Assert.Equal(["ann"], Tracker.List(Room).Keys);
         Tracker.ConnectionLost("c1");

@@ -1,0 +1,82 @@
+using System.Runtime.ExceptionServices;
+using PresenceTracker.Diagnostics;
+using PresenceTracker.Protocol.Replication;
+
+namespace PresenceTracker.Actors;
+
+/// <summary>
+/// Updates a meta with the application's function, which must not run in a shard. It computes the new meta from the listed presence, and
+/// the shard applies that only if the presence is still the same. The key is locked meanwhile, so that no later write overtakes a retry.
+/// </summary>
+internal sealed class FunctionUpdate(NodeRuntime runtime, PresenceId id, Func<Meta, Meta> function)
+{
+    // A function that hangs, or that waits for a later write, must not keep its user online forever.
+    private static readonly TimeSpan LockedMax = TimeSpan.FromSeconds(5);
+
+    private string? _inputRef;
+    private Meta? _output;
+    private ExceptionDispatchInfo? _error;
+
+    /// <summary>Runs the function on the listed meta.</summary>
+    /// <returns>False if this node does not list the presence as its own.</returns>
+    public bool TryCompute()
+    {
+        var address = runtime.Directory.Self.Address;
+        var listed = runtime.ViewPairOf(id.Topic).GetByKey(id.Topic, id.Key, id.Owner);
+        if (listed.Find(presence => presence.Node.Address == address) is not { } current)
+            return false;
+
+        (_inputRef, _output, _error) = (current.Ref, null, null);
+        try
+        {
+            var meta = function(current.Meta);
+            runtime.Settings.CheckMeta(meta);
+            _output = meta;
+        }
+        catch (Exception error)
+        {
+            // The error counts only if the shard confirms that the function got the current meta.
+            _error = ExceptionDispatchInfo.Capture(error);
+        }
+
+        return true;
+    }
+
+    public async Task<TrackResult> ApplyAsync(KeyQueues keys, Func<WriteOperation, Task<TrackResult>> send)
+    {
+        var unlock = await keys.LockAsync(id).ConfigureAwait(false);
+        try
+        {
+            while (true)
+            {
+                // No presence has an empty ref, so without an output this only asks for the ref that the earlier writes have left.
+                var update = new WriteOperation.Update(id, runtime.Refs.Next(), _output ?? Meta.Empty, _output is null ? "" : _inputRef);
+                var result = await send(update).ConfigureAwait(false);
+                if (result.Status != TrackStatus.Conflict)
+                    return result;
+                if (result.Ref == _inputRef)
+                    _error?.Throw();
+
+                // This may be the thread that starts the waiting calls of all keys.
+                if (!await Task.Run(() => TryComputeInTime(unlock)).ConfigureAwait(false))
+                    return new TrackResult(TrackStatus.NotTracked, null);
+            }
+        }
+        finally
+        {
+            unlock();
+        }
+    }
+
+    private bool TryComputeInTime(Action unlock)
+    {
+        using var deadline = runtime.SystemClock.CreateTimer(_ => OnOverdue(), state: null, LockedMax, Timeout.InfiniteTimeSpan);
+        return TryCompute();
+
+        void OnOverdue()
+        {
+            unlock();
+            runtime.Events.Log.UpdateFunctionOverdue(LogText.Escape(id.Topic), LockedMax.TotalSeconds);
+        }
+    }
+}
