@@ -47,7 +47,12 @@ internal static class ApplicationJson
     private static IJsonTypeInfoResolver Extend(IJsonTypeInfoResolver resolver)
     {
         if (resolver.GetType() != typeof(DefaultJsonTypeInfoResolver))
-            return resolver.WithAddedModifier(type => Modify(type, addsFields: !type.Options.IncludeFields));
+        {
+            // A custom resolver may have chosen the members, so it gets fields only where it would write {}.
+            return resolver.WithAddedModifier(type =>
+                Modify(type, addsFields: !type.Options.IncludeFields && (resolver is JsonSerializerContext || type.Properties.Count == 0))
+            );
+        }
 
         // The application's modifiers run last, so that they can rename or remove the fields.
         var reflection = new DefaultJsonTypeInfoResolver { Modifiers = { type => Modify(type, addsFields: true) } };

@@ -52,7 +52,10 @@ internal static class FieldContracts
                 continue;
 
             // Only data that any caller could set, through the field or a constructor.
-            var isParameter = parameters.Exists(parameter => parameter.ParameterType == property.PropertyType);
+            var isParameter = parameters.Exists(parameter =>
+                parameter.ParameterType == property.PropertyType
+                && (fields.Length == 1 || member.Name.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase))
+            );
             var storage = fields.FirstOrDefault(field => field.FieldType == property.PropertyType && Stores(field, member.Name));
             if (storage is not null && IsReadFromJson(storage) && (isParameter || storage is { IsPublic: true, IsInitOnly: false }))
                 property.Set = storage.SetValue;
@@ -72,6 +75,10 @@ internal static class FieldContracts
     {
         foreach (var field in type.Type.GetFields(PublicInstance).Where(IsSerializable))
         {
+            // If such a field is missing from the contract, the application has removed it.
+            if (field.IsDefined(typeof(JsonIncludeAttribute)))
+                continue;
+
             // The type may already have a JSON property with the field's name.
             var name = field.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name
                 ?? type.Options.PropertyNamingPolicy?.ConvertName(field.Name)

@@ -170,7 +170,7 @@ public sealed partial class Tracker
     /// </summary>
     /// <remarks>
     /// Returns <see cref="TrackStatus.NotTracked"/> for any presence that another node holds, including a lease, because only that node can
-    /// detect concurrent changes. Later writes to the key, including those in a batch, wait up to 5 seconds for the function to return.
+    /// detect concurrent changes. Later writes to the key, and batches that include it, wait about 5 seconds for the function to return.
     /// </remarks>
     /// <returns><see cref="TrackStatus.Updated"/>, <see cref="TrackStatus.Unchanged"/> or <see cref="TrackStatus.NotTracked"/>.</returns>
     /// <exception cref="LimitExceededException">

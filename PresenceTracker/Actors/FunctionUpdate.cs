@@ -8,10 +8,13 @@ namespace PresenceTracker.Actors;
 /// Updates a meta with the application's function, which must not run in a shard. It computes the new meta from the listed presence, and
 /// the shard applies that only if the presence is still the same. The key is locked meanwhile, so that no later write overtakes a retry.
 /// </summary>
-internal sealed class FunctionUpdate(NodeRuntime runtime, PresenceId id, Func<Meta, Meta> function)
+internal sealed class FunctionUpdate(NodeRuntime runtime, PresenceId id, Func<Meta, Meta> function, CancellationToken cancellationToken)
 {
     // A function that hangs, or that waits for a later write, must not keep its user online forever.
     private static readonly TimeSpan LockedMax = TimeSpan.FromSeconds(5);
+
+    // The wait for the lock counts too, so that slow functions do not add up. A quick one still keeps its place after a long wait.
+    private static readonly TimeSpan RunTimeMin = TimeSpan.FromMilliseconds(20);
 
     private string? _inputRef;
     private Meta? _output;
@@ -44,6 +47,7 @@ internal sealed class FunctionUpdate(NodeRuntime runtime, PresenceId id, Func<Me
 
     public async Task<TrackResult> ApplyAsync(KeyQueues keys, Func<WriteOperation, Task<TrackResult>> send)
     {
+        var startedAt = runtime.SystemClock.GetTimestamp();
         var unlock = await keys.LockAsync(id).ConfigureAwait(false);
         try
         {
@@ -58,8 +62,9 @@ internal sealed class FunctionUpdate(NodeRuntime runtime, PresenceId id, Func<Me
                     _error?.Throw();
 
                 // This may be the thread that starts the waiting calls of all keys.
-                if (!await Task.Run(() => TryComputeInTime(unlock)).ConfigureAwait(false))
+                if (!await Task.Run(() => TryComputeInTime(unlock, startedAt), cancellationToken).ConfigureAwait(false))
                     return new TrackResult(TrackStatus.NotTracked, null);
+                cancellationToken.ThrowIfCancellationRequested();
             }
         }
         finally
@@ -68,9 +73,15 @@ internal sealed class FunctionUpdate(NodeRuntime runtime, PresenceId id, Func<Me
         }
     }
 
-    private bool TryComputeInTime(Action unlock)
+    private bool TryComputeInTime(Action unlock, long startedAt)
     {
-        using var deadline = runtime.SystemClock.CreateTimer(_ => OnOverdue(), state: null, LockedMax, Timeout.InfiniteTimeSpan);
+        var left = LockedMax - runtime.SystemClock.GetElapsedTime(startedAt);
+        using var deadline = runtime.SystemClock.CreateTimer(
+            _ => OnOverdue(),
+            state: null,
+            left > RunTimeMin ? left : RunTimeMin,
+            Timeout.InfiniteTimeSpan
+        );
         return TryCompute();
 
         void OnOverdue()

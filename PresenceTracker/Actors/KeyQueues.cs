@@ -27,11 +27,31 @@ internal sealed class KeyQueues(int waitingMax, Func<Exception> reject)
             return QueueOf(id)?.Owners.Contains(id.Owner) == true;
     }
 
-    /// <summary>Returns for each id whether its key is locked, all at one instant.</summary>
-    public bool[] AreLocked(IEnumerable<PresenceId> ids)
+    /// <summary>Sends a batch in one piece. If one of its keys is locked, it locks all of them until it can be sent.</summary>
+    public async Task<T> SendTogetherAsync<T>(IEnumerable<PresenceId> ids, Func<Task<T>> send)
     {
+        List<Task<Action>> locks = [];
         lock (_gate)
-            return [.. ids.Select(id => QueueOf(id) is not null)];
+        {
+            // All at one instant, so that two batches cannot wait for each other.
+            if (_hasLocks && ids.Any(id => QueueOf(id) is not null))
+            {
+                if (_waitingCount >= waitingMax)
+                    throw reject();
+
+                locks.AddRange(ids.DistinctBy(id => (id.Topic, id.Key)).Select(EnqueueLock));
+                foreach (var id in ids)
+                    AddOwner(QueueOf(id)!, id.Owner);
+            }
+        }
+
+        var unlocks = await Task.WhenAll(locks).ConfigureAwait(false);
+        var sent = send();
+        Array.ForEach(unlocks, unlock => unlock());
+        return await sent.ConfigureAwait(false);
+
+        Task<Action> EnqueueLock(PresenceId id) =>
+            QueueOf(id) is { } locked ? Enqueue(locked, () => Task.FromResult(Acquire(locked))) : LockAsync(id);
     }
 
     /// <summary>Locks the key after its earlier writes have been sent.</summary>

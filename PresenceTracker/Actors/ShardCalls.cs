@@ -58,12 +58,16 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     /// <summary>Sends each shard the operations for its topics, in batches.</summary>
     /// <returns>The results in the order of the operations. If several shards fail, the caller gets the lowest shard's error.</returns>
     public Task<IReadOnlyList<TrackResult>> WriteAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken) =>
-        RunWhenStartedAsync(() => WriteBatchesAsync(operations), operations.Select(operation => operation.Id.Owner), cancellationToken);
+        RunWhenStartedAsync(
+            () => _keys.SendTogetherAsync(operations.Select(operation => operation.Id), () => WriteBatchesAsync(operations)),
+            operations.Select(operation => operation.Id.Owner),
+            cancellationToken
+        );
 
     public Task<TrackResult> UpdateAsync(PresenceId id, Func<Meta, Meta> function, CancellationToken cancellationToken)
     {
         // Usually the listed meta is current, and the function runs only here, on the caller's thread and without a lock.
-        var update = new FunctionUpdate(runtime, id, function);
+        var update = new FunctionUpdate(runtime, id, function, cancellationToken);
         var isComputed = !cancellationToken.IsCancellationRequested && _startup.IsOpen && !_keys.HasWritesOf(id) && update.TryCompute();
         return RunWhenStartedAsync(
             () => update.ApplyAsync(_keys, write => SendAsync(write, mayLendThread: isComputed)),
@@ -141,16 +145,11 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     private async Task<IReadOnlyList<TrackResult>> WriteBatchesAsync(IReadOnlyList<WriteOperation> operations)
     {
         var results = new TrackResult[operations.Count];
-        var isLocked = _keys.HasLocks ? _keys.AreLocked(operations.Select(operation => operation.Id)) : null;
         var indexesByShard = new List<int>?[runtime.Settings.ShardCount];
         List<(int[] Indexes, Task<ImmutableArray<WriteResult>> Written)> batches = [];
         for (var index = 0; index < operations.Count; index++)
         {
-            var shard = runtime.ShardOf(operations[index].Id.Topic);
-            if (isLocked?[index] == true)
-                SendWhenUnlocked(shard, index);
-            else
-                (indexesByShard[shard] ??= []).Add(index);
+            (indexesByShard[runtime.ShardOf(operations[index].Id.Topic)] ??= []).Add(index);
         }
 
         for (var shard = 0; shard < indexesByShard.Length; shard++)
@@ -169,9 +168,6 @@ internal sealed class ShardCalls(NodeRuntime runtime)
         }
 
         return results;
-
-        void SendWhenUnlocked(int shard, int index) =>
-            batches.Add(([index], _keys.SendAsync(operations[index].Id, () => SendBatchAsync(shard, [index]))));
 
         Task<ImmutableArray<WriteResult>> SendBatchAsync(int shard, int[] indexes)
         {

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 
 namespace PresenceTracker;
 
@@ -12,16 +13,24 @@ namespace PresenceTracker;
 internal static class PolymorphicJson
 {
     public static byte[] Serialize<T>(T value, JsonSerializerOptions options) =>
-        value is not null && Declared<T>.BaseOf(value.GetType(), options) is { } baseType
-            ? JsonSerializer.SerializeToUtf8Bytes(value, baseType, options)
+        value is not null && Declared<T>.ContractOf(value.GetType(), options) is { } contract
+            ? JsonSerializer.SerializeToUtf8Bytes(value, contract, options)
             : JsonSerializer.SerializeToUtf8Bytes(value, options);
 
-    private static Type? FindBase(Type declared, Type actual, JsonSerializerOptions options)
+    private static Type? FindContract(Type declared, Type actual, JsonSerializerOptions options)
     {
         List<Type> classes = [];
         for (var type = declared; type is not null; type = type.BaseType)
             classes.Add(type);
-        return classes.Concat(declared.GetInterfaces()).FirstOrDefault(ancestor => HasDiscriminatorFor(ancestor, actual, options));
+        var polymorphic = classes
+            .Concat(declared.GetInterfaces())
+            .FirstOrDefault(ancestor => HasDiscriminatorFor(ancestor, actual, options));
+
+        // A base type without members is no selection of members, and would always be written as {}.
+        var isEmptyBase =
+            declared != actual
+            && options.GetTypeInfo(declared) is { Kind: JsonTypeInfoKind.Object, Properties.Count: 0, PolymorphismOptions: null };
+        return polymorphic ?? (isEmptyBase ? actual : null);
     }
 
     private static bool HasDiscriminatorFor(Type ancestor, Type actual, JsonSerializerOptions options)
@@ -40,9 +49,11 @@ internal static class PolymorphicJson
 
     private static class Declared<T>
     {
-        private static readonly ConditionalWeakTable<JsonSerializerOptions, ConcurrentDictionary<Type, Type?>> Bases = [];
+        private static readonly ConditionalWeakTable<JsonSerializerOptions, ConcurrentDictionary<Type, Type?>> Contracts = [];
 
-        public static Type? BaseOf(Type actual, JsonSerializerOptions options) =>
-            Bases.GetOrCreateValue(options).GetOrAdd(actual, static (actual, options) => FindBase(typeof(T), actual, options), options);
+        public static Type? ContractOf(Type actual, JsonSerializerOptions options) =>
+            Contracts
+                .GetOrCreateValue(options)
+                .GetOrAdd(actual, static (actual, options) => FindContract(typeof(T), actual, options), options);
     }
 }

@@ -279,7 +279,7 @@ internal static partial class NodeLog
     [LoggerMessage(
         1075,
         LogLevel.Warning,
-        "A function passed to UpdateAsync in topic {Topic} has run for {Seconds} s. Later writes to its key no longer wait for it."
+        "A function passed to UpdateAsync in topic {Topic} is unfinished after {Seconds} s. Later writes to its key no longer wait for it."
     )]
     public static partial void UpdateFunctionOverdue(this ILogger log, string topic, double seconds);
 

@@ -135,6 +135,23 @@ public sealed class JsonFormTests : WebServerTest
         }
     }
 
+    [Fact]
+    public void A_value_that_is_declared_as_an_empty_base_keeps_its_members() =>
+        Assert.Equal("""{"target":7}""", $"{Metas.From<Command>(new Attack(7))}");
+
+    [Fact]
+    public void JSON_cannot_set_what_the_constructor_of_a_struct_does_not_accept() =>
+        Assert.True(Metas.Parse("""{"ready":true,"isAdmin":true}""").As<Seat>() is { Ready: true, IsAdmin: false });
+
+    [Fact]
+    public void A_custom_resolver_keeps_its_choice_of_members()
+    {
+        var json = new JsonSerializerOptions { TypeInfoResolver = new DefaultJsonTypeInfoResolver().WithAddedModifier(_ => { }) };
+
+        Assert.Equal("""{"IsIdentity":true}""", $"{Metas.From(Quaternion.Identity, json)}");
+        Assert.Equal("""{"X":1,"Y":1}""", $"{Metas.From(Vector2.One, json)}");
+    }
+
     private async Task StartAsync(string options, bool usesMessagePack)
     {
         var json = options switch
@@ -161,7 +178,7 @@ public sealed class JsonFormTests : WebServerTest
     {
         var room = new PresenceRoom(_client, $"room:{++_topicCount}");
         var received = Channel.CreateUnbounded<RoomMessage>();
-        room.Said += message => received.Writer.TryWrite(message);
+        room.MessageReceived += message => received.Writer.TryWrite(message);
         await using var subscription = await _tracker.SubscribeMessagesAsync(room.Topic);
 
         await _tracker.TrackAsync(room.Topic, "node", Owner.Connection("c1"), value);
@@ -184,6 +201,17 @@ public sealed class JsonFormTests : WebServerTest
         Assert.All(read, one => Assert.True(isEqual(one!)));
         await room.LeaveAsync().InTime();
     }
+
+    private readonly struct Seat(bool ready)
+    {
+        public bool Ready { get; } = ready;
+
+        public bool IsAdmin { get; }
+    }
+
+    private abstract record Command;
+
+    private sealed record Attack(int Target) : Command;
 
     private record Profile(string Name);
 

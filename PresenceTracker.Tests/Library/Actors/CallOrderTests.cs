@@ -109,6 +109,38 @@ public sealed class CallOrderTests() : VirtualTimeTest(systemClock: new FakeTime
         }
     }
 
+    [Fact]
+    public async Task A_batch_that_waits_for_a_function_arrives_in_one_diff()
+    {
+        await Tracker.TrackAsync(Room, "bob", _owner);
+        await using var room = await Tracker.SubscribeAsync(Room);
+
+        await QueueCallsTogetherAsync(() =>
+        {
+            _ = Tracker.TrackAsync(Room, "ann", _owner, new Player(1));
+            _ = UpdateAsync(score => score + 1);
+            return Tracker.UntrackManyAsync([(Room, "ann", _owner), (Room, "bob", _owner)]);
+        });
+
+        Assert.Equal(2, (await room.Diffs().FirstAsync(diff => diff.Leaves.Any()).AsTask().InTime()).Leaves.Count());
+    }
+
+    [Fact]
+    public async Task A_function_does_not_run_after_its_call_is_canceled()
+    {
+        using var timeout = new CancellationTokenSource();
+
+        await QueueCallsTogetherAsync(() =>
+        {
+            _ = Tracker.TrackAsync(Room, "ann", _owner, new Player(1));
+            _ = Tracker.UpdateAsync(Room, "ann", _owner, meta => meta.With(new Player(50)), timeout.Token);
+            timeout.Cancel();
+            return UpdateAsync(score => score + 1);
+        });
+
+        Assert.Equal(2, Score);
+    }
+
     private Task<TrackResult> UpdateAsync(Func<int, int> change) =>
         Tracker.UpdateAsync(Room, "ann", _owner, meta => Metas.From(new Player(change(meta.As<Player>()!.Score))));
 
