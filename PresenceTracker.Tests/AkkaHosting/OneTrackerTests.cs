@@ -150,6 +150,22 @@ public sealed class OneTrackerTests
     }
 
     [Theory]
+    [InlineData(typeof(PresenceNode), typeof(Tracker))]
+    [InlineData(typeof(Tracker), typeof(PresenceNode))]
+    public async Task The_node_and_its_tracker_may_be_requested_before_and_inside_AddAkka(Type first, Type inside)
+    {
+        object? known = null;
+        using var host = BuildHostWithAkkaCallback(isAkkaFirst: true, (_, services) => known = services.GetRequiredService(inside));
+
+        host.Services.GetRequiredService(first);
+        await host.StartAsync().InTime();
+
+        Assert.Same(known, host.Services.GetRequiredService(inside));
+        Assert.Same(host.Services.GetRequiredService<PresenceNode>().Tracker, host.Services.GetRequiredService<Tracker>());
+        await host.StopAsync().InTime();
+    }
+
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task Resolving_the_tracker_in_AddAkka_fails_if_the_actor_system_has_one_too(bool isAkkaFirst)

@@ -16,7 +16,7 @@ namespace PresenceTracker.Security;
 /// <param name="system">The start of a node's Akka.NET address: <c>protocol://system@</c>.</param>
 internal sealed class HandshakeTrial(DotNettySslSetup setup, string system, TimeProvider time, ILogger log)
 {
-    // A peer rejects our certificate only after the handshake has completed on this side, by closing the connection. A peer that
+    // A .NET 10 peer rejects our certificate only after the handshake has completed on this side, by closing the connection. A peer that
     // accepts it sends nothing, so we can only wait.
     private static readonly TimeSpan RejectionTimeout = TimeSpan.FromMilliseconds(500);
 
@@ -45,11 +45,11 @@ internal sealed class HandshakeTrial(DotNettySslSetup setup, string system, Time
     public async Task<bool> SucceedsAsync(Socket connected, string address, CancellationToken cancellationToken)
     {
         string? error = null;
+        var clientCertificate = setup.RequireMutualAuthentication ? setup.Certificate : null;
         try
         {
             var stream = new SslStream(new NetworkStream(connected));
             await using var streamLifetime = stream.ConfigureAwait(false);
-            var clientCertificate = setup.RequireMutualAuthentication ? setup.Certificate : null;
             var options = new SslClientAuthenticationOptions
             {
                 TargetHost = NodeAddress.HostOf(address),
@@ -73,9 +73,12 @@ internal sealed class HandshakeTrial(DotNettySslSetup setup, string system, Time
             if (clientCertificate is null || await StaysOpenAsync(stream).ConfigureAwait(false))
                 return true;
 
-            error =
-                "it closed the connection after the handshake, probably because it does not trust the certificate of this node: "
-                + $"{clientCertificate.Subject}, signed by {clientCertificate.Issuer}, valid until {clientCertificate.NotAfter.ToUniversalTime():u}";
+            error = $"it closed the connection after the handshake, probably because {DistrustOf(clientCertificate)}";
+        }
+        catch (AuthenticationException failure) when (clientCertificate is not null)
+        {
+            // A peer on .NET 11 rejects our certificate during the handshake, with an alert that names no reason.
+            error ??= $"{failure.GetBaseException().Message}, possibly because {DistrustOf(clientCertificate)}";
         }
         catch (Exception failure) when (failure is not OperationCanceledException)
         {
@@ -88,6 +91,10 @@ internal sealed class HandshakeTrial(DotNettySslSetup setup, string system, Time
         }
         return false;
     }
+
+    private static string DistrustOf(X509Certificate2 own) =>
+        $"it does not trust the certificate of this node: {own.Subject}, signed by {own.Issuer}, "
+        + $"valid until {own.NotAfter.ToUniversalTime():u}";
 
     private async Task<bool> StaysOpenAsync(SslStream stream)
     {
