@@ -12,13 +12,13 @@ public sealed class JavaScriptRecoveryTests(ITestOutputHelper output)
     public Task The_client_converges_after_random_calls_and_faults() => RunOnCurrentHostAsync("model");
 
     [Fact]
-    public async Task The_client_converges_and_survives_a_token_expiry_on_a_server_of_0_3()
+    public async Task The_client_converges_on_a_server_of_an_older_release()
     {
-        using var release = HostFolder.OfRelease("0.3.0");
+        using var release = HostFolder.OfRelease(Releases.BeforePrevious);
         var options = new HostProcessOptions(HostArguments) { Program = release.Program };
         await using var host = await HostProcess.StartAsync(options);
 
-        await Task.WhenAll(RunAsync(host.Hub, "model", "0.3.0"), RunAsync(host.Hub, "expire"));
+        await RunAsync(host.Hub, "model");
     }
 
     [NodeFact]

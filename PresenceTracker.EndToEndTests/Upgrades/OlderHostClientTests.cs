@@ -1,5 +1,8 @@
 using System.Threading.Channels;
+using Microsoft.Extensions.Options;
+using PresenceTracker.EndToEndTests.Clients;
 using PresenceTracker.SignalR.Client;
+using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.Tests.Host;
 using static PresenceTracker.Tests.Clients.Connections.TokenScenario;
 
@@ -8,11 +11,10 @@ namespace PresenceTracker.EndToEndTests.Upgrades;
 public sealed class OlderHostClientTests : WebServerTest
 {
     [Fact]
-    public async Task Rooms_messages_friends_and_token_expiry_work_with_a_Host_of_0_3()
+    public async Task Rooms_messages_friends_and_token_expiry_work_with_a_Host_that_cannot_renew_tokens()
     {
-        using var release = HostFolder.OfRelease("0.3.0");
-        var options = new HostProcessOptions("--jwt-secret", TestJwts.Secret);
-        await using var host = await HostProcess.StartAsync(options with { Program = release.Program });
+        await using var host = await HostNode.StartAsync("--jwt-secret", TestJwts.Secret, "--leave-grace", "0s");
+        host.Services.GetRequiredService<IOptions<PresenceHubOptions>>().Value.RenewTokensInPlace = false;
         var expired = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var client = new PresenceHubClient($"{host.Hub}", () => Token(expired.Task.IsCompleted ? 600 : 4));
         client.Disconnected += error =>
@@ -36,11 +38,7 @@ public sealed class OlderHostClientTests : WebServerTest
         Assert.Equal("hello", await messages.Reader.ReadAsync().AsTask().InTime());
         await Expect.UntilAsync(() => room.Keys.ContainsKey("ann") && client.Friends.Online.Contains("ann"), "ann to be listed");
 
-        // That release has neither TrackPresence nor views.
-        await room.LeaveAsync().InTime();
-        await room.TrackAsync().InTime();
-        using var page = client.WatchPage(Room, offset: 0, limit: 1);
-        var unsupported = await Assert.ThrowsAsync<HubException>(() => page.WaitUntilActiveAsync().InTime());
-        Assert.Contains("does not support views", unsupported.Message, StringComparison.Ordinal);
+        await JavaScriptClient.BuiltAsync();
+        await ConsoleProcess.ExecuteAsync("node", JavaScriptClient.SupportFile("real-server.js"), $"{host.Hub}", TestJwts.Secret, "expire");
     }
 }

@@ -3,8 +3,8 @@ using Microsoft.Extensions.Time.Testing;
 namespace PresenceTracker.Tests.Storage;
 
 /// <summary>
-/// Opens the stores that released nodes wrote, and finds every row. The node of 0.5.0 made its decisions at <see cref="Start"/>, saw
-/// users leave 2 s later, and stopped after 5 s. Never change its files.
+/// Opens the stores that released nodes wrote, and finds every row. Each node made its decisions at <see cref="Start"/>, saw
+/// users leave 2 s later, and stopped after 5 s. Never change their files.
 /// </summary>
 public sealed class ReleasedStoreTests
 {
@@ -14,14 +14,16 @@ public sealed class ReleasedStoreTests
     private static readonly TimeSpan Year = TimeSpan.FromDays(365);
     internal static readonly string Folder = Path.Combine(Repository.Root, "PresenceTracker.Tests", "Data", "Stores");
 
-    [Fact]
-    public async Task The_SQLite_file_of_release_0_5_opens_whole()
+    [Theory]
+    [InlineData("0.5.0")]
+    [InlineData("0.6.0")]
+    public async Task The_SQLite_file_of_a_release_opens_whole(string release)
     {
         using var folder = new TestFolder();
         var file = Path.Combine(folder.FullName, "presence.db");
-        File.Copy(Path.Combine(Folder, "release-0.5.0.sqlite"), file);
+        File.Copy(Path.Combine(Folder, $"release-{release}.sqlite"), file);
 
-        // That node also stored a time for the presence that represented a ban.
+        // Those nodes also stored a time for the presence that represented a ban.
         await AssertWholeAsync(new SqliteTrackerStore(file), "banned:pardoned");
     }
 

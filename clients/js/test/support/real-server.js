@@ -35,11 +35,10 @@ async function eventually(assertions) {
 }
 
 /** The Host, with the interface of ModelServer. */
-function hostFor(prefix, isLegacy) {
+function hostFor(prefix) {
   const names = ["red", "blue", "bob", "cat"].map(name => prefix + name);
   const denied = new Map();
   return {
-    isLegacy,
     hasAccessInTokens: true,
     deny: (user, list) => denied.set(user, list),
     issueToken: user => tokenOf(user, 3600, names.filter(name => !denied.get(user)?.includes(name))),
@@ -87,12 +86,12 @@ const scenarios = {
   },
 
   /** The short form of model.test.js. */
-  async model(version) {
+  async model() {
     const seed = Number(process.env.PRESENCE_SEED ?? 1);
     console.log(`Replay with PRESENCE_SEED=${seed}`);
     await Promise.all(fc.sample(histories({ isRealTime: true }), { seed, numRuns: 12, unbiased: true }).map(async (commands, index) => {
       const prefix = `run${index}-`;
-      const world = { server: hostFor(prefix, version === "0.3.0"), prefix, wait: sleep, idleMs: 1000, eventually };
+      const world = { server: hostFor(prefix), prefix, wait: sleep, idleMs: 1000, eventually };
       await new History({ Presence, PresenceClient, PresenceStore, snapshotOfView }, world).run(commands).catch(cause => {
         throw new Error(`This history failed: ${JSON.stringify(commands)}`, { cause });
       });
@@ -213,11 +212,11 @@ const scenarios = {
     await eventually(() => assert.deepEqual(outcomes(), [["connected", undefined], ["stopped", "Replaced"]]));
   },
 
-  /** For a server of version 0.5 that lists Jane Doe. */
+  /** For a hub that was written for 0.5, and lists Jane Doe. */
   async rejectedSearch() {
     const page = PresenceClient.connect(url).watchPage("room", { limit: 5, search: "doe" });
     await eventually(() => assert.deepEqual([page.status, page.error?.code, page.users], ["failed", "InvalidRequest", []]));
-    assert.match(page.error.message, /Invalid view query.*search/);
+    assert.match(page.error.message, /For search, the hub must/);
     page.setRange({ limit: 5, search: "", prefix: "ja" });
     await eventually(() => assert.deepEqual([page.status, keysOf(page)], ["active", ["jane"]]));
   },
