@@ -2,7 +2,7 @@ using PresenceTracker.EndToEndTests.Packages;
 
 namespace PresenceTracker.EndToEndTests.Redis;
 
-/// <summary>Builds a program outside the repository from the packages and the manual's one line, and runs two copies of it.</summary>
+/// <summary>Builds a program outside the repository from the packages and the manual's one line, and runs copies of it.</summary>
 [Collection(UserProgramCollection.Name)]
 public sealed class RedisPackageTests(PackageFolder packages) : WebServerTest
 {
@@ -31,13 +31,56 @@ public sealed class RedisPackageTests(PackageFolder packages) : WebServerTest
         await RunAsync("NewestLibraryOnCluster", NewestLibrary, urls[0]);
     }
 
+    [Fact]
+    public async Task No_user_leaves_in_a_failover_with_the_newest_client_library()
+    {
+        const string Name = "NewestLibraryInFailover";
+        using var folder = new TestFolder();
+        var programs = await BuildAsync(folder, Name, NewestLibrary);
+        var redis = DisposeAfterTest(await ManagedRedis.StartAsync());
+        await redis.OnBothAsync(server => server.AddUserAsync("presence"));
+        List<ConsoleProcess> nodes = [Start(), Start()];
+        await AssertAllListedAsync(nodes);
+
+        foreach (var kind in (FailoverKind[])[FailoverKind.ConnectionsStay, FailoverKind.ConnectionsGoSilent])
+        {
+            await redis.FailOverAsync(kind, TimeSpan.FromSeconds(4));
+
+            // A newcomer connects to the new primary, so it finds the others only if they have followed.
+            nodes.Add(Start());
+            await AssertAllListedAsync(nodes);
+        }
+
+        ConsoleProcess Start() =>
+            DisposeAfterTest(programs.Start(Name, ArgumentsFor($"redis://presence:Hunter2@{redis.AddName().EndPoint}")));
+    }
+
+    private static string[] ArgumentsFor(string connectionString) =>
+        ["--urls", "http://127.0.0.1:0", "--ConnectionStrings:redis", connectionString];
+
+    private static async Task AssertAllListedAsync(List<ConsoleProcess> nodes)
+    {
+        var lines = await Task.WhenAll(
+            nodes.Select(node => node.PrintsAsync($@"{nodes.Count} nodes list {nodes.Count * 2000} users, (\d+) left"))
+        );
+        Assert.All(lines, line => Assert.Equal("0", line.Groups[1].Value));
+    }
+
     private async Task RunAsync(string name, string libraryVersion, string connectionString)
+    {
+        using var folder = new TestFolder();
+        var programs = await BuildAsync(folder, name, libraryVersion);
+        await using var first = programs.Start(name, ArgumentsFor(connectionString));
+        await using var second = programs.Start(name, ArgumentsFor(connectionString));
+        await AssertAllListedAsync([first, second]);
+    }
+
+    private async Task<UserPrograms> BuildAsync(TestFolder folder, string name, string libraryVersion)
     {
         var line = Repository
             .Read("docs", "operations", "redis.md")
             .Split('\n')
             .First(text => text.StartsWith("builder.Services.AddPresenceRedis("));
-        using var folder = new TestFolder();
         var programs = await UserPrograms.WithPackagesAsync(folder.FullName, await packages.PackedAsync());
         await programs.AddAsync(
             name,
@@ -53,18 +96,18 @@ public sealed class RedisPackageTests(PackageFolder packages) : WebServerTest
             var tracker = app.Services.GetRequiredService<Tracker>();
             foreach (var number in Enumerable.Range(0, 2000))
                 await tracker.TrackAsync("room", $"{Environment.ProcessId} {number}", PresenceTracker.Owners.Owner.Connection("test"));
-            while (tracker.List("room").KeyCount < 4000)
-                await Task.Delay(10);
-            Console.WriteLine($"{tracker.Nodes.Count} nodes list all users");
-            await app.WaitForShutdownAsync();
+            for (var (listed, left) = (0, 0); ; await Task.Delay(10))
+            {
+                var count = tracker.List("room").KeyCount;
+                left += Math.Max(0, listed - count);
+                if (count != listed)
+                    Console.WriteLine($"{tracker.Nodes.Count} nodes list {count} users, {left} left");
+                listed = count;
+            }
             """,
             ["PresenceTracker.SignalR", "PresenceTracker.Redis"],
             ("StackExchange.Redis", libraryVersion)
         );
-
-        string[] arguments = ["--urls", "http://127.0.0.1:0", "--ConnectionStrings:redis", connectionString];
-        await using var first = programs.Start(name, arguments);
-        await using var second = programs.Start(name, arguments);
-        await Task.WhenAll(first.PrintsAsync("2 nodes list all users"), second.PrintsAsync("2 nodes list all users"));
+        return programs;
     }
 }
