@@ -28,6 +28,16 @@ public sealed class ManualContentTests
         Assert.NotEmpty(first.Printed);
     }
 
+    /// <summary>NuGet would take the newest version, which fails in a project for an earlier .NET.</summary>
+    [Fact]
+    public void Packages_of_ASP_NET_Core_are_added_with_a_version() =>
+        Assert.Empty(
+            Find(
+                Manual.Pages,
+                @"packages? `?Microsoft\.AspNetCore(?>[\w.]+)(?! --version ""10\.\*"")|`Microsoft\.AspNetCore[\w.]+` package"
+            )
+        );
+
     [Fact]
     public void Guides_leave_remarks_about_old_releases_to_the_upgrade_page() =>
         Assert.Empty(
