@@ -30,8 +30,10 @@ internal sealed class LineReceipts
 
     public void Complete(string id, HubException? error)
     {
-        // The connection can break, or the call can time out, after the server has accepted the message.
-        var state = error?.GetErrorCode() is PresenceErrorCodes.Unavailable or PresenceErrorCodes.Timeout ? "unconfirmed" : "rejected";
+        // These errors can occur after the message was saved or delivered.
+        var isUncertain =
+            error?.GetErrorCode() is PresenceErrorCodes.Unavailable or PresenceErrorCodes.Timeout or PresenceErrorCodes.InternalError;
+        var state = isUncertain ? "unconfirmed" : "rejected";
         _outcomes[id] = error is null ? JsonValue.Create(true) : new JsonObject { ["state"] = state, ["reason"] = error.Message };
         Json = _outcomes.ToJsonString();
     }

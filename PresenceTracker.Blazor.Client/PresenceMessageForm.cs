@@ -29,9 +29,9 @@ public sealed class PresenceMessageForm : ComponentBase, IDisposable
     private AuthenticationStateProvider? _users;
     private CircuitEvents? _circuit;
     private MessageChannel? _channel;
-    private (string Topic, string Name, string? User) _opened;
+    private (string Topic, string Name, (string?, string?) User) _opened;
     private string? _channelId;
-    private string? _user;
+    private (string? Id, string? Name) _user;
     private int _reconnects;
     private bool _isUserKnown;
     private bool _isDisposed;
@@ -45,9 +45,9 @@ public sealed class PresenceMessageForm : ComponentBase, IDisposable
     [Parameter]
     public string Name { get; set; } = "new_msg";
 
-    /// <summary>Creates the payload for a line, which is serialized to JSON. Default: <c>{"text":"..."}</c>.</summary>
+    /// <summary>Creates the payload for a line, which is serialized to JSON. Default: <c>{"text":"...","clientId":"..."}</c>.</summary>
     [Parameter]
-    public Func<string, object?>? CreatePayload { get; set; }
+    public Func<PresenceMessageFormLine, object?>? CreatePayload { get; set; }
 
     /// <summary>Called with each line when its send has started, for example to call <see cref="PresenceTyping.StopTyping"/>.</summary>
     [Parameter]
@@ -92,7 +92,7 @@ public sealed class PresenceMessageForm : ComponentBase, IDisposable
         (_users, _circuit) = (Services.GetService<AuthenticationStateProvider>(), Services.GetService<CircuitEvents>());
         _circuit?.Connected += OnReconnected;
         _users?.AuthenticationStateChanged += OnUserChanged;
-        _user = _users is null ? null : NameOf((await _users.GetAuthenticationStateAsync()).User);
+        _user = _users is null ? default : Identify((await _users.GetAuthenticationStateAsync()).User);
         _isUserKnown = true;
     }
 
@@ -108,30 +108,33 @@ public sealed class PresenceMessageForm : ComponentBase, IDisposable
         builder.OpenElement(0, "presence-message-form");
         builder.AddAttribute(1, "data-topic", _isUserKnown ? Topic : null);
         builder.AddAttribute(2, "data-name", Name);
-        builder.AddAttribute(3, "data-user", _user);
-        builder.AddAttribute(4, "data-channel", _channelId);
-        builder.AddAttribute(5, "data-disabled", Disabled);
-        builder.AddAttribute(6, "data-reconnects", _reconnects);
-        builder.AddAttribute(7, "data-receipts", _receipts.Json);
-        builder.AddContent(8, RenderUnsentLines);
-        builder.AddContent(9, RenderForm);
+        builder.AddAttribute(3, "data-user-id", _user.Id);
+        builder.AddAttribute(4, "data-user-name", _user.Name);
+        builder.AddAttribute(5, "data-channel", _channelId);
+        builder.AddAttribute(6, "data-disabled", Disabled);
+        builder.AddAttribute(7, "data-reconnects", _reconnects);
+        builder.AddAttribute(8, "data-receipts", _receipts.Json);
+        builder.AddContent(9, RenderUnsentLines);
+        builder.AddContent(10, RenderForm);
 
-        builder.OpenElement(10, "data");
-        builder.AddAttribute(11, "hidden", true);
-        builder.AddAttribute(12, "onchange", EventCallback.Factory.Create<ChangeEventArgs>(this, ReceiveLineAsync));
+        builder.OpenElement(11, "data");
+        builder.AddAttribute(12, "hidden", true);
+        builder.AddAttribute(13, "onchange", EventCallback.Factory.Create<ChangeEventArgs>(this, ReceiveLineAsync));
         builder.CloseElement();
 
         // Unlike a JavaScript initializer, this costs other pages nothing. A browser runs a module only once.
-        builder.OpenElement(13, "script");
-        builder.AddAttribute(14, "type", "module");
-        builder.AddAttribute(15, "src", Script);
+        builder.OpenElement(14, "script");
+        builder.AddAttribute(15, "type", "module");
+        builder.AddAttribute(16, "src", Script);
         builder.CloseElement();
         builder.CloseElement();
     }
 
-    // The name comes first, because by default it is the only such claim that a server passes to WebAssembly.
-    private static string NameOf(ClaimsPrincipal user) =>
-        user.Identity?.Name ?? (user.FindFirst(ClaimTypes.NameIdentifier) ?? user.FindFirst("sub"))?.Value ?? "";
+    // The ID is empty for an anonymous user. It is null if the claim is missing, as it is by default in WebAssembly.
+    private static (string? Id, string? Name) Identify(ClaimsPrincipal user) =>
+        user.Identity is { IsAuthenticated: true } identity
+            ? ((user.FindFirst(ClaimTypes.NameIdentifier) ?? user.FindFirst("sub"))?.Value, identity.Name)
+            : ("", null);
 
     private void RenderUnsentLines(RenderTreeBuilder builder)
     {
@@ -187,17 +190,23 @@ public sealed class PresenceMessageForm : ComponentBase, IDisposable
     private async Task ReceiveLineAsync(ChangeEventArgs change)
     {
         // A line that was typed for another topic, user or circuit stays in the browser, which shows it as unconfirmed.
-        if ($"{change.Value}".Split(' ', count: 3) is not [var channelId, var id, var text] || channelId != _channelId || _isDisposed)
+        if (
+            $"{change.Value}".Split(' ', count: 4) is not [var channelId, var id, var clientId, var text]
+            || channelId != _channelId
+            || _isDisposed
+        )
             return;
 
         // SendAsync takes its place in the order of messages before the application's callback can delay it.
         if (_receipts.TryBegin(id))
-            await Task.WhenAll(SendAsync(id, text), OnSend.InvokeAsync(text));
+            await Task.WhenAll(SendAsync(id, new() { ClientId = clientId, Text = text }), OnSend.InvokeAsync(text));
     }
 
-    private async Task SendAsync(string id, string text)
+    private async Task SendAsync(string id, PresenceMessageFormLine line)
     {
-        var payload = CreatePayload is null ? JsonElement.Parse(new JsonObject { ["text"] = text }.ToJsonString()) : CreatePayload(text);
+        var payload = CreatePayload is null
+            ? JsonElement.Parse(new JsonObject { ["text"] = line.Text, ["clientId"] = line.ClientId }.ToJsonString())
+            : CreatePayload(line);
         _receipts.Complete(id, await _channel!.SendAsync(Name, payload));
         StateHasChanged();
     }
@@ -212,7 +221,7 @@ public sealed class PresenceMessageForm : ComponentBase, IDisposable
     private void OnUserChanged(Task<AuthenticationState> state) =>
         _ = InvokeAsync(async () =>
         {
-            _user = NameOf((await state).User);
+            _user = Identify((await state).User);
             OpenChannel();
             StateHasChanged();
         });

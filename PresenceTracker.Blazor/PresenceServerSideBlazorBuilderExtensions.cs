@@ -65,7 +65,8 @@ public static class PresenceServerSideBlazorBuilderExtensions
     /// </summary>
     /// <remarks>
     /// Without it, these requests are only subject to bans, reserved topics, invisibility and hidden keys. Messages and last-seen
-    /// times always ask the authorizer. Metas come from your code, and are never checked.
+    /// times always ask the authorizer. Metas come from your code, and are never checked. An authorizer that overrides
+    /// <see cref="StandardPresenceAuthorizer.MayAccessTopicAsync"/> is always asked.
     /// </remarks>
     public static IServerSideBlazorBuilder UsePresenceAuthorizer(this IServerSideBlazorBuilder builder)
     {

@@ -1,7 +1,7 @@
 // The browser's half of PresenceMessageForm. It owns the input's text and the unconfirmed lines, so that neither depends on a circuit.
 //
-// A line goes to the component as a change event with "CHANNEL ID TEXT". The component answers through attributes, because Blazor repeats
-// a lost render after a reconnect, but not the lost result of an interop call:
+// A line goes to the component as a change event with "CHANNEL ID CLIENT_ID TEXT". The component answers through attributes, because Blazor
+// repeats a lost render after a reconnect, but not the lost result of an interop call:
 //   data-receipts    the outcome of each recent line, by ID
 //   data-reconnects  changes when events may have been lost. Lines are then repeated, and the component skips the IDs that it knows
 //   data-channel     changes with the topic, user or circuit. Repeating a line could then duplicate it, so the user decides
@@ -34,7 +34,7 @@ class Outbox {
   static applyReceipts(receipts) {
     for (const outbox of Outbox.#open.values()) {
       for (const line of outbox.lines.filter(line => receipts[line.id])) {
-        // The component remembers a failed ID, so a retry needs a new one.
+        // The component remembers a failed ID, so a retry needs a new one. Its clientId stays.
         if (receipts[line.id] === true) outbox.remove(line);
         else outbox.update(line, { ...receipts[line.id], id: newId() });
       }
@@ -59,7 +59,7 @@ class Outbox {
   }
 
   add(text) {
-    this.lines.push({ id: newId(), text });
+    this.lines.push({ id: newId(), clientId: newId(), text });
     this.setDraft("");
     return this.lines.at(-1);
   }
@@ -91,8 +91,8 @@ class Outbox {
 class MessageForm extends HTMLElement {
   static observedAttributes = ["data-topic", "data-channel", "data-disabled", "data-reconnects", "data-receipts"];
 
-  // A WebAssembly app without authentication services does not know its user, but the server that prerendered the form did.
-  static #user = "";
+  // A WebAssembly app may not know its user's ID, but the server that prerendered the form did.
+  static #userId;
 
   #rows = new Map();
   #outbox;
@@ -126,14 +126,14 @@ class MessageForm extends HTMLElement {
   }
 
   #synchronize() {
-    const { topic, name, user, channel, disabled, reconnects, receipts } = this.dataset;
+    const { topic, name, userId, userName, channel, disabled, reconnects, receipts } = this.dataset;
     if (topic === undefined || !this.isConnected || !this.#input) return;
 
     Outbox.applyReceipts(JSON.parse(receipts));
     if (channel !== this.#channel) this.#abandonChannel();
 
-    MessageForm.#user = user ?? MessageForm.#user;
-    const outbox = Outbox.of(MessageForm.#user, topic, name, this.#input.id);
+    MessageForm.#userId = userId ?? MessageForm.#userId;
+    const outbox = Outbox.of(MessageForm.#userId || userName, topic, name, this.#input.id);
     if (outbox !== this.#outbox) this.#input.value = outbox.draft;
     this.#input.disabled = !channel || disabled !== undefined;
 
@@ -180,7 +180,7 @@ class MessageForm extends HTMLElement {
   #transmit() {
     const carrier = this.querySelector(":scope > data");
     for (const line of this.#outbox.lines.filter(line => line.state === "sending" && line.channel === this.#channel)) {
-      carrier.value = `${line.channel} ${line.id} ${line.text}`;
+      carrier.value = `${line.channel} ${line.id} ${line.clientId} ${line.text}`;
       carrier.dispatchEvent(new Event("change", { bubbles: true }));
     }
   }

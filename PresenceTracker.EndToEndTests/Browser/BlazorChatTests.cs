@@ -187,9 +187,56 @@ public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFi
 
         await Assertions.Expect(ann.Locator(UnsentLines).GetByText("Retry")).ToBeVisibleAsync();
         await ann.Keyboard.TypeAsync("o\n");
-        await ann.Locator(UnsentLines).GetByText("Retry").ClickAsync();
+        await ann.Locator(UnsentLines).GetByText("Retry").First.ClickAsync();
         await LogShowsAsync(ann, "ann: two ann: one");
         await chromium.ClosePagesAsync();
+    }
+
+    [BrowserFact]
+    public async Task A_line_stays_in_the_input_while_50_are_unsent_and_the_form_recovers()
+    {
+        var (_, link, ann) = await OpenChatAsync();
+        link.DropsRequests = true;
+        await ann.Keyboard.TypeAsync(Repeat("a\n", 50) + "b\n");
+        await Assertions.Expect(ann.Locator("input:invalid")).ToHaveValueAsync("b");
+        link.Partition();
+        link.Heal();
+        await Assertions.Expect(ann.Locator(UnsentLines)).ToHaveCountAsync(0);
+
+        // More lines than the component has receipts.
+        await ann.Keyboard.TypeAsync(Repeat("\nc", 20) + "\n");
+        await LogShowsAsync(ann, $"ann: hi{Repeat(" ann: a", 50)} ann: b{Repeat(" ann: c", 20)}");
+        await chromium.ClosePagesAsync();
+
+        static string Repeat(string text, int count) => string.Concat(Enumerable.Repeat(text, count));
+    }
+
+    [BrowserFact]
+    public async Task A_retry_after_a_reload_has_the_client_ID_of_the_first_attempt()
+    {
+        var (server, link, ann) = await OpenChatAsync();
+        await using var delivered = await server.Tracker.SubscribeMessagesAsync("lobby");
+        await using var lines = delivered.Messages().Where(message => message.Name == "new_msg").GetAsyncEnumerator();
+
+        link.DropsReplies = true;
+        await SayAsync(ann, "one");
+        var first = await NextClientIdAsync();
+        await ann.GotoAsync("about:blank");
+        link.Partition();
+        link.Heal();
+        await ann.GotoAsync($"{link.Url}?name=ann");
+        await ann.Locator(UnsentLines).GetByText("Retry").ClickAsync();
+        await SayAsync(ann, "one");
+
+        Assert.Equal(first, await NextClientIdAsync());
+        Assert.NotEqual(first, await NextClientIdAsync());
+        await chromium.ClosePagesAsync();
+
+        async Task<string?> NextClientIdAsync()
+        {
+            Assert.True(await lines.MoveNextAsync().AsTask().InTime());
+            return lines.Current.As<JsonElement>().GetProperty("clientId").GetString();
+        }
     }
 
     [BrowserFact]
@@ -252,7 +299,8 @@ public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFi
         app.Use(
             (context, next) =>
             {
-                context.User = new(new ClaimsIdentity([new Claim(ClaimTypes.NameIdentifier, context.Request.Cookies["user"]!)], "cookie"));
+                Claim[] claims = [new(ClaimTypes.NameIdentifier, context.Request.Cookies["user"]!), new(ClaimTypes.Name, "Same Name")];
+                context.User = new(new ClaimsIdentity(claims, "cookie"));
                 return next(context);
             }
         );

@@ -203,7 +203,7 @@ public sealed class ChatHistoryTests(PackageFolder packages, Chromium chromium, 
         await Expect(page.Locator("q")).ToHaveCountAsync(0);
 
         await page.ReloadAsync();
-        await page.GetByText("Retry").ClickAsync(new() { Timeout = (float)Timeout.TotalMilliseconds });
+        await page.Locator(".presence-unsent").GetByText("Retry").ClickAsync(new() { Timeout = (float)Timeout.TotalMilliseconds });
         await Expect(page.Locator("q")).ToHaveCountAsync(0);
         await Expect(page.GetByLabel("Message")).ToHaveValueAsync("draft");
         Assert.Single(_database.LinesOf(FirstRoom), "Ann: stalled");

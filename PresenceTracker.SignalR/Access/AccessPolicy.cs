@@ -27,7 +27,7 @@ internal sealed class AccessPolicy(
 
     public static readonly Refusal Anonymous = new(PresenceErrorCode.Unauthenticated, "This request requires authentication.");
 
-    /// <summary>Set if the application's code chooses the topics and keys. Joins and lists then do not ask the authorizer.</summary>
+    /// <summary>Set if the application's code chooses the topics and keys. Joins and lists then skip most authorizers.</summary>
     public bool TrustsTopics { get; private init; }
 
     /// <summary>The policy for sending and listening, which always asks an authorizer that the application has registered.</summary>
@@ -51,14 +51,11 @@ internal sealed class AccessPolicy(
     public async ValueTask<Refusal?> CheckJoinAsync(Requester requester, string topic, string key, CancellationToken token)
     {
         var refusal = CheckRules(requester, topic, key: null);
-        if (refusal is null && !TrustsTopics)
-            refusal = await AskAsync(
-                    requester,
-                    nameof(authorizer.MayJoinAsync),
-                    authorizer.MayJoinAsync(requester.Caller, topic, key, token),
-                    token
-                )
-                .ConfigureAwait(false);
+        if (refusal is null)
+        {
+            var answer = AskAboutTopicAsync(rules => rules.MayJoinAsync(requester.Caller, topic, key, token));
+            refusal = await AskAsync(requester, nameof(authorizer.MayJoinAsync), answer, token).ConfigureAwait(false);
+        }
 
         // Only a caller who may use the key learns of its ban and the reason.
         return refusal is null or { Scope: GrantScope.PublishOnly } ? Bans.RefusalOf(tracker, topic, key) ?? refusal : refusal;
@@ -67,14 +64,12 @@ internal sealed class AccessPolicy(
     public async ValueTask<Refusal?> CheckListAsync(Requester requester, string topic, CancellationToken token)
     {
         var refusal = CheckRules(requester, topic, key: null);
-        if (refusal is null && !TrustsTopics)
-            refusal = await AskAsync(
-                    requester,
-                    nameof(authorizer.MayListAsync),
-                    authorizer.MayListAsync(requester.Caller, topic, token),
-                    token
-                )
-                .ConfigureAwait(false);
+        if (refusal is null)
+        {
+            var answer = AskAboutTopicAsync(rules => rules.MayListAsync(requester.Caller, topic, token));
+            refusal = await AskAsync(requester, nameof(authorizer.MayListAsync), answer, token).ConfigureAwait(false);
+        }
+
         return refusal;
     }
 
@@ -215,6 +210,9 @@ internal sealed class AccessPolicy(
             $"{method} returned null. Return {expected}. If the authorizer is a mock, set up this method, let the mock call default "
                 + "implementations (CallBase = true in Moq), or derive a class from StandardPresenceAuthorizer instead."
         );
+
+    private ValueTask<PresenceAccess> AskAboutTopicAsync(Func<IPresenceAuthorizer, ValueTask<PresenceAccess>> ask) =>
+        TrustsTopics ? ApplicationAuthorizer.AskIfItRestrictsTopicsAsync(authorizer, ask) : ask(authorizer);
 
     private ValueTask<T> WaitAsync<T>(ValueTask<T> answer, CancellationToken token) =>
         answer.IsCompleted ? answer : new(answer.AsTask().WaitAsync(AuthorizerTimeout, tracker.SystemClock, token));

@@ -1,11 +1,10 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using PresenceTracker.Handlers;
 
 namespace PresenceTracker.SignalR.Access;
 
-/// <summary>Warns at startup if clients can reach one of our endpoints and the application has no authorizer, or several.</summary>
+/// <summary>Warns at startup if clients can reach one of our endpoints and the application has no authorizer.</summary>
 internal sealed partial class AuthorizerNotice(
     IServiceProvider services,
     IHostApplicationLifetime lifetime,
@@ -27,10 +26,6 @@ internal sealed partial class AuthorizerNotice(
         {
             if (!services.GetRequiredService<AccessPolicy>().HasAuthorizer)
                 LogNoAuthorizer();
-
-            var registrations = services.GetRequiredService<CallbackLifetimes>().RegistrationsOf<IPresenceAuthorizer>();
-            if (registrations.Count(registration => registration.ImplementationType != typeof(UserIdAuthorizer)) is > 1 and var count)
-                LogSeveralAuthorizers(count);
         });
     }
 
@@ -41,11 +36,4 @@ internal sealed partial class AuthorizerNotice(
             + "join under any key"
     )]
     private partial void LogNoAuthorizer();
-
-    [LoggerMessage(
-        3019,
-        LogLevel.Warning,
-        "IPresenceAuthorizer is registered {Count} times, and only the last registration applies. Put all rules into one class"
-    )]
-    private partial void LogSeveralAuthorizers(int count);
 }

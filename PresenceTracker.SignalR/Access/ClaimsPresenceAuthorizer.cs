@@ -46,17 +46,24 @@ public class ClaimsPresenceAuthorizer : StandardPresenceAuthorizer
         string topic,
         string key,
         CancellationToken cancellationToken
-    ) => DecideAsync(caller, topic, cancellationToken, (claim, user) => key != user
+    )
+    {
+        var granted = Decide(caller, (claim, user) => key != user
                 ? Deny($"User {user} cannot join as {key}: the key must be the token's user id.")
             : claim.MayJoin(topic, user) ? PresenceAccess.Allowed
             : claim.MayTrack(topic, user) ? PresenceAccess.PublishOnly
             : Deny($"The token does not allow joining {topic}."));
+        return RestrictAsync(granted, caller, topic, cancellationToken);
+    }
 
     /// <inheritdoc/>
-    public override ValueTask<PresenceAccess> MayListAsync(PresenceCaller caller, string topic, CancellationToken cancellationToken) =>
-        DecideAsync(caller, topic, cancellationToken, (claim, user) => claim.MayList(topic, user) ? PresenceAccess.Allowed
+    public override ValueTask<PresenceAccess> MayListAsync(PresenceCaller caller, string topic, CancellationToken cancellationToken)
+    {
+        var granted = Decide(caller, (claim, user) => claim.MayList(topic, user) ? PresenceAccess.Allowed
             : claim.MayWatchFriendsIn(topic, user) ? PresenceAccess.WatchedKeysOnly
             : Deny($"The token does not allow reading {topic}."));
+        return RestrictAsync(granted, caller, topic, cancellationToken);
+    }
 
     /// <inheritdoc/>
     public override ValueTask<PresenceAccess> MayWatchAsync(
@@ -79,11 +86,14 @@ public class ClaimsPresenceAuthorizer : StandardPresenceAuthorizer
         string? key,
         string name,
         CancellationToken cancellationToken
-    ) => DecideAsync(caller, topic, cancellationToken, (claim, user) => !claim.MayJoin(topic, user)
-                ? Deny($"The token does not allow sending to {topic}.")
+    )
+    {
+        var granted = Decide(caller, (claim, user) => !claim.MayJoin(topic, user) ? Deny($"The token does not allow sending to {topic}.")
             // A message without a sender would look like one from the backend.
             : key != user ? PresenceAccess.NotJoined
             : PresenceAccess.Allowed);
+        return RestrictAsync(granted, caller, topic, cancellationToken);
+    }
 
     /// <inheritdoc/>
     public override ValueTask<Meta> StampMetaAsync(
@@ -120,13 +130,6 @@ public class ClaimsPresenceAuthorizer : StandardPresenceAuthorizer
 
     private PresenceClaim ValidClaimOf(PresenceCaller caller) =>
         ClaimOf(caller.User) is var claim && claim.Error is { } error ? throw new PresenceRefusedException(error) : claim;
-
-    private ValueTask<PresenceAccess> DecideAsync(
-        PresenceCaller caller,
-        string topic,
-        CancellationToken token,
-        Func<PresenceClaim, string, PresenceAccess> decide
-    ) => RestrictAsync(Decide(caller, decide), caller, topic, token);
 
     /// <param name="decide">Receives the claim and the user id.</param>
     private PresenceAccess Decide(PresenceCaller caller, Func<PresenceClaim, string, PresenceAccess> decide)

@@ -1,4 +1,6 @@
 using System.Reflection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using PresenceTracker.SignalR.Access;
 using PresenceTracker.Tests.Clients.Gateway;
 
 namespace PresenceTracker.Tests.Docs;
@@ -62,7 +64,13 @@ public sealed class ManualSnippetTests(ClusterOfOne cluster) : IClassFixture<Clu
             var error = await Record.ExceptionAsync(async () =>
             {
                 foreach (var earlier in pieces.TakeWhile(other => other != piece).Where(other => other.Snippet.Page == piece.Snippet.Page))
+                {
                     await earlier.Method("AddServicesAsync")();
+
+                    // The authorizers of a page are alternatives.
+                    application.Builder.Services.RemoveAll<IPresenceAuthorizer>().AddSingleton<IPresenceAuthorizer, UserIdAuthorizer>();
+                }
+
                 await piece.Method("RunAsync")().InTime();
                 await application.AssertWorksAsync().InTime();
             });

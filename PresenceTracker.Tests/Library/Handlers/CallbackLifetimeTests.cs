@@ -117,7 +117,7 @@ public sealed class CallbackLifetimeTests : WebServerTest
         await StartAsync(services =>
             services
                 .AddPresenceAuthorizer<Callback>()
-                .AddPresenceAuthorizer<ClaimsPresenceAuthorizer>()
+                .AddScoped<IPresenceAuthorizer, ClaimsPresenceAuthorizer>()
                 .AddScoped<IPresenceHandler, Callback>()
         );
 

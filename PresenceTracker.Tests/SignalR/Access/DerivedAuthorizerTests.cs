@@ -3,6 +3,7 @@ using System.Security.Claims;
 using Moq;
 using PresenceTracker.Messages;
 using PresenceTracker.SignalR.Access;
+using PresenceTracker.Tests.Blazor;
 
 namespace PresenceTracker.Tests.SignalR.Access;
 
@@ -78,13 +79,45 @@ public sealed class DerivedAuthorizerTests : WebServerTest
     [Theory]
     [InlineData(ServiceLifetime.Scoped)]
     [InlineData(ServiceLifetime.Singleton)]
-    public async Task Topic_names_need_the_API_key_unless_a_rule_decides_about_topics(ServiceLifetime lifetime)
+    public async Task Topic_names_need_the_API_key_unless_the_rule_for_listing_is_replaced(ServiceLifetime lifetime)
     {
         Assert.Equal(HttpStatusCode.Unauthorized, await ReadAsync(await StartAsync<MessageRule>(lifetime, Add)));
-        Assert.Equal(HttpStatusCode.OK, await ReadAsync(await StartAsync<TopicRule>(lifetime, Add)));
+        Assert.Equal(HttpStatusCode.Unauthorized, await ReadAsync(await StartAsync<TopicRule>(lifetime, Add)));
+        Assert.Equal(HttpStatusCode.OK, await ReadAsync(await StartAsync<OpenAuthorizer>(lifetime, Add)));
 
         static void Add(IServiceCollection services) => services.AddSingleton(Closed).AddPresenceApi(api => api.ApiKey = "secret");
         static async Task<HttpStatusCode> ReadAsync(HubApp app) => (await app.Http.GetAsync("/api/keys/bob?user=ann")).StatusCode;
+    }
+
+    [Theory]
+    [InlineData(ServiceLifetime.Scoped)]
+    [InlineData(ServiceLifetime.Singleton)]
+    public async Task A_topic_rule_applies_to_Blazor_pages_without_UsePresenceAuthorizer(ServiceLifetime lifetime)
+    {
+        Assert.Equal((true, true), await JoinAndListAsync(await StartAsync<ClaimsPresenceAuthorizer>(lifetime, Add)));
+        Assert.Equal((false, false), await JoinAndListAsync(await StartAsync<TopicRule>(lifetime, Add)));
+
+        static void Add(IServiceCollection services) => services.AddSingleton(Closed).AddServerSideBlazor().AddPresence();
+
+        static async Task<(bool HasJoined, bool SeesList)> JoinAndListAsync(HubApp app)
+        {
+            await app.Tracker.TrackAsync(Room, "bob", Owner.Connection("bob"));
+            await using var page = new BlazorPage(app.Services, "ann");
+            var html = await page.RenderAsync(new() { ["Topic"] = Room, ["WatchOnly"] = true });
+            await page.ConnectAsync();
+            await Record.ExceptionAsync(() => page.Presence.JoinAsync(Room, key: null, new { }));
+            return (app.Tracker.IsOnline("ann"), html.Contains("bob", StringComparison.Ordinal));
+        }
+    }
+
+    [Fact]
+    public void A_second_authorizer_cannot_drop_the_rules_of_the_first()
+    {
+        var services = new ServiceCollection().AddPresenceAuthorizer<TopicRule>();
+
+        var error = Assert.Throws<InvalidOperationException>(() => services.AddPresenceAuthorizer<MessageRule>());
+
+        Assert.StartsWith("MessageRule would replace the rules of TopicRule", error.Message, StringComparison.Ordinal);
     }
 
     [Fact]
