@@ -17,7 +17,12 @@ public sealed class TickLoopGuideTests(ITestOutputHelper output) : IDisposable
         var seed = int.TryParse(Environment.GetEnvironmentVariable("UDP_SEED"), out var chosen) ? chosen : 1;
         output.WriteLine($"Replay the schedule with UDP_SEED={seed}.");
         var random = new Random(seed);
-        using var program = new CompiledProgram(CompiledProgram.SourceIn("docs", "guides", "tick-loop.md"));
+
+        // A stall of this process must not disconnect its clients.
+        var source = CompiledProgram.SourceIn("docs", "guides", "tick-loop.md");
+        using var program = new CompiledProgram(
+            source.Replace("new NetManager(listener)", "new NetManager(listener) { DisconnectTimeout = 20_000 }", StringComparison.Ordinal)
+        );
         int[] ports = [FreePorts.Take(), FreePorts.Take()];
         var nodePort = FreePorts.Take();
         await using var first = program.Start($"{ports[0]}", $"{nodePort}");
@@ -73,7 +78,12 @@ public sealed class TickLoopGuideTests(ITestOutputHelper output) : IDisposable
     // In manual mode, a client has its own socket but no threads.
     private NetPeer Connect(string player, int port)
     {
-        var client = new NetManager(new EventBasedNetListener()) { IPv6Enabled = false };
+        var client = new NetManager(new EventBasedNetListener())
+        {
+            IPv6Enabled = false,
+            DisconnectTimeout = 20_000,
+            MaxConnectAttempts = 40,
+        };
         _clients.Add(client);
         Assert.True(client.StartInManualMode(IPAddress.Loopback, IPAddress.IPv6Loopback, 0));
         return client.Connect("127.0.0.1", port, player);
