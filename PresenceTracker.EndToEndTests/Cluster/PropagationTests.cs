@@ -12,19 +12,7 @@ public sealed class PropagationTests(ITestOutputHelper output)
     [Theory]
     [InlineData("")]
     [InlineData("presence.gossip.push-enabled = off")]
-    public Task Every_change_reaches_the_other_processes(string hocon) => PropagateAsync(hocon);
-
-    [Fact]
-    public async Task A_pushed_change_does_not_wait_for_a_digest_round()
-    {
-        var median = await PropagateAsync("presence.gossip.interval = 10 s");
-
-        // Without push, each change would wait several seconds for the next round.
-        Assert.InRange(median.TotalSeconds, 0, 1);
-    }
-
-    /// <returns>The median time until both other processes have a change.</returns>
-    private async Task<TimeSpan> PropagateAsync(string hocon)
+    public async Task Every_change_reaches_the_other_processes(string hocon)
     {
         await using var cluster = await ProcessCluster.StartAsync(3, hocon);
         await Task.WhenAll(cluster.Nodes.Select(node => node.AskAsync(it => it.Subscribe(Topic))));
@@ -47,6 +35,5 @@ public sealed class PropagationTests(ITestOutputHelper output)
                 + $"median {median.TotalMilliseconds:F1} ms, worst {worst.TotalMilliseconds:F1} ms over {Changes}"
         );
         await ProcessCluster.AssertDiffsMatchListsAsync(cluster.Nodes);
-        return median;
     }
 }

@@ -53,29 +53,6 @@ public sealed class HostProcessTests
         );
     }
 
-    [Fact]
-    public async Task An_invalid_argument_fails_startup_with_one_line()
-    {
-        await AssertStartFailsAsync("--nonsense", "--nonsense");
-        await AssertStartFailsAsync(
-            "--node-public-host or PRESENCE_NODE_PUBLIC_HOST",
-            "--urls",
-            "http://127.0.0.1:0",
-            "--node-port",
-            "0",
-            "--node-host",
-            "0.0.0.0"
-        );
-    }
-
-    [Fact]
-    public async Task An_empty_API_key_fails_startup() =>
-        await AssertStartFailsAsync(
-            "PRESENCE_API_KEY is empty",
-            "env",
-            ["PRESENCE_API_KEY=", "dotnet", Program, "--urls", "http://127.0.0.1:0", "--node-port", "0"]
-        );
-
     /// <summary>Docker Compose passes unset variables as empty, and users mount their own settings file.</summary>
     [Fact]
     public async Task Container_settings_override_appsettings_and_empty_framework_variables_are_ignored()

@@ -311,6 +311,7 @@ public sealed class SpellingTests : IDisposable
         "PRESENCE_TOKEN_FILE=/etc/hostname"
     )]
     [InlineData("--token or PRESENCE_TOKEN is empty", "PRESENCE_TOKEN=", "PRESENCE_TOKEN_FILE=")]
+    [InlineData("--api-key or PRESENCE_API_KEY is empty", "PRESENCE_API_KEY=")]
     [InlineData("--api-key or PRESENCE_API_KEY is empty", "PRESENCE_API_KEY_FILE=")]
     [InlineData(
         "Presence:hubb:TopicsMax = (hidden): expected a known option; did you mean Presence:hub.topics-max?",
