@@ -39,8 +39,14 @@ internal sealed class ConnectionCalls(HubClient client)
     /// <param name="subjects">Null to wait for all earlier calls.</param>
     public async ValueTask<object?> RunInOrderAsync(HubInvocationContext call, object?[]? subjects, HubPipeline run)
     {
-        foreach (var earlier in EarlierCalls(subjects))
-            await earlier.ConfigureAwait(false);
+        if (EarlierCalls(subjects) is { Length: > 0 } earlier)
+        {
+            await Task.WhenAll(earlier).ConfigureAwait(false);
+
+            // The claims may have changed during the wait.
+            client.Identity.UpdateContextUser(call.Context, call.ServiceProvider.GetRequiredService<SignalRInternals>());
+        }
+
         return await run(call).ConfigureAwait(false);
     }
 

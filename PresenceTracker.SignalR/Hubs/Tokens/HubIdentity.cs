@@ -86,7 +86,7 @@ internal sealed class HubIdentity
     /// <exception cref="HubException">The call would run with outdated claims. The connection is closed.</exception>
     public void UpdateContextUser(HubCallerContext call, SignalRInternals internals)
     {
-        if (Caller.User is not { } latest || latest == call.User)
+        if (Caller.User is not { } latest || (latest == call.User && latest == _issued.User))
             return;
 
         lock (_contextUserGate)

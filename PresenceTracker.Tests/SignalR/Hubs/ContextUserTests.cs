@@ -5,6 +5,7 @@ using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Connections;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.SignalR.Connections;
+using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.SignalR.Hubs.Calls;
 using PresenceTracker.Tests.SignalR.Access;
 
@@ -20,6 +21,7 @@ public sealed class ContextUserTests : WebServerTest
 
     private readonly ConcurrentQueue<(string? Role, HubCallerContext Context)> _calls = [];
     private volatile string _token = Token("staff", hours: 1);
+    private volatile Task _watchGate = Task.CompletedTask;
     private HubApp _app = null!;
 
     [Theory]
@@ -51,10 +53,7 @@ public sealed class ContextUserTests : WebServerTest
         await connection.StartAsync().InTime();
         await ListAsync(connection);
 
-        // SignalR does this for each poll and stateful reconnect.
-        _calls.Single().Context.Features.Get<IConnectionUserFeature>()!.User = new(
-            new ClaimsIdentity([new Claim(ClaimTypes.NameIdentifier, "ann")], "token")
-        );
+        ReceiveRequestAs("guest");
 
         Assert.NotNull(await Record.ExceptionAsync(() => ListAsync(connection)));
         Assert.Contains("claims have changed", (await closed.Task.InTime())!.Message, StringComparison.Ordinal);
@@ -97,7 +96,51 @@ public sealed class ContextUserTests : WebServerTest
         }
     }
 
+    [Fact]
+    public async Task A_call_that_has_waited_for_an_earlier_one_gets_the_latest_claims()
+    {
+        var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _watchGate = gate.Task;
+        var connection = await BuildAsync(hasField: true, HttpTransportType.WebSockets, options => options.AllowConcurrentHubCode = true);
+        await connection.StartAsync().InTime();
+        await connection.InvokeAsync("EnableConcurrentPresenceCalls").InTime();
+        await connection.SendAsync("Watch", "slow").InTime();
+        await connection.SendAsync("Leave", "slow").InTime();
+        await connection.InvokeAsync("Join", Room, "ann", null).InTime();
+        var started = _calls.Count;
+
+        ReceiveRequestAs("guest");
+        gate.SetResult();
+
+        await Expect.UntilAsync(() => _calls.Count > started, "the waiting call to start");
+        Assert.Equal("guest", _calls.Last().Role);
+    }
+
+    [Fact]
+    public async Task A_claim_that_hub_code_adds_after_an_authentication_refresh_survives_a_later_request()
+    {
+        var connection = await BuildAsync(hasField: true, HttpTransportType.WebSockets, options => options.RenewTokensInPlace = false);
+        await connection.StartAsync().InTime();
+        await ListAsync(connection);
+        var context = _calls.Single().Context;
+
+        // A refresh replaces both of SignalR's copies of the user.
+        Assert.True(SignalRInternals.Current.TrySetUser(ConnectionCalls.Of(context).Client.Connection, context, ReceiveRequestAs("guest")));
+        await ListAsync(connection);
+        _calls.Last().Context.User!.Identities.First().AddClaim(new Claim("muted", "true"));
+        ReceiveRequestAs("guest");
+        await ListAsync(connection);
+
+        Assert.True(_calls.Last().Context.User!.HasClaim("muted", "true"));
+    }
+
     private static string Token(string role, int hours) => TestTokens.For("ann", DateTimeOffset.UtcNow.AddHours(hours), role);
+
+    // SignalR does this for each poll and stateful reconnect.
+    private ClaimsPrincipal ReceiveRequestAs(string role) =>
+        _calls.Last().Context.Features.Get<IConnectionUserFeature>()!.User = new(
+            new ClaimsIdentity([new Claim(ClaimTypes.NameIdentifier, "ann"), new Claim(ClaimTypes.Role, role)], "token")
+        );
 
     /// <returns>The role that the hub's filter saw.</returns>
     private async Task<string?> ListAsync(HubConnection connection)
@@ -106,13 +149,15 @@ public sealed class ContextUserTests : WebServerTest
         return _calls.Last().Role;
     }
 
-    private async Task<HubConnection> BuildAsync(bool hasField, HttpTransportType transport)
+    private async Task<HubConnection> BuildAsync(bool hasField, HttpTransportType transport, Action<PresenceHubOptions>? configure = null)
     {
         var filter = new DelegateHubFilter(
-            (call, next) =>
+            async (call, next) =>
             {
                 _calls.Enqueue((call.Context.User!.FindFirstValue(ClaimTypes.Role), call.Context));
-                return next(call);
+                if (call.HubMethodName == "Watch")
+                    await _watchGate;
+                return await next(call);
             }
         );
         _app = DisposeAfterTest(
@@ -125,7 +170,7 @@ public sealed class ContextUserTests : WebServerTest
                         services.AddSingleton(SignalRInternals.Current with { User = null });
                 },
                 map: app => app.MapPresenceHub("/refreshing", options => EnableRefresh?.SetValue(options, true)),
-                configure: options => options.RenewTokensInPlace = true
+                configure: configure ?? (options => options.RenewTokensInPlace = true)
             )
         );
         return DisposeAfterTest(
