@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Errors;
 using PresenceTracker.Protocol.Presences;
+using PresenceTracker.SignalR.Client;
 using PresenceTracker.SignalR.Errors;
 using PresenceTracker.SignalR.Sessions;
 
@@ -49,8 +50,19 @@ public sealed partial class CircuitPresence
 
     internal PendingJoins Joins { get; } = new(); // Work that may end in a join. The page's sends and listens wait for it.
 
-    /// <summary>Called with the topic when the page has become listed in it.</summary>
-    internal Action<string>? Joined { get; set; }
+    /// <summary>The client for the page's views and messages, whose rights change when the page joins or gets another user.</summary>
+    internal PresenceHubClient? HubClient
+    {
+        get;
+        set
+        {
+            if (field is not null)
+                Client.SignedIn -= field.OnUserChanged;
+            field = value;
+            if (field is not null)
+                Client.SignedIn += field.OnUserChanged;
+        }
+    }
 
     internal BackgroundTasks Background => Tracker.Background;
 
@@ -104,7 +116,7 @@ public sealed partial class CircuitPresence
             Tracker.Settings.CheckKey(key);
 
             // A component that still names the former user stays out, instead of failing the page.
-            if (joined is not null && joined.Key != key && key != DefaultKey && (holder as ComponentPresence)?.FormerKey == key)
+            if (joined?.Key != key && key != DefaultKey && (holder as ComponentPresence)?.FormerKey == key)
                 return;
 
             if (joined is { IsOfFormerUser: true } && (joined.Key != key || key == DefaultKey))

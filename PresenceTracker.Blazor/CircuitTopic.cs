@@ -110,7 +110,7 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
             page.OnListed(topic, key);
             SetRemoval(null);
             if (!wasListed)
-                page.Joined?.Invoke(topic);
+                page.HubClient?.RetryNow(topic);
         }
         catch (Exception failure) when (Refusal.IsTemporary(failure))
         {

@@ -103,7 +103,7 @@ public static class PresenceServerSideBlazorBuilderExtensions
         var transport = ActivatorUtilities.CreateInstance<CircuitTransport>(services);
         var client = new PresenceHubClient(transport, options, tracker.SystemClock, Random.Shared);
         client.HandlerFailed += error => tracker.Background.ReportFailure(nameof(PresenceHubClient), error);
-        services.GetRequiredService<CircuitPresence>().Joined = client.RetryNow;
+        services.GetRequiredService<CircuitPresence>().HubClient = client;
         return client;
     }
 }

@@ -202,6 +202,17 @@ public sealed class PresenceHubClient : IAsyncDisposable
     /// <summary>Ends the topic's backoffs, because the user has joined it in another way and may now have more rights.</summary>
     internal void RetryNow(string topic) => _loop.Post(() => Reconciler.Topics.GetValueOrDefault(topic)?.RetryNow());
 
+    /// <summary>Retries whatever the server denied to the previous user of a Blazor page, including the connection itself.</summary>
+    internal void OnUserChanged() =>
+        _loop.Post(() =>
+        {
+            if (Reconciler.Connector.StoppedBy is not null)
+                _ = Reconciler.Connector.Start(retriesFirstAttempt: true, CancellationToken.None);
+            else if (Reconciler.Connector.Status != PresenceConnectionStatus.Connected)
+                Reconciler.Connector.ConnectNow();
+            Reconciler.RetryNow();
+        });
+
     private static IHubConnectionBuilder CreateBuilder(string url, Func<Task<string?>>? accessTokenProvider)
     {
         if (!Uri.TryCreate(url, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https" or "ws" or "wss"))

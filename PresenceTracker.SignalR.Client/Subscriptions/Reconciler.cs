@@ -175,7 +175,7 @@ internal sealed class Reconciler
         }
     }
 
-    private void RetryNow() => _subscriptions.ForEach(subscription => subscription.RetryNow());
+    public void RetryNow() => _subscriptions.ForEach(subscription => subscription.RetryNow());
 
     private void OnMessagesMissed(string? name) =>
         Loop.Post(() =>

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Components.Rendering;
 using Microsoft.AspNetCore.Components.Web;
 using PresenceTracker.Blazor;
 using PresenceTracker.SignalR.Access;
+using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.Tests.Blazor;
 
@@ -143,6 +144,44 @@ public sealed class UserChangeTests : WebServerTest
         await _page.ShowsAsync("bob:hi");
     }
 
+    [Fact]
+    public async Task Messages_work_for_the_new_user_after_another_login_has_replaced_the_former_one()
+    {
+        var chat = new ChatPage { Topic = Room };
+        var app = await OpenAsync("ann", chat, options =>
+            (options.ConnectionsPerKeyMax, options.ConnectionsPerKeyPolicy) = (1, ConnectionsPerKeyPolicy.CloseOldest)
+        );
+        Assert.True(await chat.Messages.TrySendAsync("new_msg", "hi").InTime());
+        var newer = DisposeAfterTest(new BlazorPage(app.Services, "ann"));
+        await newer.ConnectAsync();
+        await newer.Presence.JoinAsync(Room).InTime();
+        await Expect.UntilAsync(() => _circuit.Presence.Find(Room)?.Removal is not null, "the first page to be replaced");
+        Assert.False(await chat.Messages.TrySendAsync("new_msg", "late").InTime());
+
+        _circuit.SetUser("bob");
+        await Expect.UntilAsync(() => _tracker.List(Room).Contains("bob"), "bob to be listed");
+
+        Assert.True(await chat.Messages.TrySendAsync("new_msg", "hi").InTime());
+        await _page.ShowsAsync("bob:hi");
+    }
+
+    [Fact]
+    public async Task A_component_with_the_former_users_key_stays_out_after_the_new_user_has_left()
+    {
+        _content.Keys = ["ann"];
+        await OpenAsync("ann");
+        _circuit.SetUser("bob");
+        await _page.ShowsAsync("users(bob)");
+
+        _content.HasTrackPresence = false;
+        await _content.RenderAgainAsync();
+        await Expect.UntilAsync(() => !_tracker.List(Room).Contains("bob"), "bob to leave");
+        await _content.RenderAgainAsync();
+        await _circuit.Presence.Joins.WaitAsync(Room).InTime();
+
+        Assert.Empty(_tracker.List(Room));
+    }
+
     private Task ListsOnlyAsync(string key) => _page.ShowsOnlyAsync($"users({key})users({key})");
 
     private async Task RenderAgainAsync(string key)
@@ -157,10 +196,10 @@ public sealed class UserChangeTests : WebServerTest
         );
     }
 
-    private async Task OpenAsync(string? user, IComponent? content = null)
+    private async Task<HubApp> OpenAsync(string? user, IComponent? content = null, Action<PresenceHubOptions>? configure = null)
     {
         var app = DisposeAfterTest(
-            await HubApp.StartInMemoryAsync(authorizer: new MembersOnly(), add: services =>
+            await HubApp.StartInMemoryAsync(authorizer: new MembersOnly(), configure: configure, add: services =>
                 services.AddServerSideBlazor().AddPresence().UsePresenceAuthorizer()
             )
         );
@@ -169,6 +208,7 @@ public sealed class UserChangeTests : WebServerTest
         _page = DisposeAfterTest(new RecordingPage(_circuit.Services, _content.Errors));
         await _page.RenderAsync(content ?? _content).InTime();
         Assert.Empty(_content.Errors);
+        return app;
     }
 
     private sealed class RecordingPage(IServiceProvider services, ConcurrentQueue<Exception> errors) : InteractivePage(services)
@@ -185,6 +225,8 @@ public sealed class UserChangeTests : WebServerTest
 
         public string?[] Keys { get; set; } = [null];
 
+        public bool HasTrackPresence { get; set; } = true;
+
         /// <summary>Each would end a circuit.</summary>
         public ConcurrentQueue<Exception> Errors { get; } = [];
 
@@ -194,7 +236,8 @@ public sealed class UserChangeTests : WebServerTest
         {
             RenderFragment<TopicView> users = room => ChatPage.Text($"users({string.Join(',', room.Keys)})");
             (string, object?)[] common = [("Topic", Room), ("Meta", new { n = _renders++ })];
-            builder.AddContent(0, ChatPage.Component<TrackPresence>(_ => { }, common));
+            if (HasTrackPresence)
+                builder.AddContent(0, ChatPage.Component<TrackPresence>(_ => { }, common));
             builder.AddContent(1, ChatPage.Component<PresenceList>(_ => { }, [.. common, ("ChildContent", users), ("WatchOnly", true)]));
             foreach (var key in Keys)
                 builder.AddContent(2, ChatPage.Component<PresenceList>(_ => { }, [.. common, ("ChildContent", users), ("Key", key)]));
