@@ -771,11 +771,11 @@ var Presence = class extends Unproxied {
    */
   async join(key, meta, { countOnly = false, ...others } = {}) {
     logUnknown(this.#client.internalLog, others, "countOnly");
-    return this.#enter(countOnly ? "count" : "list", { key: key ?? void 0, metaJson: JSON.stringify(meta ?? {}) });
+    return this.#enter(countOnly ? "count" : "list", { key: key ?? void 0, metaJson: toMetaJson(meta) });
   }
   /** Like `join`, but receives neither the list nor the count, so `state` stays empty. Use a view to show some of the users. */
   async track(key, meta) {
-    return this.#enter(void 0, { key: key ?? void 0, metaJson: JSON.stringify(meta ?? {}) });
+    return this.#enter(void 0, { key: key ?? void 0, metaJson: toMetaJson(meta) });
   }
   /** Receives the topic's list without being listed, until you call `leave`. Otherwise the same as `join`. */
   async watch({ countOnly = false, ...others } = {}) {
@@ -794,7 +794,7 @@ var Presence = class extends Unproxied {
       throw this.error?.code === "Disconnected" ? new RefusedError(message, { code: "NotJoined", cause: this.error }) : new Error(message);
     }
     const { topic, request } = open;
-    request.metaJson = JSON.stringify((meta instanceof Function ? meta(JSON.parse(request.metaJson)) : meta) ?? {});
+    request.metaJson = toMetaJson(meta instanceof Function ? meta(JSON.parse(request.metaJson)) : meta);
     const accepted = request.whenAccepted();
     topic.put(request);
     return accepted;
@@ -876,6 +876,11 @@ var Presence = class extends Unproxied {
     report?.();
   }
 };
+function toMetaJson(meta) {
+  const isListed = meta instanceof Object && "phx_ref" in meta;
+  const withoutServerFields = { phx_ref: void 0, phx_ref_prev: void 0, phx_since: void 0, phx_node: void 0 };
+  return JSON.stringify(isListed ? { ...meta, ...withoutServerFields } : meta ?? {});
+}
 
 // src/connections/client-identity.ts
 var PARAMETER = "presence_client=";

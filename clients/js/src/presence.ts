@@ -158,12 +158,12 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
    */
   async join(key?: string | null, meta?: TMeta, { countOnly = false, ...others }: FeedOptions = {}): Promise<string> {
     logUnknown(this.#client.internalLog, others, "countOnly");
-    return this.#enter(countOnly ? "count" : "list", { key: key ?? undefined, metaJson: JSON.stringify(meta ?? {}) });
+    return this.#enter(countOnly ? "count" : "list", { key: key ?? undefined, metaJson: toMetaJson(meta) });
   }
 
   /** Like `join`, but receives neither the list nor the count, so `state` stays empty. Use a view to show some of the users. */
   async track(key?: string | null, meta?: TMeta): Promise<string> {
-    return this.#enter(undefined, { key: key ?? undefined, metaJson: JSON.stringify(meta ?? {}) });
+    return this.#enter(undefined, { key: key ?? undefined, metaJson: toMetaJson(meta) });
   }
 
   /** Receives the topic's list without being listed, until you call `leave`. Otherwise the same as `join`. */
@@ -185,7 +185,7 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
     }
 
     const { topic, request } = open;
-    request.metaJson = JSON.stringify((meta instanceof Function ? meta(JSON.parse(request.metaJson!) as TMeta) : meta) ?? {});
+    request.metaJson = toMetaJson(meta instanceof Function ? meta(JSON.parse(request.metaJson!) as TMeta) : meta);
     const accepted = request.whenAccepted();
     topic.put(request);
     return accepted;
@@ -280,4 +280,11 @@ export class Presence<TMeta extends object = AnyMeta, TMessages extends object =
     this.#deferredReport = undefined;
     report?.();
   }
+}
+
+// A meta that was read from a list has the fields that the server adds, which the server would reject.
+function toMetaJson(meta: object | null | undefined): string {
+  const isListed = meta instanceof Object && "phx_ref" in meta;
+  const withoutServerFields = { phx_ref: undefined, phx_ref_prev: undefined, phx_since: undefined, phx_node: undefined };
+  return JSON.stringify(isListed ? { ...meta, ...withoutServerFields } : (meta ?? {}));
 }

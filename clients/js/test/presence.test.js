@@ -49,6 +49,20 @@ const clientOfSockets = t => {
   return client;
 };
 
+test("a meta that was read from the list is sent without the server's fields", async () => {
+  const { hub, client } = await started();
+  const presence = new Presence(client, "room");
+  const join = presence.join("ann", { level: 1 });
+  await hub.answer("1");
+  hub.send("presence_state", "room", { ann: { metas: [{ level: 1, phx_ref: "1", phx_ref_prev: "0", phx_since: 5 }] } });
+  await join;
+
+  void presence.update({ ...presence.state.ann.metas[0], level: 2 });
+
+  assert.deepEqual(await hub.answer("2"), ["Update", "room", { level: 2 }]);
+  await client.stop();
+});
+
 test("half of an emoji is sent as U+FFFD, and other text is unchanged", async () => {
   const { hub, client } = await started();
   const [cut, replaced, whole] = ["Ann 😀".slice(0, 5), "Ann \ufffd", "😀 \\ud83d \\\\"];
