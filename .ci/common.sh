@@ -55,7 +55,7 @@ run_serially() {
 # Prints the results of all suites, and exits with their status.
 report() {
   # Figures that the tests measured.
-  grep -rhoE '\[figure\][^<]*|[^<>]*[0-9] cases in [^<]*|[^<>]* of cases' "$results" 2>/dev/null || true
+  grep -rhoE '\[figure\][^<]*|[^<>]*[0-9] cases in [^<]*|[^<>]* of cases' "$results" 2>/dev/null | awk '!seen[$0]++' || true
 
   # Failures come last, because CI systems keep the end of a long output. The start of each message says most, so the rest is left to the
   # result files.
