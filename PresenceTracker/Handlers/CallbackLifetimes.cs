@@ -37,7 +37,7 @@ internal sealed partial class CallbackLifetimes(IServiceCollection services, ISe
 
     // It stays one instance, because an existing application may keep state in it.
     [LoggerMessage(
-        5020,
+        5009,
         LogLevel.Warning,
         "An {Service} is registered as transient, but one instance serves all calls. "
             + "Register it as scoped to get an instance for each call, as a DbContext requires, or else as a singleton."
@@ -45,7 +45,7 @@ internal sealed partial class CallbackLifetimes(IServiceCollection services, ISe
     public partial void LogTransient(string service);
 
     [LoggerMessage(
-        5021,
+        5010,
         LogLevel.Warning,
         "An IPresenceHandler is registered but receives no events. Register it with AddPresenceHandler or AddScopedPresenceHandler."
     )]
