@@ -137,7 +137,7 @@ public sealed partial class CircuitPresence
 
             joined ??= _topics[topic] = new CircuitTopic(this, topic, key);
             joined.AddHolder(holder, requestedMeta);
-            await joined.TrackIfPendingAsync().ConfigureAwait(false);
+            await joined.TrackOrShedAsync().ConfigureAwait(false);
         });
     }
 

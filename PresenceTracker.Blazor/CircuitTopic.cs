@@ -37,6 +37,9 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
     // The holder that set the meta; null if none has.
     private object? _metaSetBy;
 
+    // Null until the page first changes its meta. A page's updates have no minimum interval.
+    private UpdateThrottle? _updates;
+
     private bool _isPending = true;
     private bool _isRemoved;
     private bool _isRetryScheduled;
@@ -85,6 +88,21 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
         (_meta, _metaSetBy) = (meta, requestedMeta is null ? null : holder);
     }
 
+    /// <summary>Like <see cref="TrackIfPendingAsync"/>, but an overloaded node publishes a meta that keeps changing later.</summary>
+    public Task TrackOrShedAsync()
+    {
+        if (!_isPending || !IsListed)
+            return TrackIfPendingAsync();
+
+        var shedding = _session!.Registry.Shedding;
+        (_updates ??= new(TimeSpan.Zero)).OnReceived(page.Tracker.SystemClock.GetElapsedTime(0), shedding);
+        if (!_updates.IsShed)
+            return TrackIfPendingAsync();
+
+        ScheduleRetry(shedding.UntilDue(topic));
+        return Task.CompletedTask;
+    }
+
     public async Task TrackIfPendingAsync()
     {
         if (_isRemoved && ShouldRetry)
@@ -115,6 +133,10 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
         catch (Exception failure) when (Refusal.IsTemporary(failure))
         {
             ScheduleRetry();
+        }
+        catch (PresenceRefusedException refused) when (Refusal.Of(refused) == Refusal.Full)
+        {
+            ScheduleRetry(RetryDelay.Of(_rejections++, Random.Shared.NextDouble()));
         }
         catch (PresenceRefusedException refused)
         {
@@ -175,14 +197,14 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
             page.Background.Observe(nameof(CircuitTopic), component.OnRemovalChangedAsync());
     }
 
-    private void ScheduleRetry()
+    private void ScheduleRetry(TimeSpan? after = null)
     {
         if (!Interlocked.Exchange(ref _isRetryScheduled, true))
             page.Background.Observe(nameof(CircuitTopic), RetryAsync());
 
         async Task RetryAsync()
         {
-            var delay = _isRemoved ? RetryDelay.Of(_rejections++, Random.Shared.NextDouble()) : RetryAfter;
+            var delay = _isRemoved ? RetryDelay.Of(_rejections++, Random.Shared.NextDouble()) : after ?? RetryAfter;
             await Task.Delay(delay, page.Tracker.SystemClock).ConfigureAwait(false);
 
             // A user who was rejected may have gained a role.

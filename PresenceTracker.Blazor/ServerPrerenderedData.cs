@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Components;
 using Microsoft.AspNetCore.Components.Web;
 using Microsoft.Extensions.Caching.Memory;
 using PresenceTracker.Blazor.Client;
+using PresenceTracker.Load;
 
 namespace PresenceTracker.Blazor;
 
@@ -71,7 +72,7 @@ internal sealed class ServerPrerenderedData(
     /// <summary>Keeps the data of pages until their circuits start. Bounded, because any client can request pages. Thread-safe.</summary>
     internal sealed class Cache : IDisposable
     {
-        private const int BytesMax = 16 * 1024 * 1024;
+        private static readonly int BytesMax = MemoryBudget.Fit(16 * 1024 * 1024);
 
         // For a topic's list, which shares its memory with the tracker.
         private const int EntryBytes = 2 * 1024;

@@ -1,5 +1,6 @@
 using PresenceTracker.EndToEndTests.AkkaNet;
 using PresenceTracker.EndToEndTests.Host;
+using PresenceTracker.EndToEndTests.Load;
 
 // Tests start this assembly as a program when they need a node or a check in a separate process.
 return args switch
@@ -7,6 +8,7 @@ return args switch
     ["node"] => await NodeProgram.RunAsync(),
     [NotesProgram.Name, var seed] => await NotesProgram.RunAsync(seed),
     [AkkaProgram.Name, var options] => await AkkaProgram.RunAsync(JsonSerializer.Deserialize<AkkaProgramOptions>(options)!),
+    [BlockingProgram.Name, var link, var hocon] => await BlockingProgram.RunAsync(link, hocon),
     [SharedKeyProgram.Name] => await SharedKeyProgram.RunAsync(),
     [SortCultureProgram.Name] => await SortCultureProgram.RunAsync(),
     _ => 0,

@@ -9,6 +9,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Hosting;
+using PresenceTracker.Load;
 using StackExchange.Redis;
 using LogLevel = Microsoft.Extensions.Logging.LogLevel;
 
@@ -37,6 +38,7 @@ internal sealed partial class RedisLink : INodeLink
 
     private readonly Lock _lock = new();
     private readonly Channel<bool> _ticks = Channel.CreateBounded<bool>(1);
+    private readonly ProcessLoad _load = ProcessLoad.Shared;
     private readonly RedisSource _source;
     private readonly string _clusterName;
     private readonly string _host = NewHost();
@@ -55,6 +57,7 @@ internal sealed partial class RedisLink : INodeLink
     private bool _isStopped;
     private int _ownSilentTicks = LostAfterTicks;
     private int _sharedSilentTicks = LostAfterTicks;
+    private int _excusedTicks;
     private long _foreignMessages;
 
     public RedisLink(RedisSource source, string clusterName)
@@ -230,8 +233,13 @@ internal sealed partial class RedisLink : INodeLink
     {
         lock (_lock)
         {
-            _ownSilentTicks++;
-            _sharedSilentTicks++;
+            // While this process reads late, the echoes may be waiting in its own receive buffer.
+            if (SilentTicks == 0)
+                _excusedTicks = 0;
+            if (SilentTicks > 0 && _excusedTicks * TickInterval < _load.Latest.SilenceAllowance)
+                _excusedTicks++;
+            else
+                (_ownSilentTicks, _sharedSilentTicks) = (_ownSilentTicks + 1, _sharedSilentTicks + 1);
             UpdateState();
         }
 

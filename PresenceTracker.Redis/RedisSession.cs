@@ -87,6 +87,11 @@ internal sealed class RedisSession : IDisposable
             _asksForRole = false;
             return IsReplica(server);
         }
+        catch (RedisTimeoutException)
+        {
+            // The thread pool may be blocked. If Redis is silent instead, the missing echoes show that.
+            return IsReplica(server);
+        }
 
         static bool IsReplica(IServer server) => server is { IsReplica: true, ServerType: not ServerType.Cluster };
     }

@@ -124,8 +124,8 @@ internal sealed class RedisSource
         // The library treats INFO as an administrative command.
         options.AllowAdmin = true;
 
-        // Frames pass through the thread pool anyway, and waking the library's own threads too costs a tenth more CPU time.
-        options.SocketManager = SocketManager.ThreadPool;
+        // The library's own threads cost a tenth more CPU time than the thread pool, but keep sending while the pool is blocked.
+        options.SocketManager = SocketManager.Shared;
 
         // Disable two library features that would need permissions for a key and for another channel.
         options.TieBreaker = "";

@@ -51,12 +51,17 @@ internal sealed class Simulation
     public static RunReport Run(ulong seed, bool isTraced = false, TextWriter? trace = null)
     {
         var report = RunWith(SwarmOptions.Draw(seed), isTraced, trace);
-        if (!report.HasPassed || seed % DepartureSimulation.SeedInterval != 0)
-            return report;
+        if (report.HasPassed && seed % DepartureSimulation.SeedInterval == 0)
+            Include(DepartureSimulation.Run(seed, isTraced, trace));
+        if (report.HasPassed && seed % StallSimulation.SeedInterval == 0)
+            Include(StallSimulation.Run(seed, isTraced, trace));
+        return report;
 
-        var departure = DepartureSimulation.Run(seed, isTraced, trace);
-        report.Coverage.Add(departure.Coverage);
-        return departure.HasPassed ? report : departure;
+        void Include(RunReport extra)
+        {
+            report.Coverage.Add(extra.Coverage);
+            report = extra.HasPassed ? report : extra;
+        }
     }
 
     public static RunReport RunWith(SwarmOptions options, bool isTraced = false, TextWriter? trace = null)

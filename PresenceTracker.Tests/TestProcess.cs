@@ -1,5 +1,7 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
+using Microsoft.Extensions.Time.Testing;
+using PresenceTracker.Load;
 
 namespace PresenceTracker.Tests;
 
@@ -12,7 +14,7 @@ internal static class TestProcess
     /// Without spare threads, the servers and clients of the other tests would stall for seconds.
     /// </summary>
     [ModuleInitializer]
-    public static void ReserveThreads()
+    public static void Initialize()
     {
         // A node that an end-to-end test starts keeps the defaults, like an application.
         if (Assembly.GetEntryAssembly()?.GetName().Name == "PresenceTracker.EndToEndTests")
@@ -20,5 +22,8 @@ internal static class TestProcess
 
         ThreadPool.GetMinThreads(out var workers, out var completionPorts);
         ThreadPool.SetMinThreads(workers + SpareThreads, completionPorts);
+
+        // The load of other tests must not make a node shed updates, warn, or detect failures late.
+        ProcessLoad.Shared = new FakeRuntime(new FakeTimeProvider()).Load;
     }
 }

@@ -2,6 +2,7 @@ using PresenceTracker.Actors;
 using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Leases;
+using PresenceTracker.Load;
 using PresenceTracker.Messages;
 using PresenceTracker.Owners;
 using PresenceTracker.Reading;
@@ -221,6 +222,8 @@ public sealed partial class Tracker
 
     /// <summary>Completes just before <see cref="Ready"/>, so that a listener can subscribe without missing any later change.</summary>
     internal Task Synced => _runtime.Synced;
+
+    internal ProcessLoad Load => _runtime.Load;
 
     internal PeerPorts Ports => _runtime.Ports;
 

@@ -170,3 +170,17 @@ tests:
               description: The node cannot reach other nodes, and lists only its own users. The log of the node has the cause.
       - eval_time: 4m
         alertname: PresenceRedisDisconnected
+  - interval: 1m
+    input_series:
+      - { series: 'presence_overloaded{node="a:4053",cause="Memory"}', values: "0 0 1x10" }
+      - { series: 'presence_overloaded{node="a:4053",cause="ThreadPool"}', values: "0x5 1 0x5" }
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: PresenceOverloaded
+      - eval_time: 7m
+        alertname: PresenceOverloaded
+        exp_alerts:
+          - exp_labels: { severity: ticket, node: "a:4053", cause: Memory }
+            exp_annotations:
+              summary: a:4053 is overloaded (Memory)
+              description: The node delays frequent updates or rejects new clients. Its log has the remedy.

@@ -65,6 +65,13 @@ groups:
         annotations:
           summary: "{{ $labels.node }} is {{ $value | humanizeDuration }} behind {{ $labels.peer }}"
           description: Changes are not being replicated, and gossip is not repairing them. Check the CPU of both nodes and the network between them.
+      - alert: PresenceOverloaded
+        expr: avg_over_time(presence_overloaded[5m]) > 0.5
+        for: 1m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.node }} is overloaded ({{ $labels.cause }})"
+          description: The node delays frequent updates or rejects new clients. Its log has the remedy.
       - alert: PresencePeerBlocked
         expr: min_over_time(presence_peers_blocked[10m]) > 0
         labels: { severity: ticket }

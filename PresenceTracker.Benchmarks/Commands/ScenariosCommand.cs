@@ -20,8 +20,7 @@ internal static class ScenariosCommand
         var isLong = new Option<bool>("--long") { Description = "Run the full number of repetitions, such as 30 kills instead of 5." };
         var withoutPeers = new Option<bool>("--without-peers")
         {
-            Description =
-                "Compare the tracking benchmark only with the baseline. Skipping Redis and DistributedData makes the run much shorter.",
+            Description = "Skip Redis and DistributedData in the track and small benchmarks, which makes them much shorter.",
         };
         var write = new Option<DirectoryInfo?>("--write")
         {
@@ -56,9 +55,27 @@ internal static class ScenariosCommand
             "a multiple of 10 up to 18000",
             count => count is >= 0 and <= 18_000 && count % 10 == 0
         );
-        var servers = NumberOption("--servers", "The number of servers in the deploy benchmarks.", 3, "1 to 10", count =>
+        var servers = NumberOption("--servers", "The number of servers in the deploy and small benchmarks.", 3, "1 to 10", count =>
             count is >= 1 and <= 10
         );
+        var millicores = NumberOption(
+            "--millicores",
+            "The CPU limit of each server in the small benchmark.",
+            SmallScenario.MillicoresDefault,
+            "at least 100",
+            count => count >= 100
+        );
+        var peakRate = NumberOption(
+            "--peak-rate",
+            "Updates per second in the small benchmark.",
+            SmallScenario.PeakRateDefault,
+            "at least 10",
+            count => count >= 10
+        );
+        var precompiled = new Option<bool>("--precompiled")
+        {
+            Description = "Run the servers of the small benchmark with ReadyToRun, and without dynamic PGO.",
+        };
         var host = new Option<FileInfo>("--host") { Description = "The Host's DLL for the deploy benchmark. Default: it is published." };
         var command = new Command("scenarios", "Runs the end-to-end benchmarks. The exit code is 0 if all targets are met.")
         {
@@ -70,6 +87,9 @@ internal static class ScenariosCommand
             hold,
             clients,
             servers,
+            millicores,
+            peakRate,
+            precompiled,
             host.AcceptExistingOnly(),
             json,
             write,
@@ -84,6 +104,13 @@ internal static class ScenariosCommand
                         parsed.GetValue(presences),
                         [
                             new ConnectionsScenario(parsed.GetValue(connections), parsed.GetValue(hold)),
+                            new SmallScenario(
+                                parsed.GetValue(servers),
+                                parsed.GetValue(millicores),
+                                parsed.GetValue(peakRate),
+                                parsed.GetValue(precompiled),
+                                !parsed.GetValue(withoutPeers)
+                            ),
                             new DeployScenario(
                                 DeployKind.Large,
                                 Clients(parsed) ?? DeployScenario.LargeClientsDefault,

@@ -14,6 +14,7 @@ internal static class PresenceHubProgram
     public const string Name = "presence-hub";
     public const string RoomsPath = "/rooms";
     public const string OnlinePath = "/online";
+    public const string PagePath = "/page";
 
     /// <summary>Selects the tracker, and adds the online list and the backplane as in the README.</summary>
     public const string OursWithOnlineList = "presence-online";
@@ -55,6 +56,7 @@ internal static class PresenceHubProgram
 
         await using var app = builder.Build();
         app.MapPresenceHub(RoomsPath);
+        app.MapGet(PagePath, () => "ok");
         if (kind == OursWithViews)
             ViewServerSetup.Map(app);
         if (kind == OursWithOnlineList)
@@ -74,6 +76,7 @@ internal static class PresenceHubProgram
         builder.Services.AddSignalR().AddStackExchangeRedis(options => options.ConnectionFactory = _ => Task.FromResult(redis));
         await using var app = builder.Build();
         app.MapHub<RedisPresenceHub>(RoomsPath);
+        app.MapGet(PagePath, () => "ok");
         MapOnlineHub<RedisOnlineHub>(app);
         await app.StartAsync();
         await ServeAsync(app, node: "");

@@ -50,6 +50,26 @@ internal sealed class HubProcess : IAsyncDisposable
                 start.Environment["DOTNET_GCGen0MaxBudget"] = "0x1000000";
         });
 
+    /// <summary>Starts a server program with the settings that .NET derives from a container's limits, and then limits its CPU.</summary>
+    /// <param name="precompiled">A ReadyToRun copy of this program, to run with the JIT settings of the Host's image; or null.</param>
+    public static async Task<HubProcess> StartSmallAsync(string[] arguments, double cpus, long megabytes, string? precompiled)
+    {
+        var server = await StartAsync(arguments, start =>
+        {
+            start.Environment["DOTNET_PROCESSOR_COUNT"] = $"{Math.Ceiling(cpus)}";
+            start.Environment["DOTNET_GCTotalPhysicalMemory"] = $"{megabytes << 20:x}";
+            start.Environment["DOTNET_GCHeapHardLimit"] = $"{(megabytes << 20) / 4 * 3:x}";
+            if (precompiled is null)
+                return;
+
+            start.ArgumentList[0] = precompiled;
+            start.Environment["DOTNET_TieredPGO"] = "0";
+            start.Environment["DOTNET_TC_DelaySingleProcMultiplier"] = "1";
+        });
+        CpuQuota.Apply(server._process.Id, cpus);
+        return server;
+    }
+
     /// <summary>Bare WebSockets: <see cref="BaselineSocketProgram"/>.</summary>
     public static Task<HubProcess> StartBaselineAsync() => StartAsync([BaselineSocketProgram.Name], WarmUpQuickly);
 
@@ -68,7 +88,7 @@ internal sealed class HubProcess : IAsyncDisposable
     public static async Task<HubProcess> StartHostAsync(string[] arguments, int? core)
     {
         var start = DotnetCommand.Of(
-            [await PublishedHost.ProgramAsync(), "--urls", "http://127.0.0.1:0", "--node-port", "0", .. arguments],
+            [await PublishedPrograms.HostAsync(), "--urls", "http://127.0.0.1:0", "--node-port", "0", .. arguments],
             core
         );
 

@@ -8,7 +8,9 @@ internal static class LineText
     public static string Of(ScenarioLine line)
     {
         var values = line
-            .Peers.Select(peer => $"{peer.Name} {Number(peer.Value)}{line.Unit} ({Number(line.Ours / peer.Value)} x)")
+            .Peers.Select(peer =>
+                $"{peer.Name} {Number(peer.Value)}{line.Unit}{(peer.Value == 0 ? "" : $" ({Number(line.Ours / peer.Value)} x)")}"
+            )
             .Prepend($"ours {Number(line.Ours)}{line.Unit}");
         return $"{line.What}: {string.Join("; ", values)}{(line.Targets.IsEmpty ? "" : " | ")}{string.Join("; ", line.Targets.Select(Of))}";
     }

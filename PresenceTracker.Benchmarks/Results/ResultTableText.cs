@@ -26,14 +26,15 @@ internal static class ResultTableText
         }
     }
 
-    // Consecutive measures of one workload share a row, such as "idle: median; p99".
+    // Two consecutive measures of one workload and unit share a row, such as "idle: median; p99".
     private static List<List<ScenarioLine>> RowsOf(IEnumerable<ScenarioLine> lines)
     {
         List<List<ScenarioLine>> rows = [];
         foreach (var line in lines)
         {
             if (
-                rows is [.., [var first, ..] row]
+                rows is [.., [var first] row]
+                && first.Unit == line.Unit
                 && Split(first).Workload == Split(line).Workload
                 && PeersOf(first).SequenceEqual(PeersOf(line))
             )

@@ -63,7 +63,7 @@ internal sealed class DeployScenario(DeployKind kind, int clients, int servers, 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
         var (isSmall, isApplication) = (kind == DeployKind.Small, kind == DeployKind.Application);
-        var program = isApplication ? null : host ?? await PublishedHost.ProgramAsync();
+        var program = isApplication ? null : host ?? await PublishedPrograms.HostAsync();
         var plan = new DeploymentPlan(program, clients, Replacements: ReplacesAll ? servers : 1, servers, TimesAbsence: isSmall);
         progress("deployment");
         var ours = await DeploymentProcess.MeasureAsync(plan);

@@ -20,7 +20,7 @@ internal sealed class StoreStartScenario : Scenario
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
-        await PublishedHost.ProgramAsync();
+        await PublishedPrograms.HostAsync();
         List<ScenarioLine> lines = [];
         await foreach (var store in StoredUsers.OfEachProvider())
         {

@@ -122,7 +122,7 @@ public sealed class HeapLimitTests(ITestOutputHelper output)
         // Each starts to read at once, as a long-polling client must.
         var clients = await ManyAsync(count, async _ =>
         {
-            var listener = await Listener.OpenAsync(_host.Url, transport, [topic]);
+            var listener = await OpenWhenAdmittedAsync(transport, topic);
             return (Listener: listener, Reading: ReadAsync(listener));
         });
 
@@ -138,6 +138,23 @@ public sealed class HeapLimitTests(ITestOutputHelper output)
             var hasRead = await listener.ReadUntilAsync("the end");
             _ = listener.ReadUntilAsync("never");
             return hasRead;
+        }
+    }
+
+    // The previous crowd may still fill the heap. The Host then answers 503, and a client connects again after a second.
+    private async Task<Listener> OpenWhenAdmittedAsync(ClientTransport transport, string topic)
+    {
+        using var retryAfter = new PeriodicTimer(TimeSpan.FromSeconds(1));
+        for (var rejections = 0; ; rejections++)
+        {
+            try
+            {
+                return await Listener.OpenAsync(_host.Url, transport, [topic]);
+            }
+            catch (Exception full) when (rejections < 30 && full.Message.Contains("503", StringComparison.Ordinal))
+            {
+                await retryAfter.WaitForNextTickAsync();
+            }
         }
     }
 

@@ -124,7 +124,8 @@ internal sealed record HostOption(string Name, string? Value, string Default = H
         [new("hub.message-bytes-burst", "NUMBER", "4194304")] = "Maximum payload bytes that a client can send in a burst",
         [new("hub.message-bytes-per-second", "NUMBER", "524288")] = "Sustained rate of payload bytes for each client",
         [new("hub.connection-queue-bytes-max", "NUMBER", "33554432")] = "Maximum bytes that wait to be sent to one connection",
-        [new("hub.node-queue-bytes-max", "NUMBER", "134217728")] = "Maximum bytes that wait to be sent to all clients of this node",
+        [new("hub.node-queue-bytes-max", "NUMBER", "134217728")] =
+            "Maximum bytes that wait to be sent to all clients of this node. The default is lower with a heap limit below 1.5 GiB",
         [new("hub.allow-anonymous", "on/off", "on")] = "Whether clients without the API key can read",
         [new("hub.close-on-authentication-expiration", "on/off", "on")] = "Whether connections close when their authentication expires",
         [new("hub.renew-tokens-in-place", "on/off", "on")] =

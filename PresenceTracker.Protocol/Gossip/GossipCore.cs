@@ -69,6 +69,12 @@ public sealed class GossipCore
             case GossipInput.ContextRequested wanted:
                 _requests.Request(wanted, step);
                 break;
+            case GossipInput.Stalled(var delay):
+                _state.ReadDelay.Record(delay, now);
+                break;
+            case GossipInput.PeerStalled(var stalled):
+                _state.Peers.Get(stalled)?.Window.OnPeerStalled(now);
+                break;
             case GossipInput.LostConnectionFound:
                 _pause.OnLostConnectionFound(step);
                 break;
@@ -118,7 +124,7 @@ public sealed class GossipCore
         switch (input)
         {
             case GossipInput.PeerUp up when _state.Peers.Get(up.Peer) is null:
-                var peer = new Peer(up.Peer, _state.Options, _state.Tokens);
+                var peer = new Peer(up.Peer, _state.Options, _state.Tokens, _state.ReadDelay);
                 _state.Peers.Add(peer);
                 _sync.PeerAdded(step);
                 _rounds.SendRoot(peer, step);

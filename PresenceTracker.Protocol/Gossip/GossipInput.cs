@@ -75,6 +75,12 @@ public abstract record GossipInput : IPartMessage
     /// </summary>
     public sealed record StateHashDiffers(NodeId Peer) : GossipInput;
 
+    /// <inheritdoc cref="MembershipInput.Stalled"/>
+    public sealed record Stalled(TimeSpan Delay) : GossipInput;
+
+    /// <inheritdoc cref="MembershipEffect.PeerStalled"/>
+    public sealed record PeerStalled(NodeId Peer) : GossipInput;
+
     /// <summary>Limits gossip to these neighbors, as in a large cluster. The core then broadcasts its changes through them.</summary>
     /// <param name="Neighbors">Null to gossip with all peers again, as at the start.</param>
     public sealed record NeighborsChanged(ImmutableArray<NodeId>? Neighbors) : GossipInput;

@@ -1,3 +1,5 @@
+using PresenceTracker.Protocol.Membership.FailureDetection;
+
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
@@ -13,6 +15,8 @@ internal sealed class GossipState(GossipOptions options, NodeId self, Prng prng)
     public PeerTable Peers { get; } = new(prng);
 
     public ContextTable Contexts { get; } = new(options.ShardCount);
+
+    public ReadDelay ReadDelay { get; } = new();
 
     public TokenSource Tokens { get; } = new();
 

@@ -1,3 +1,5 @@
+using PresenceTracker.Protocol.Membership.FailureDetection;
+
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>The other nodes that are up or suspect, in address order, each with the state of this node's gossip with it.</summary>
@@ -30,7 +32,7 @@ internal sealed class PeerTable(Prng prng)
     public Peer[] Choose(int count, Func<Peer, bool> condition) => prng.Sample(_peers.Values.Where(condition), count);
 }
 
-internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens)
+internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens, ReadDelay readDelay)
 {
     public NodeId Id { get; } = id;
 
@@ -42,7 +44,7 @@ internal sealed class Peer(NodeId id, GossipOptions options, TokenSource tokens)
     /// <summary>When the peer last began a comparison; null if never. A routine comparison skips a peer that did so recently.</summary>
     public MonotonicTime? RootReceivedAt { get; set; }
 
-    public PushWindow Window { get; } = new(options); // Limits the unacknowledged pushes to the peer.
+    public PushWindow Window { get; } = new(options, readDelay); // Limits the unacknowledged pushes to the peer.
 
     public PushReceipts Receipts { get; } = new(options, id, tokens); // Acknowledges the pushes from the peer.
 

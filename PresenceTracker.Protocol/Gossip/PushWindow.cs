@@ -1,12 +1,19 @@
+using PresenceTracker.Protocol.Membership.FailureDetection;
+
 namespace PresenceTracker.Protocol.Gossip;
 
 /// <summary>
 /// The sender's side of flow control for the pushes to one peer. Akka.Remote has no flow control and buffers without bound, so a peer that
 /// does not acknowledge gets no more pushes. It catches up later, when gossip compares the state of the nodes.
 /// </summary>
-internal sealed class PushWindow(GossipOptions options)
+/// <param name="readDelay">A stalled node keeps pushing, because it could not read the pulls either.</param>
+internal sealed class PushWindow(GossipOptions options, ReadDelay readDelay)
 {
+    // A saturated peer reports only its longer delays.
+    private static readonly TimeSpan StallLastsFor = TimeSpan.FromSeconds(5);
+
     private readonly Queue<(ulong Number, int Bytes, MonotonicTime SentAt)> _unacknowledged = new();
+    private MonotonicTime? _peerStalledAt;
     private ulong _last;
     private bool _isClosed;
 
@@ -48,6 +55,9 @@ internal sealed class PushWindow(GossipOptions options)
         return _last;
     }
 
+    /// <summary>Only the size limits the pushes to a stalled peer. Pulling them instead would take it several slow round trips.</summary>
+    public void OnPeerStalled(MonotonicTime now) => _peerStalledAt = now;
+
     public bool HasSent(ulong number) => number <= _last;
 
     /// <summary>Every push up to <paramref name="number"/> is handled or lost.</summary>
@@ -67,5 +77,8 @@ internal sealed class PushWindow(GossipOptions options)
         return true;
     }
 
-    private bool IsOlder(MonotonicTime now, TimeSpan age) => _unacknowledged.TryPeek(out var oldest) && now - oldest.SentAt > age;
+    private bool IsOlder(MonotonicTime now, TimeSpan age) =>
+        _unacknowledged.TryPeek(out var oldest)
+        && now - oldest.SentAt > age + readDelay.Allowance(now)
+        && !(now - _peerStalledAt < StallLastsFor);
 }

@@ -70,7 +70,9 @@ public sealed class MembershipCore
 
         var first = effects.Count;
         var step = new MembershipStep(now, effects);
-        if (input is not MembershipInput.Started)
+
+        // In an application's actor system, timers stop during a stall. That is one pause, not one for each report.
+        if (input is not (MembershipInput.Started or MembershipInput.Stalled))
             DetectLocalPause(step);
         Dispatch(input, step);
         if (!_hasEnded)
@@ -132,6 +134,11 @@ public sealed class MembershipCore
                 break;
             case MembershipInput.LinkChanged(var isUp):
                 ChangeLink(isUp, step);
+                break;
+            case MembershipInput.Stalled(var delay):
+                _state.ReadDelay.Record(delay, step.Now);
+                _refuter.OnStalled(delay, step);
+                step.Emit(new MembershipEffect.Stalled(delay));
                 break;
             case MembershipInput.IdleStateHashChanged(var root):
                 _state.Root = root;
@@ -233,6 +240,8 @@ public sealed class MembershipCore
                 _detector.OnAck(ack);
                 _indirectProbes.OnAck(ack, step);
                 CompareStateHash(ack.Self.Node, ack.Root, step);
+                if (ack.Token == ProbeRound.Unsolicited)
+                    step.Emit(new MembershipEffect.PeerStalled(ack.Self.Node));
                 break;
             case MembershipMessage.Nack nack when TryAccept(nack.Self, nack.Updates, willReply: false, step):
                 _detector.OnNack(nack);

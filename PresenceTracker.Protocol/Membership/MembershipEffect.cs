@@ -71,6 +71,12 @@ public abstract record MembershipEffect : IPartMessage
     /// <summary>A member's probe or acknowledgement carried a hash of the replicated state that differs from this idle node's.</summary>
     public sealed record StateHashDiffers(NodeId Node) : MembershipEffect;
 
+    /// <inheritdoc cref="MembershipInput.Stalled"/>
+    public sealed record Stalled(TimeSpan Delay) : MembershipEffect;
+
+    /// <summary>A member reports that it reads its connections late. Repeated about twice per period meanwhile.</summary>
+    public sealed record PeerStalled(NodeId Node) : MembershipEffect;
+
     /// <summary>This node cannot be part of the cluster. The caller must stop it and show the cause. No effect follows.</summary>
     public sealed record StopNode(StopCause Cause) : MembershipEffect;
 

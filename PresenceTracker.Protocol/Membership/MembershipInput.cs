@@ -36,6 +36,10 @@ public abstract record MembershipInput : IPartMessage
     /// </summary>
     public sealed record LinkChanged(bool IsUp) : MembershipInput;
 
+    /// <summary>This node still sends, but reads its connections late or not at all. Repeated several times per second meanwhile.</summary>
+    /// <param name="Delay">How long received data waits to be read.</param>
+    public sealed record Stalled(TimeSpan Delay) : MembershipInput;
+
     /// <summary>
     /// A peer's transport permanently rejects this process, because another process talks to the peer from the same address.
     /// </summary>

@@ -32,6 +32,8 @@ internal sealed class MembershipState
 
     public LinkOutage Outage { get; } = new();
 
+    public ReadDelay ReadDelay { get; } = new();
+
     public Admission Admission { get; }
 
     public AddressBook Addresses { get; }

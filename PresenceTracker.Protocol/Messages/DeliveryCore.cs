@@ -145,6 +145,10 @@ public sealed class DeliveryCore(DeliveryOptions options, ulong lastStream = 0)
             case DeliveryInput.PeerTrusted(var node):
                 Find(node)?.Queue.Trust();
                 break;
+            case DeliveryInput.Stalled(var stalled):
+                foreach (var silent in _peers.Where(other => stalled is null || other.Node == stalled))
+                    silent.Queue.ExcuseSilence();
+                break;
             case DeliveryInput.PeerSuspected(var node) when Find(node) is { } peer:
                 peer.Queue.Suspect(effects);
                 Pump(peer, now, effects);

@@ -19,6 +19,9 @@ public abstract record DeliveryInput : IPartMessage
     /// <summary>The peer has refuted the suspicion.</summary>
     public sealed record PeerTrusted(NodeId Peer) : DeliveryInput;
 
+    /// <summary>The peer or, if it is null, this node reads late. Its silence so far does not show a broken link.</summary>
+    public sealed record Stalled(NodeId? Peer) : DeliveryInput;
+
     /// <summary>A peer is down or removed, or has taken a new incarnation.</summary>
     /// <param name="MayReturn">Whether the same process may come back. If not, only its stream position and groups are kept.</param>
     public sealed record PeerGone(NodeId Peer, bool MayReturn) : DeliveryInput;

@@ -215,6 +215,12 @@ internal sealed class PeerQueue(NodeId peer, DeliveryOptions options, TokenSourc
 
     public void Trust() => _isSuspected = IsGone = false;
 
+    public void ExcuseSilence()
+    {
+        if (!IsLinkBroken)
+            _asksWhileTrusted = 0;
+    }
+
     /// <summary>Begins a new stream. Drops the frames in flight and the rest of a partly sent message.</summary>
     public void BeginStream(List<DeliveryEffect> effects)
     {

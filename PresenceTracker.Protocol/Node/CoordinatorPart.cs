@@ -27,6 +27,14 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
             case MembershipEffect.Broadcast:
                 context.Tell(Part.Overlay, message);
                 break;
+            case MembershipEffect.Stalled stalled:
+                ExtendTimeouts(stalled, context);
+                break;
+            case MembershipEffect.PeerStalled(var peer):
+                context.Tell(Part.Delivery, message);
+                if (!_shards.IsEmpty)
+                    context.Tell(Part.Heartbeat, new GossipInput.PeerStalled(peer));
+                break;
             case MembershipEffect effect and not MembershipEffect.StopNode:
                 Route(effect, context);
                 break;
@@ -77,6 +85,19 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
             var last = identity.BeginEpoch();
             context.Tell(Part.Monitor, new MembershipInput.ShardEpochCompleted(new ShardEpoch(last.Shard, last.Epoch, CompleteAt: 0)));
         }
+    }
+
+    // Acknowledgements, lease renewals and the joins of reconnecting clients may all be waiting in this node's receive buffers.
+    private void ExtendTimeouts(MembershipEffect.Stalled stalled, IPartContext context)
+    {
+        if (_shards.IsEmpty)
+            return;
+
+        context.Tell(Part.Heartbeat, new GossipInput.Stalled(stalled.Delay));
+        context.Tell(Part.Delivery, stalled);
+        context.Tell(Part.Owners, new OwnerMessage.Stalled(stalled.Delay));
+        foreach (var shard in _shards)
+            context.Tell(Part.Shard0 + shard.Shard, new ReplicationInput.Stalled(stalled.Delay));
     }
 
     private void Route(MembershipEffect effect, IPartContext context)

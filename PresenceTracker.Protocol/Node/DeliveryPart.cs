@@ -44,6 +44,12 @@ public sealed class DeliveryPart(DeliveryOptions options, NodeId self)
             case MembershipEffect.NodeTrusted(var peer):
                 Handle(new DeliveryInput.PeerTrusted(peer), context);
                 break;
+            case MembershipEffect.Stalled:
+                Handle(new DeliveryInput.Stalled(Peer: null), context);
+                break;
+            case MembershipEffect.PeerStalled(var peer):
+                Handle(new DeliveryInput.Stalled(peer), context);
+                break;
             case MembershipEffect.NodeDown(var peer):
                 OnPeerGone(peer, mayReturn: true, context);
                 break;

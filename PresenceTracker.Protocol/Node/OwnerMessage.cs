@@ -21,6 +21,9 @@ public abstract record OwnerMessage : IPartMessage
 
     /// <summary>A timer for the earliest time at which a lease expires, unless it was renewed.</summary>
     public sealed record LeaseDue(MonotonicTime At) : OwnerMessage;
+
+    /// <inheritdoc cref="Membership.MembershipInput.Stalled"/>
+    public sealed record Stalled(TimeSpan Delay) : OwnerMessage;
 }
 
 /// <summary>

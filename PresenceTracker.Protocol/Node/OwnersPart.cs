@@ -1,3 +1,4 @@
+using PresenceTracker.Protocol.Membership.FailureDetection;
 using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.Node;
@@ -15,6 +16,7 @@ public sealed class OwnersPart(int shardCount)
     // The most operations in one message to a shard. The shard handles them at once, so more would delay its other messages.
     private const int BatchMax = 1_000;
 
+    private readonly ReadDelay _readDelay = new();
     private readonly OwnedPresences _owned = new(shardCount);
     private readonly LeaseDeadlines _leases = new();
     private MonotonicTime? _leaseDue;
@@ -37,8 +39,14 @@ public sealed class OwnersPart(int shardCount)
                 break;
             case OwnerMessage.LeaseDue(var at) when at == _leaseDue:
                 _leaseDue = null;
-                End(_leases.TakeExpired(context.Now), id => new WriteOperation.Expire(id, _owned.Get(id).RenewedAt), context);
+
+                // On a stalled node, a renewal may have arrived in time and still be unread.
+                var readUntil = _readDelay.ReadUntil(context.Now);
+                End(_leases.TakeExpired(readUntil), id => new WriteOperation.Expire(id, _owned.Get(id).RenewedAt), context);
                 ScheduleLeases(context);
+                break;
+            case OwnerMessage.Stalled(var delay):
+                _readDelay.Record(delay, context.Now);
                 break;
             case OwnerMessage.LeaseDue:
                 // A stale timer.
@@ -177,8 +185,7 @@ public sealed class OwnersPart(int shardCount)
         if (_leases.Next is { } next && (_leaseDue is null || next < _leaseDue))
         {
             _leaseDue = next;
-            var after = next - context.Now;
-            context.Schedule(new OwnerMessage.LeaseDue(next), after < TimeSpan.Zero ? TimeSpan.Zero : after);
+            context.Schedule(new OwnerMessage.LeaseDue(next), _readDelay.UntilCheck(next, context.Now));
         }
     }
 }

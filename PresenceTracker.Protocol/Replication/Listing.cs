@@ -1,3 +1,5 @@
+using PresenceTracker.Protocol.Membership.FailureDetection;
+
 namespace PresenceTracker.Protocol.Replication;
 
 /// <summary>
@@ -37,6 +39,9 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     public ulong Version => _readable.Version;
 
     public Arrivals Arrivals { get; } = new();
+
+    /// <summary>On a stalled node, the join that replaces a held presence may have arrived in time and still be unread.</summary>
+    public ReadDelay ReadDelay { get; } = new();
 
     /// <summary>When <see cref="CompleteDelayedLeaves"/> is due next; null if no presence is waiting to be unlisted.</summary>
     public MonotonicTime? NextDelayedLeave =>
@@ -211,12 +216,12 @@ internal sealed class Listing(ReplicaId self, ulong version, Action<PresenceId, 
     /// <summary>Unlists the presences whose leave grace, or wait for a replacement, is over.</summary>
     public void CompleteDelayedLeaves(MonotonicTime now)
     {
-        while (_holds.TakeExpired(now, EndOfHold) is var (presence, reason))
+        while (_holds.TakeExpired(ReadDelay.ReadUntil(now), EndOfHold) is var (presence, reason))
         {
             End(presence, reason);
         }
 
-        _suppressed.TakeExpired(now).ForEach(Relist);
+        _suppressed.TakeExpired(ReadDelay.ReadUntil(now)).ForEach(Relist);
     }
 
     /// <summary>Delays the leaves of lost local connections, because their clients may be among those that wait for admission.</summary>

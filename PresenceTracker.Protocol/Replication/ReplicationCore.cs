@@ -97,6 +97,9 @@ public sealed class ReplicationCore
             case ReplicationInput.EndedLeaseRenewed(var end):
                 _leases.ForgetEnd(end); // Stops resending the lease's end to other nodes.
                 break;
+            case ReplicationInput.Stalled(var delay):
+                Set.Listing.ReadDelay.Record(delay, now);
+                break;
             case ReplicationInput.ClientsWaiting:
                 Set.Listing.OnClientsWaiting(now);
                 CompleteBatch(now, effects);
@@ -391,7 +394,7 @@ public sealed class ReplicationCore
 
         if (Set.Listing.NextDelayedLeave is { } deadline && (_delayedLeaveTimer is null || deadline < _delayedLeaveTimer.Value.Due))
         {
-            var after = deadline > now ? deadline - now : TimeSpan.Zero;
+            var after = Set.Listing.ReadDelay.UntilCheck(deadline, now);
             _delayedLeaveTimer = (deadline, Schedule(new ReplicationTimer.DelayedLeaveDue(_tokens.Next()), after, effects));
         }
 

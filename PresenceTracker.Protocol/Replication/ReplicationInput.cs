@@ -65,6 +65,9 @@ public abstract record ReplicationInput : IPartMessage
     /// <summary>New connections are waiting to be admitted to this node. Send it at least once a second while they do.</summary>
     public sealed record ClientsWaiting : ReplicationInput;
 
+    /// <inheritdoc cref="MembershipInput.Stalled"/>
+    public sealed record Stalled(TimeSpan Delay) : ReplicationInput;
+
     /// <summary>A timer of <see cref="ReplicationEffect.ScheduleTimer"/> is due.</summary>
     public sealed record TimerFired(ReplicationTimer Timer) : ReplicationInput;
 }

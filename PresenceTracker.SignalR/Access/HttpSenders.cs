@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Caching.Memory;
+using PresenceTracker.Load;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Access;
@@ -8,7 +9,7 @@ namespace PresenceTracker.SignalR.Access;
 /// </summary>
 internal sealed class HttpSenders(PresenceHubOptions options, TimeProvider time) : IDisposable
 {
-    public const int BytesMax = 20 * 1024 * 1024;
+    public static readonly int BytesMax = MemoryBudget.Fit(20 * 1024 * 1024);
 
     private const int LimiterBytes = 400;
 

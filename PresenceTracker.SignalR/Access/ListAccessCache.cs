@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using PresenceTracker.Load;
 
 namespace PresenceTracker.SignalR.Access;
 
@@ -10,7 +11,7 @@ namespace PresenceTracker.SignalR.Access;
 internal sealed class ListAccessCache(BytePool pool) : IDisposable
 {
     public const int BytesMax = 1024 * 1024;
-    public const int NodeBytesMax = 16 * BytesMax;
+    public static readonly int NodeBytesMax = MemoryBudget.Fit(16 * BytesMax);
 
     private const int SmallBytesMax = 2 * 1024;
     private const int EntryBytes = 80;

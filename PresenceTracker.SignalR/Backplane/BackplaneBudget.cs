@@ -105,7 +105,7 @@ internal sealed partial class BackplaneBudget : NodeMeter
     /// backlog and one of them reads at least 1 MiB per second (<c>ProgressAt</c> is set after each MiB). A backlogged recipient that is
     /// not writing is blocked by the <see cref="Copies"/> limit. The sender waits for it if copies make progress or its queue is full.
     /// </summary>
-    /// <param name="backlogged">The recipients whose queues are half full.</param>
+    /// <param name="backlogged">The recipients that have a backlog.</param>
     /// <param name="areAllRecipients">Whether there are no other recipients on this node.</param>
     public async Task PaceAsync(List<BackplaneClient> backlogged, bool areAllRecipients)
     {

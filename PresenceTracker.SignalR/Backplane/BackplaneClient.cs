@@ -43,7 +43,8 @@ internal sealed class BackplaneClient : OutboxSource
 
     public long Bytes => _outbox.BytesOf(Overflow);
 
-    public bool IsBacklogged => Bytes >= _budget.ClientBytesMax / 2;
+    // With a small heap, the budget of the node would be full before half of one queue is.
+    public bool IsBacklogged => Bytes >= Math.Min(_budget.ClientBytesMax / 2, _budget.Messages.Max / 4);
 
     public bool IsFull => _outbox.IsBackplaneFull;
 

@@ -1,3 +1,4 @@
+using PresenceTracker.Load;
 using PresenceTracker.Protocol.Messages;
 using PresenceTracker.Protocol.Time;
 using PresenceTracker.SignalR.Backplane.Schema;
@@ -8,7 +9,7 @@ namespace PresenceTracker.SignalR.Backplane;
 /// <remarks>If no node has the connection, an unreachable one may. The change then stays pending, and is resent when one returns.</remarks>
 internal sealed class RemoteGroupChanges(HubNodes nodes)
 {
-    private const int PendingBytesMax = 16 * 1024 * 1024; // About 60,000 changes.
+    private static readonly int PendingBytesMax = MemoryBudget.Fit(16 * 1024 * 1024); // About 60,000 changes.
 
     private const int ConcurrentRetries = 64;
 

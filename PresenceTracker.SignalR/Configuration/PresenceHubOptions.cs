@@ -1,4 +1,5 @@
 using System.Security.Claims;
+using PresenceTracker.Load;
 using PresenceTracker.SignalR.Configuration;
 
 namespace PresenceTracker.SignalR.Hubs;
@@ -8,6 +9,7 @@ namespace PresenceTracker.SignalR.Hubs;
 public sealed class PresenceHubOptions
 {
     private TimeSpan? _diffWindowPerConnection;
+    private TimeSpan? _updateInterval;
     private Func<ClaimsPrincipal, string?>? _userIdSelector;
 
     /// <summary>
@@ -116,7 +118,7 @@ public sealed class PresenceHubOptions
     /// Sets how long a topic's presence changes are batched into one diff: this value times the number of this node's connections in the
     /// topic. The first change after a quiet period is sent at once. Zero disables batching. Default: 100 µs, so a room of 300 gets a diff
     /// every 30 ms. Unless you set it, a busy node also batches a topic that changes more than about 40 times per second for up to 50 ms,
-    /// however small it is.
+    /// however small it is, and an overloaded node batches any topic for up to 250 ms.
     /// </summary>
     /// <remarks>
     /// If you bind these options with .NET's configuration binder, it can assign this property even if the section has no such key, which
@@ -140,9 +142,14 @@ public sealed class PresenceHubOptions
 
     /// <summary>
     /// The shortest time between two published updates of a presence. Of the updates in between, only the last is published. Zero publishes
-    /// every update. Default: 100 ms.
+    /// every update. Default: 100 ms. Unless you set it, an overloaded node waits up to 4 s for a presence that keeps changing.
     /// </summary>
-    public TimeSpan UpdateInterval { get; set; } = TimeSpan.FromMilliseconds(100);
+    /// <remarks>.NET's configuration binder can count as setting it, as for <see cref="DiffWindowPerConnection"/>.</remarks>
+    public TimeSpan UpdateInterval
+    {
+        get => _updateInterval ?? TimeSpan.FromMilliseconds(100);
+        set => _updateInterval = value;
+    }
 
     /// <summary>
     /// How many calls a connection can make in a burst. Joins, presence list requests, key lookups and token refreshes count as calls.
@@ -190,10 +197,11 @@ public sealed class PresenceHubOptions
     /// <summary>
     /// The size limit in bytes of the send queues of all clients of this node together. A payload that is queued for many clients counts
     /// once. Half of the limit is for messages, a quarter for presence lists and their changes, and a quarter for payloads over 64 KiB,
-    /// which SignalR copies for each connection that receives them. At least 64 KiB. Default: 128 MiB.
+    /// which SignalR copies for each connection that receives them. At least 64 KiB. Default: 128 MiB, or a twelfth of the process's heap
+    /// limit if that is less, down to about 11 MiB.
     /// </summary>
     /// <remarks>The SignalR backplane has a second budget of this size: half for messages, and half for copies.</remarks>
-    public int NodeQueueBytesMax { get; set; } = 128 * 1024 * 1024;
+    public int NodeQueueBytesMax { get; set; } = MemoryBudget.Fit(128 * 1024 * 1024);
 
     /// <summary>
     /// How long clients wait for the <see cref="Enrichment.IPresenceEnricher"/> to look up extra fields, such as a user's name. After that,
@@ -219,6 +227,8 @@ public sealed class PresenceHubOptions
 
     /// <summary>Not the application's clock, which must not hang the shutdown if it is a fake. Only tests change it.</summary>
     internal TimeProvider? DrainClock { get; set; }
+
+    internal bool HasDefaultUpdateInterval => _updateInterval is null;
 
     internal bool HasDefaultDiffWindow => _diffWindowPerConnection is null;
 

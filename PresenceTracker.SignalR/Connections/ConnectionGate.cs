@@ -44,21 +44,30 @@ internal sealed class ConnectionGate(IServiceProvider services)
         );
 
     /// <summary>Waits until the node has loaded the bans from its store, if it has one, and has capacity for another connection.</summary>
-    /// <param name="needsBans">False for a hub that does not serve presence, and so works while the bans cannot be loaded.</param>
+    /// <param name="needsBans">False for a hub that does not serve presence.</param>
+    /// <param name="needsMemory">False for a hub that does not use presence at all. It stays open when the heap is nearly full.</param>
     /// <returns>Null if the connection is admitted.</returns>
-    public async ValueTask<Refusal?> AdmitAsync(CancellationToken aborted, bool needsBans = true)
+    public async ValueTask<Refusal?> AdmitAsync(CancellationToken aborted, bool needsBans = true, bool needsMemory = true)
     {
         // Every client retries a rejected connection, but not always a rejected join.
         if (needsBans && await WaitForBansAsync(aborted).ConfigureAwait(false) is { } notLoaded)
             return notLoaded;
+
+        // Checked before the queue too, because a waiting connection already uses memory.
+        if (_isAdmitting && await IsFullAsync().ConfigureAwait(false))
+            return Refusal.Full;
         if (_isAdmitting && !await Admission.EnterAsync(aborted).ConfigureAwait(false))
             return Busy;
+        if (_isAdmitting && await IsFullAsync().ConfigureAwait(false))
+            return Refusal.Full;
         if (_isAdmitting)
             return null;
 
         if (!_isClosed)
             Misrouted?.Invoke();
         return Refusal.Stopping;
+
+        async ValueTask<bool> IsFullAsync() => needsMemory && !await Tracker.Load.TryAdmitAsync().ConfigureAwait(false);
     }
 
     /// <summary>Registers an admitted connection.</summary>
@@ -137,7 +146,7 @@ internal sealed class ConnectionGate(IServiceProvider services)
         var began = time.GetTimestamp();
         await Task.Delay(RoundMin, time).ConfigureAwait(false);
         await Task.Yield();
-        while (ThreadPool.PendingWorkItemCount > 0 && time.GetElapsedTime(began) < RoundMax)
+        while (Tracker.Load.HasQueuedWork && time.GetElapsedTime(began) < RoundMax)
         {
             await Task.Delay(RoundMin / 4, time).ConfigureAwait(false);
             await Task.Yield();

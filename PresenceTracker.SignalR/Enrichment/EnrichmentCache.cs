@@ -1,3 +1,5 @@
+using PresenceTracker.Load;
+
 namespace PresenceTracker.SignalR.Enrichment;
 
 /// <summary>
@@ -10,7 +12,7 @@ internal sealed class EnrichmentCache(TimeProvider time)
     public const int EntriesMax = 200_000;
 
     // Counts topics, keys and fields.
-    private const int BytesMax = 64 << 20;
+    private static readonly int BytesMax = MemoryBudget.Fit(64 << 20);
 
     private readonly Lock _gate = new();
     private int _invalidations;

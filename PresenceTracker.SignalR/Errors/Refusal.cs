@@ -20,6 +20,9 @@ internal sealed record Refusal(PresenceErrorCode Code, string Message)
 
     public static Refusal Stopping { get; } = new(PresenceErrorCode.Unavailable, "The node is stopping.");
 
+    public static Refusal Full { get; } =
+        new(PresenceErrorCode.Overloaded, "The node is near its memory limit. Retry later, or use another node.");
+
     public static Refusal NotReady { get; } =
         new(
             PresenceErrorCode.Unavailable,
@@ -113,7 +116,15 @@ internal sealed record Refusal(PresenceErrorCode Code, string Message)
             response.Headers.RetryAfter = RetryAfterSeconds;
         }
 
+        EndKeepAliveIfFull(response);
         return TypedResults.Problem(Message, statusCode: status ?? Status, extensions: [new("code", Code.ToString())]);
+    }
+
+    /// <summary>An idle connection uses memory too, and would bring the retry back to this node.</summary>
+    public void EndKeepAliveIfFull(HttpResponse response)
+    {
+        if (this == Full && HttpProtocol.IsHttp11(response.HttpContext.Request.Protocol))
+            response.Headers.Connection = "close";
     }
 
     /// <summary>Writes the members <c>reason</c> and <c>code</c> into the current JSON object.</summary>

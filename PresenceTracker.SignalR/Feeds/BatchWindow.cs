@@ -1,3 +1,4 @@
+using PresenceTracker.Load;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Feeds;
@@ -6,10 +7,13 @@ namespace PresenceTracker.SignalR.Feeds;
 /// Decides the minimum time between two batches of a topic, from its size and, while the node is busy, its rate of change. See decision 20
 /// in docs/internals/decisions.md. Not thread-safe.
 /// </summary>
-internal sealed class BatchWindow(PresenceHubOptions options, ThreadPoolLoad load)
+internal sealed class BatchWindow(PresenceHubOptions options, ProcessLoad load)
 {
     // The rate is measured over this many diffs, so that a short burst in a quiet topic is not delayed.
     private const int SampleDiffs = 16;
+
+    // A topic's shed updates are published together, so a short window collects them, and a quiet topic is not delayed.
+    private const int WindowsPerSheddingInterval = 16;
 
     private static readonly TimeSpan RateWindowMax = TimeSpan.FromMilliseconds(50);
 
@@ -26,7 +30,11 @@ internal sealed class BatchWindow(PresenceHubOptions options, ThreadPoolLoad loa
     public TimeSpan For(int subscribers)
     {
         var (forSize, forRate) = (ForSize(subscribers), Min(_rateWindow, options.DiffWindowMax));
-        return subscribers > 0 && options.HasDefaultDiffWindow && forRate > forSize && load.IsBusy() ? forRate : forSize;
+        if (subscribers == 0 || !options.HasDefaultDiffWindow)
+            return forSize;
+
+        var window = Max(forSize, Min(load.Latest.SheddingInterval / WindowsPerSheddingInterval, options.DiffWindowMax));
+        return forRate > window && load.IsBusy() ? forRate : window;
     }
 
     /// <summary>Call it for each batch. The window doubles while batches have several diffs, and is reset after a pause.</summary>

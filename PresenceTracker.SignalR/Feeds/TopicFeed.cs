@@ -20,7 +20,7 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
 
     private readonly MemberSet<FeedSubscriber> _subscribers = new();
     private readonly Channel<FeedSubscriber> _joining = Channel.CreateUnbounded<FeedSubscriber>(new() { SingleReader = true });
-    private readonly BatchWindow _window = new(feeds.Options, feeds.Load);
+    private readonly BatchWindow _window = new(feeds.Options, feeds.Tracker.Load);
     private readonly CancellationTokenSource _end = new();
 
     private readonly SemaphoreSlim _deliveryLock = new(1, 1);

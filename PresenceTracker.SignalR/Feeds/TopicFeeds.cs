@@ -21,7 +21,6 @@ internal sealed partial class TopicFeeds : IDisposable
     {
         (Tracker, Enricher, Options, Pool, _logger) = (tracker, enricher, options, pool, logger);
         _index = new(options.SortBy, options.GroupBy, Collation.Find(options.SortCulture)!.Value);
-        Load = new(tracker.SystemClock, static probe => ThreadPool.UnsafeQueueUserWorkItem(probe, preferLocal: false));
         Metrics = new FeedMetrics(
             tracker.Self.Address,
             longestQueue: () => _feeds.All.Select(feed => feed.LongestQueue).DefaultIfEmpty().Max(),
@@ -32,7 +31,7 @@ internal sealed partial class TopicFeeds : IDisposable
             {
                 FollowAsync = FollowAsync,
                 CountInterval = options.CountInterval,
-                PauseAfter = new BatchWindow(options, Load).ForSize,
+                PauseAfter = new BatchWindow(options, tracker.Load).ForSize,
                 EnrichAsync = enricher.FetchAsync,
                 OnTooManyGroups = OnTooManyGroups,
             }
@@ -49,8 +48,6 @@ internal sealed partial class TopicFeeds : IDisposable
     public BytePool Pool { get; }
 
     public FeedMetrics Metrics { get; }
-
-    public ThreadPoolLoad Load { get; }
 
     /// <summary>Computes the views of clients from these feeds. It shares the tracker's sort indexes.</summary>
     public ViewEngine Views { get; }
@@ -88,11 +85,7 @@ internal sealed partial class TopicFeeds : IDisposable
         LogFeedFailed(failure, LogText.Escape(topic));
     }
 
-    public void Dispose()
-    {
-        Load.Dispose();
-        Metrics.Dispose();
-    }
+    public void Dispose() => Metrics.Dispose();
 
     private async Task<IAsyncDisposable> FollowAsync(string topic, ViewGroup views)
     {

@@ -8,6 +8,7 @@ internal sealed class BulkRequest(ApiRequest request, Owner owner, bool isInvisi
     private const int BatchMax = 1_000;
 
     private readonly List<TrackRequest> _batch = new(BatchMax);
+    private bool _lackedRoom;
 
     public BulkOutcome Outcome { get; } = new();
 
@@ -35,6 +36,10 @@ internal sealed class BulkRequest(ApiRequest request, Owner owner, bool isInvisi
         }
 
         await TrackBatchAsync(request.Aborted).ConfigureAwait(false);
+
+        // Reported last, so that the renewals after the first new presence are not lost.
+        if (_lackedRoom)
+            Refusal.Full.Throw();
     }
 
     private async ValueTask AddIfAllowedAsync(JsonItem item)
@@ -51,7 +56,10 @@ internal sealed class BulkRequest(ApiRequest request, Owner owner, bool isInvisi
 
             // Validate here, because one oversized meta would make the tracker reject the whole batch.
             tracker.Settings.CheckMeta(meta);
-            _batch.Add(track with { Meta = meta, IsInvisible = isHidden });
+            if (await LeaseEndpoints.HasRoomForAsync(track, tracker).ConfigureAwait(false))
+                _batch.Add(track with { Meta = meta, IsInvisible = isHidden });
+            else
+                _lackedRoom = true;
         }
         catch (PresenceException refused)
         {

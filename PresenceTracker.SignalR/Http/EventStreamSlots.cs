@@ -53,6 +53,7 @@ internal sealed class EventStreamRetry(Refusal refusal) : IResult
     public Task ExecuteAsync(HttpContext httpContext)
     {
         EventStream.Begin(httpContext);
+        refusal.EndKeepAliveIfFull(httpContext.Response);
         var retry = Random.Shared.Next(RetryMillisecondsMin, RetryMillisecondsMax);
         var reason = refusal.Message.ReplaceLineEndings(" ");
         return httpContext.Response.WriteAsync($": {refusal.Code}: {reason}\nretry: {retry}\n\n", httpContext.RequestAborted);

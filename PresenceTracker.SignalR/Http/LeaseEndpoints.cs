@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Http.HttpResults;
+using PresenceTracker.Load;
 using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.SignalR.Http;
@@ -27,9 +28,17 @@ internal static class LeaseEndpoints
             QueryParameters.IsSet(invisible, "invisible")
             || await request.Policy.IsInvisibleAsync(caller, topic.Value, key.Value, aborted).ConfigureAwait(false);
         var track = new TrackRequest(topic.Value, key.Value, leaseOwner, meta) { IsInvisible = isInvisible };
+        if (!await HasRoomForAsync(track, request.Tracker).ConfigureAwait(false))
+            Refusal.Full.Throw();
         var result = await request.Tracker.TrackOrUpdateAsync(track, aborted).ConfigureAwait(false);
         return TypedResults.Ok(new TrackedRef(result.Ref!));
     }
+
+    /// <summary>A node near its memory limit still renews and updates leases, but accepts no new ones.</summary>
+    public static ValueTask<bool> HasRoomForAsync(TrackRequest track, Tracker tracker) =>
+        tracker.Load.Latest.Heap == HeapState.HasRoom || tracker.GetAllByKey(track.Topic, track.Key, track.Owner.Id).Count > 0
+            ? new(true)
+            : tracker.Load.TryAdmitAsync();
 
     public static async Task<Results<NoContent, ProblemHttpResult>> UntrackAsync(
         PathName topic,

@@ -28,6 +28,7 @@ internal sealed record NodeList(string Self, IReadOnlyList<NodeEntry> Nodes);
 /// </param>
 /// <param name="State">up, suspect or down.</param>
 /// <param name="LinkBroken">Whether the node does not respond to this node although it is not down.</param>
+/// <param name="Overloaded">Whether the node is short of CPU, threads or memory.</param>
 /// <param name="Contexts">By shard, how many operations of the node have been applied here.</param>
 /// <param name="Lag">Operations of the node that are known of here and not yet applied.</param>
 /// <param name="Presences">Presences of the node that are listed here.</param>
@@ -40,6 +41,7 @@ internal sealed record NodeEntry(
     bool Self,
     string State,
     bool LinkBroken,
+    bool Overloaded,
     IReadOnlyList<ulong> Contexts,
     ulong Lag,
     long Presences,
@@ -57,6 +59,7 @@ internal sealed record NodeEntry(
             status.IsSelf,
             status.State.ToString().ToLowerInvariant(),
             status.IsLinkBroken,
+            status.IsOverloaded,
             status.Contexts,
             status.Lag,
             status.PresenceCount,

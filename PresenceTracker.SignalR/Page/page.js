@@ -78,7 +78,7 @@ async function showNodes() {
     const { self, nodes } = await request('nodes');
     fill('nodes', nodes.map(node => row(
         { text: node.address, small: node.address === self ? 'this node' : undefined },
-        { text: node.state, type: node.state },
+        { text: node.state, type: node.overloaded ? 'suspect' : node.state, small: node.overloaded ? 'overloaded' : undefined },
         count(node.presences),
         { text: node.state === 'down' ? '–' : node.lag === 0 ? 'none' : `${number(node.lag)} changes`, type: 'number' },
         { text: node.memory ? `${number(Math.round(node.memory / 1_048_576))} MB` : 'unknown', type: 'number' })));

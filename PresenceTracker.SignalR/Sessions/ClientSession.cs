@@ -10,6 +10,7 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
     private RejectedKeyFinder? _rejectedKeys;
     private SessionLogins? _logins;
     private long _viewBytes;
+    private long _shedBeforeYield;
 
     public ClientSession(SessionRegistry registry, string id, ISessionClient client, AccessPolicy policy)
     {
@@ -46,6 +47,8 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
     public bool HasClientId => _logins?.Identity is not null;
 
     public SessionAuthorizer Authorizer => new(this);
+
+    public bool HasPresence => Driver.Read(static core => core.Slots.Values.Any(slot => slot.Grant?.Spec.Owner is not null));
 
     public ClientKind Kind => Client.Kind;
 
@@ -116,6 +119,18 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
         call.ReplyTo = reply;
         Driver.Apply(core => core.Call(slot, call), ownCall: call);
         return reply.Task;
+    }
+
+    /// <summary>
+    /// A hub connection calls this when it has handled all received data. If that had updates that were shed, other clients and the
+    /// application come first, and this client's next calls are read as one batch.
+    /// </summary>
+    /// <returns>Null if the reader need not wait.</returns>
+    public Task? YieldIfShedAsync()
+    {
+        var before = _shedBeforeYield;
+        _shedBeforeYield = Driver.Core.ShedUpdates;
+        return before == _shedBeforeYield ? null : Tracker.Load.LowPriority.YieldAsync();
     }
 
     public void Close(Refusal reason) => Driver.Apply(core => core.Close(reason));

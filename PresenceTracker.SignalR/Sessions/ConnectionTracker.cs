@@ -34,8 +34,18 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
     /// <summary>Checks the limits for a presence that is new or turns visible. Waits briefly for other connections to close.</summary>
     /// <returns>Locks that keep competing joins waiting; null if there are no limits. Dispose it after <see cref="WriteAsync"/>.</returns>
     /// <exception cref="LimitExceededException">A limit has been reached.</exception>
+    /// <exception cref="PresenceRefusedException">The node is near its memory limit.</exception>
     public async ValueTask<IDisposable?> AdmitAsync(ClientSession session, Attempt attempt, CancellationToken cancellationToken)
     {
+        // An admitted connection can always have one presence, or its client would stay on this node unlisted. A Blazor
+        // circuit is the application's own connection, and was admitted without a memory check.
+        if (
+            attempt.Before?.Spec.Owner is null
+            && !await tracker.Load.TryAdmitAsync().ConfigureAwait(false)
+            && (session.HasPresence || session.Kind == ClientKind.Blazor)
+        )
+            Refusal.Full.Throw();
+
         // The limits are for clients that choose their own topics. A Blazor page runs the application's code.
         var hasLimits = HasLimits && session.Kind != ClientKind.Blazor;
         if (!hasLimits && !ClosesOldest)

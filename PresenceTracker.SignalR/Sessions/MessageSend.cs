@@ -92,8 +92,10 @@ internal sealed class MessageSend(
         except?.Skipped = (TopicMessage?)authorized;
         try
         {
+            // An overloaded node may read a message only after its sender has closed the connection.
+            var aborted = _stamp is null && !session.IsAborted ? session.Client.Aborted : default;
             if (authorized is TopicMessage message)
-                await session.Tracker.PublishAsync(message, _stamp is null ? session.Client.Aborted : default).ConfigureAwait(false);
+                await session.Tracker.PublishAsync(message, aborted).ConfigureAwait(false);
         }
         finally
         {

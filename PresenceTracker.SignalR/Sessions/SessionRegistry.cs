@@ -66,6 +66,11 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
 
     public PresenceHubOptions Options { get; }
 
+    public Shedding Shedding =>
+        Options.HasDefaultUpdateInterval && Tracker.Load.Latest.SheddingInterval is { Ticks: > 0 } interval
+            ? new(interval, Tracker.SystemClock.GetUtcNow())
+            : default;
+
     public TimeProvider Time { get; }
 
     public Tracker Tracker { get; }

@@ -170,7 +170,10 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
             return Reply.Forbidden(SocketVersions.Unsupported);
 
         if (await _gate.AdmitAsync(context.RequestAborted).ConfigureAwait(false) is { } rejected)
+        {
+            rejected.EndKeepAliveIfFull(context.Response);
             return Reply.Reconnect(rejected);
+        }
 
         if (Credentials.Check(context, out var credentials) is { } unauthenticated)
             return Reply.Forbidden(unauthenticated);

@@ -27,6 +27,7 @@ internal sealed class NodeGauges
         ObservePeers();
         ObserveTraffic();
         ObserveStore();
+        ObserveLoad();
         Gauge("presence.bans.size", "By", "Estimated memory of the ban table.", () => runtime.Bans.Bytes);
         Gauge("presence.lastseen.keys", "{key}", "Keys in the last-seen table.", () => runtime.LastSeen.KeyCount);
     }
@@ -71,6 +72,14 @@ internal sealed class NodeGauges
             "{message}",
             "Messages waiting for a shard, the actor that processes a subset of the topics."
         );
+    }
+
+    private void ObserveLoad()
+    {
+        Gauge("presence.load.delay", "s", "How long received data waits for the thread pool.", () =>
+            _runtime.Load.Latest.Delay.TotalSeconds
+        );
+        _meter.CreateObservableGauge("presence.overloaded", OverloadByCause, "{node}", "1 while this node is overloaded, by cause.");
     }
 
     private void ObserveStore()
@@ -189,6 +198,12 @@ internal sealed class NodeGauges
             .Directory.Nodes.CountBy(entry => entry.State)
             .Select(state => Of(state.Value, Tag("state", state.Key.ToString())))
             .Append(Of(RemovedNodeCount, Tag("state", nameof(MemberState.Removed))));
+
+    private IEnumerable<Measurement<int>> OverloadByCause() =>
+        [
+            Of(_runtime.Load.Latest.IsSlow ? 1 : 0, Tag("cause", "ThreadPool")),
+            Of(_runtime.Load.Latest.IsFull ? 1 : 0, Tag("cause", "Memory")),
+        ];
 
     private IEnumerable<Measurement<int>> MailboxSizes() =>
         !_runtime.Shards.IsCompletedSuccessfully

@@ -1,5 +1,6 @@
 using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
+using PresenceTracker.Load;
 using PresenceTracker.Logins;
 using PresenceTracker.Messages;
 using PresenceTracker.Protocol.Leases;
@@ -97,6 +98,8 @@ internal sealed class NodeRuntime : INodeContext
     public ImmutableArray<ShardViewPair> ViewPairs { get; }
 
     public NodeDirectory Directory { get; }
+
+    public ProcessLoad Load { get; } = ProcessLoad.Shared;
 
     public TrafficTable Traffic { get; } = new();
 

@@ -47,6 +47,7 @@ internal static class NodeStatuses
             {
                 IsQuarantined = quarantined.TryGetValue(node.Address, out var process) && process == node.Incarnation.ProcessId,
                 IsLinkBroken = runtime.Messages.BrokenLinks.Contains(node),
+                IsOverloaded = isSelf ? runtime.Load.Latest.IsOverloaded : traffic.IsOverloaded && state != NodeState.Down,
                 MemoryBytes =
                     isSelf ? Environment.WorkingSet
                     : traffic.MemoryMib == 0 ? null

@@ -1,3 +1,4 @@
+using PresenceTracker.Load;
 using PresenceTracker.Protocol.Collections;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Protocol.Replication;
@@ -18,6 +19,10 @@ internal sealed class OverlayActor : PeerActor
         : base(runtime, Part.Overlay)
     {
         var options = new TopologyOptions { FullMeshLimit = runtime.Settings.FullMeshLimit };
+        options = options with
+        {
+            Broadcast = options.Broadcast with { StoredBytesMax = MemoryBudget.Fit(options.Broadcast.StoredBytesMax) },
+        };
         _part = new OverlayPart(options, self, new Prng(runtime.RandomSeed), Encode, Decode);
     }
 

@@ -3,9 +3,11 @@ using Akka.Remote;
 using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Discovery;
+using PresenceTracker.Load;
 using PresenceTracker.Messages;
 using PresenceTracker.Protocol;
 using PresenceTracker.Protocol.Collections;
+using PresenceTracker.Protocol.Membership.FailureDetection;
 using PresenceTracker.Protocol.Messages;
 using PresenceTracker.Protocol.Node;
 using PresenceTracker.Protocol.Topology;
@@ -40,6 +42,7 @@ internal sealed class ReplicaMonitorActor : PartActor
     private readonly ImmutableArray<IDiscovery> _discoveries;
     private readonly int _addressesMax;
     private readonly SeedResolver _seedResolver;
+    private readonly Action<LoadSample> _onLoadSampled;
     private Discovered _discovered;
     private readonly MembershipLog _membershipLog = new(Context.System);
 
@@ -57,6 +60,15 @@ internal sealed class ReplicaMonitorActor : PartActor
         _seedResolver = new SeedResolver(_seeds, resolve ?? Dns.GetHostAddressesAsync, Log, self, runtime.Ports.Resolver.Family);
         _silentPeers = new SilentPeers(self, _addressesMax);
         _discovered = new Discovered([], options.AwaitsMoreSeeds);
+
+        // Not a timer of this actor: in an application's actor system, those need the thread pool.
+        var (monitor, overloadLog) = (Self, new OverloadLog(runtime.Load, Log, runtime.SystemClock));
+        _onLoadSampled = sample =>
+        {
+            if (sample.Delay >= ReadDelay.Min)
+                monitor.Tell(new MembershipInput.Stalled(sample.Delay), ActorRefs.NoSender);
+            overloadLog.Write(sample);
+        };
     }
 
     public static MembershipOptions OptionsOf(PresenceSettings settings, bool hasDiscovery = false) =>
@@ -90,6 +102,7 @@ internal sealed class ReplicaMonitorActor : PartActor
 
         Context.System.EventStream.Subscribe(Self, typeof(AssociationEvent));
         Handle(new MembershipInput.Started());
+        Runtime.Load.Sampled += _onLoadSampled;
         if (Runtime.Ports.Link is { } link)
         {
             var monitor = Self;
@@ -113,7 +126,11 @@ internal sealed class ReplicaMonitorActor : PartActor
     // A crash of a child stops the node, like a crash of any other actor except a shard (which stores presences).
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ => Directive.Escalate);
 
-    protected override void PostStop() => Context.System.EventStream.Unsubscribe(Self);
+    protected override void PostStop()
+    {
+        Runtime.Load.Sampled -= _onLoadSampled;
+        Context.System.EventStream.Unsubscribe(Self);
+    }
 
     protected override void OnReceive(object message)
     {
@@ -234,6 +251,7 @@ internal sealed class ReplicaMonitorActor : PartActor
         {
             Traffic = Runtime.Traffic.Of(address),
             MemoryMib = message is MembershipMessage.Ack ? (int)(Environment.WorkingSet >> 20) : 0,
+            IsOverloaded = Runtime.Load.Latest.IsOverloaded,
         };
 
     private void OnConnectionChanged(string address, AssociationEvent change)

@@ -35,6 +35,12 @@ public sealed record NodeStatus(
     /// </summary>
     public bool IsLinkBroken { get; init; }
 
+    /// <summary>
+    /// Whether the node last reported that work keeps waiting for its thread pool, or that its heap is nearly full. It then publishes
+    /// frequent meta updates less often, or rejects new clients. Its log has the cause. False for a node that is down.
+    /// </summary>
+    public bool IsOverloaded { get; init; }
+
     /// <summary>The last memory usage that the node reported, in bytes. Null if it has not reported any.</summary>
     public long? MemoryBytes { get; init; }
 }

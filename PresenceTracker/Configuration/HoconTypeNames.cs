@@ -5,5 +5,6 @@ internal static class HoconTypeNames
 {
     public const string Executor = "PresenceTracker.Actors.QuietThreads, PresenceTracker";
     public const string Scheduler = "PresenceTracker.Hosting.TimeProviderScheduler, PresenceTracker";
+    public const string FailureDetector = "PresenceTracker.Transport.ConnectionFailureDetector, PresenceTracker";
     public const string RefusingSerializer = "PresenceTracker.Wire.RefusingSerializer, PresenceTracker";
 }

@@ -73,6 +73,7 @@ internal sealed record RemotingSetting(
         // A connection that silently drops packets stays open for this long, and buffers its outgoing data in memory.
         new(SettingScope.TrackerOnly, $"{Remote}.transport-failure-detector.heartbeat-interval", "1000ms"),
         new(SettingScope.TrackerOnly, $"{Remote}.transport-failure-detector.acceptable-heartbeat-pause", "3000ms"),
+        new(SettingScope.TrackerOnly, $"{Remote}.transport-failure-detector.implementation-class", HoconTypeNames.FailureDetector),
         new(
             SettingScope.Every,
             $"{Remote}.retry-gate-closed-for",

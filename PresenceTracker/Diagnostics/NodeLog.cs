@@ -288,4 +288,20 @@ internal static partial class NodeLog
 
     [LoggerMessage(1080, LogLevel.Error, "The background task {Task} failed with an unexpected exception.")]
     public static partial void BackgroundTaskFailed(this ILogger log, Exception error, string task);
+
+    [LoggerMessage(
+        1090,
+        LogLevel.Warning,
+        "This node is overloaded: work keeps waiting for the thread pool, so frequent meta updates are published less often. "
+            + "If the process is at its CPU limit, raise the limit or add nodes. Otherwise, remove the calls that block its threads."
+    )]
+    public static partial void ThreadPoolOverloaded(this ILogger log);
+
+    [LoggerMessage(
+        1091,
+        LogLevel.Warning,
+        "This node is overloaded: its heap is near the limit of {Megabytes} MB, so new connections and presences are rejected. "
+            + "Raise the memory limit or add nodes."
+    )]
+    public static partial void HeapNearlyFull(this ILogger log, long megabytes);
 }

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Diagnostics;
+using PresenceTracker.Load;
 using PresenceTracker.Owners;
 using PresenceTracker.Protocol.Reporting;
 
@@ -24,6 +25,7 @@ internal sealed class EventReporter : IDisposable
         _tracker = tracker;
         _metrics = new ReporterMetrics(tracker.Self.Address, name, () => _run?.Bytes ?? default);
         var options = new ReportingOptions(name, Owner.Reporter.Id, tracker.Settings.ShardCount, tracker.Settings.ProtocolPeriod);
+        options = options with { BytesMax = MemoryBudget.Fit((int)options.BytesMax) };
         _createRun = restarts => new ReporterRun(tracker, options with { Restarts = restarts }, receiver, logger, _metrics);
         _run = _createRun(0);
     }

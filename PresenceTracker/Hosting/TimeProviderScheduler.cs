@@ -4,6 +4,7 @@ using Akka.Dispatch;
 using Akka.Event;
 using PresenceTracker.Configuration;
 using PresenceTracker.Diagnostics;
+using PresenceTracker.Threading;
 
 namespace PresenceTracker.Hosting;
 

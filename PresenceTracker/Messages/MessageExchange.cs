@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using PresenceTracker.Diagnostics;
+using PresenceTracker.Load;
 using PresenceTracker.Protocol.Messages;
 using PresenceTracker.Protocol.Node;
 
@@ -35,7 +36,7 @@ internal sealed class MessageExchange
     /// <summary>Raised by the delivery actor with the groups that may have missed messages, or with null for all.</summary>
     public event Action<IReadOnlySet<ulong>?>? MessagesMissed;
 
-    public static DeliveryOptions Options { get; } = new();
+    public static DeliveryOptions Options { get; } = new() { WaitingBytesMax = MemoryBudget.Fit(new DeliveryOptions().WaitingBytesMax) };
 
     public PresenceMetrics Metrics { get; }
 

@@ -36,6 +36,9 @@ internal abstract record Envelope : IDeadLetterSuppression, INoSerializationVeri
     /// <summary>In a membership ack, the working set of the sender's process in MiB. Otherwise 0.</summary>
     internal int MemoryMib { get; init; }
 
+    /// <summary>Whether the sender is overloaded. Only a membership ack carries it.</summary>
+    internal bool IsOverloaded { get; init; }
+
     public virtual bool Equals(Envelope? other) => other is not null && EqualityContract == other.EqualityContract;
 
     public override int GetHashCode() => EqualityContract.GetHashCode();

@@ -26,7 +26,7 @@ internal static class MembershipCodec
             Refused refused => HandshakeCodec.Encode(refused),
             Leaving leaving => new Schema.Leaving { Node = NamesCodec.Encode(leaving.Node) },
             RemovalNotice notice => new Schema.RemovalNotice { Node = NamesCodec.Encode(notice.Node), Refutation = notice.Refutation },
-            var probe => ProbeCodec.Encode(probe, envelope.MemoryMib),
+            var probe => ProbeCodec.Encode(probe, envelope.MemoryMib, envelope.IsOverloaded),
         };
 
         // These messages contain the sender's record, so the separate address is omitted.

@@ -19,8 +19,8 @@ internal static class ProbeCodec
             MessageKind.Of<Announcement, MembershipEnvelope>("mt", DecodeAnnouncement),
         ];
 
-    /// <param name="memoryMib">The memory usage of this process, which only an ack carries.</param>
-    public static IMessage Encode(MembershipMessage message, int memoryMib = 0) =>
+    /// <param name="memoryMib">The memory usage of this process, which only an ack carries, like its load.</param>
+    public static IMessage Encode(MembershipMessage message, int memoryMib = 0, bool isOverloaded = false) =>
         message switch
         {
             Ping ping => EncodeShared(ping.Self, ping.Updates, ping.Token, ping.Root),
@@ -31,7 +31,7 @@ internal static class ProbeCodec
                 Target = NamesCodec.Encode(request.Target),
                 Updates = { request.Updates.Select(Encode) },
             },
-            Ack ack => EncodeAck(ack, memoryMib),
+            Ack ack => EncodeAck(ack, memoryMib, isOverloaded),
             Nack nack => EncodeShared(nack.Self, nack.Updates, nack.Token),
             Announcement announcement => EncodeShared(announcement.Self, announcement.Updates),
             _ => throw new WireFormatException($"{message.GetType()} is not part of the wire format"),
@@ -63,7 +63,11 @@ internal static class ProbeCodec
         var ack = Decode(fields, "an ack", (in fields, self) =>
             new Ack(TokenOf(fields), self, UpdatesOf(fields), RootOf(fields), neighbors)
         );
-        return ack with { MemoryMib = fields.Number(Schema.Ack.MemoryMibFieldNumber, 0, int.MaxValue, "the memory of a process") };
+        return ack with
+        {
+            MemoryMib = fields.Number(Schema.Ack.MemoryMibFieldNumber, 0, int.MaxValue, "the memory of a process"),
+            IsOverloaded = fields.Flag(Schema.Ack.OverloadedFieldNumber),
+        };
     }
 
     private static ulong TokenOf(in FieldIndex fields) => fields.Number(Schema.Ping.TokenFieldNumber);
@@ -84,10 +88,11 @@ internal static class ProbeCodec
         return encoded;
     }
 
-    private static Schema.Ack EncodeAck(Ack ack, int memoryMib)
+    private static Schema.Ack EncodeAck(Ack ack, int memoryMib, bool isOverloaded)
     {
         var encoded = EncodeShared(ack.Self, ack.Updates, ack.Token, ack.Root);
         encoded.MemoryMib = (uint)memoryMib;
+        encoded.Overloaded = isOverloaded;
         if (!ack.Neighbors.IsDefault)
             encoded.Neighbors.AddRange(ack.Neighbors);
         return encoded;

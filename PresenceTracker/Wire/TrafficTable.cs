@@ -22,7 +22,7 @@ internal sealed class TrafficTable
     public void Remove(string address) => _peers.TryRemove(address, out _);
 }
 
-/// <summary>The traffic counters for one peer, and the memory usage that it last reported. Thread-safe.</summary>
+/// <summary>The traffic counters for one peer, and the memory usage and load that it last reported. Thread-safe.</summary>
 internal sealed class PeerTraffic
 {
     private long _messagesSent;
@@ -37,11 +37,15 @@ internal sealed class PeerTraffic
     /// <summary>The working set of the peer's process in MiB; 0 if it has not been reported.</summary>
     public int MemoryMib { get; private set; }
 
+    public bool IsOverloaded { get; private set; }
+
     public void Receive(MembershipEnvelope envelope)
     {
         CountReceived(envelope.Bytes);
         if (envelope.MemoryMib > 0)
             MemoryMib = envelope.MemoryMib;
+        if (envelope.Message is MembershipMessage.Ack)
+            IsOverloaded = envelope.IsOverloaded;
     }
 
     public void CountSent(int bytes)

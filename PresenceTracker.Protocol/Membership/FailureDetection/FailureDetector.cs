@@ -18,6 +18,7 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
     private readonly ProbeSchedule _schedule = new(state.Members, state.Prng);
     private readonly List<ProbeRound> _rounds = [];
     private ulong _periodTimer;
+    private MonotonicTime _answersDue;
     private long _periodCount;
     private long _lastFailurePeriod = -ExtraProbePeriods;
     private bool _hasProbedEarly;
@@ -34,6 +35,13 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
     {
         if (token != _periodTimer)
             return;
+
+        // On a stalled node, the period lasts until the node has read what arrived during it.
+        if (state.ReadDelay.Postpones(_answersDue, step.Now) && _rounds.Exists(round => !round.IsAcknowledged))
+        {
+            SchedulePeriod(Swim.ProbeTimeout, step);
+            return;
+        }
 
         foreach (var round in _rounds.Where(round => !round.IsAcknowledged))
         {
@@ -115,6 +123,7 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
     private void BeginPeriod(MembershipStep step)
     {
         SchedulePeriod(Swim.ProtocolPeriod * state.Health.Factor, step);
+        _answersDue = Due;
         _rounds.Clear();
         _periodCount++;
         foreach (var target in Targets())

@@ -3,6 +3,9 @@ namespace PresenceTracker.Protocol.Membership.FailureDetection;
 /// <summary>One probe: its target, its helpers (the members asked to probe the target for this node), and their responses.</summary>
 internal sealed class ProbeRound(ulong token, NodeId target)
 {
+    /// <summary>The token of an ack that a stalled node sends unasked. It answers any probe of that node.</summary>
+    public const ulong Unsolicited = 0;
+
     private readonly SortedSet<string> _helpers = new(StringComparer.Ordinal);
     private readonly SortedSet<string> _nacks = new(StringComparer.Ordinal);
 
@@ -23,7 +26,9 @@ internal sealed class ProbeRound(ulong token, NodeId target)
     /// <summary>Records an acknowledgement. Returns true if it is the first response to this probe.</summary>
     public bool Acknowledge(ulong replyToken, NodeId sender)
     {
-        var isAnswer = !IsAcknowledged && replyToken == Token && (sender == Target || _helpers.Contains(sender.Address));
+        var matches =
+            sender == Target ? replyToken == Token || replyToken == Unsolicited : replyToken == Token && _helpers.Contains(sender.Address);
+        var isAnswer = !IsAcknowledged && matches;
         IsAcknowledged |= isAnswer;
         return isAnswer;
     }

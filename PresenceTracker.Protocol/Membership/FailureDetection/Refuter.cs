@@ -9,6 +9,10 @@ namespace PresenceTracker.Protocol.Membership.FailureDetection;
 /// </remarks>
 internal sealed class Refuter(MembershipState state, Dissemination dissemination, PeerContacts contacts)
 {
+    // In protocol periods. Each probe of this node then sees two unsolicited acks.
+    private const double StalledAckInterval = 0.4;
+
+    private MonotonicTime? _stalledAckAt;
     private MonotonicTime? _firstTakeoverReportAt;
     private MonotonicTime _lastTakeoverReportAt;
     private MonotonicTime _lastMessageAt;
@@ -34,6 +38,27 @@ internal sealed class Refuter(MembershipState state, Dissemination dissemination
         RefuteAbove(update.Refutation);
         state.Health.Worsen();
         return true;
+    }
+
+    /// <summary>
+    /// Deviation: a stalled node cannot read probes or suspicions, so it acknowledges and refutes them unasked, up to a time limit. An ack
+    /// also keeps its receiver from replacing the connection, which this node could not accept now.
+    /// </summary>
+    public void OnStalled(TimeSpan delay, MembershipStep step)
+    {
+        if (delay > ReadDelay.Max || step.Now - _stalledAckAt < state.Options.Swim.ProtocolPeriod * StalledAckInterval)
+            return;
+
+        _stalledAckAt = step.Now;
+        state.Self.RefuteAbove(state.Self.Record.Refutation);
+        var ack = new MembershipMessage.Ack(ProbeRound.Unsolicited, state.Self.Record, [], Neighbors: []);
+
+        // In a large cluster, the neighbors pass the refutation on. In a longer stall that is not enough, as they may be stalled too.
+        var isLong = delay >= 2 * state.Options.Swim.ProtocolPeriod;
+        foreach (
+            var member in state.Members.All.Where(member => member.State != MemberState.Down && (isLong || state.GossipsTo(member.Address)))
+        )
+            step.Send(member.Address, ack);
     }
 
     public void OnMemberMessage(MonotonicTime now) => _lastMessageAt = now;

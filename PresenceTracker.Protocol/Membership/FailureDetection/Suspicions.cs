@@ -147,10 +147,12 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
         if (step.Now >= suspicion.Deadline && state.Outage.Holds(step.Now))
             suspicion.DiscountPause(TimeSpan.Zero, notBefore: step.Now + state.Options.Swim.ProtocolPeriod);
 
-        if (step.Now >= suspicion.Deadline)
-            DeclareDown(member, member.Record.Refutation, step);
-        else
+        if (step.Now < suspicion.Deadline)
             Schedule(member, suspicion, step);
+        else if (state.ReadDelay.Postpones(suspicion.Deadline, step.Now))
+            Schedule(member, suspicion, step, atLeast: state.Options.Swim.ProbeTimeout); // The refutation may be unread.
+        else
+            DeclareDown(member, member.Record.Refutation, step);
     }
 
     private MonotonicTime NotifyAt(Suspicion suspicion) => suspicion.EarliestDeadline + -state.Options.Swim.ProtocolPeriod;
@@ -197,10 +199,10 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
         Schedule(member, suspicion, step);
     }
 
-    private void Schedule(Member member, Suspicion suspicion, MembershipStep step)
+    private void Schedule(Member member, Suspicion suspicion, MembershipStep step, TimeSpan atLeast = default)
     {
         suspicion.Token = state.Tokens.Next();
         var left = (suspicion.HasNotifiedSuspect ? suspicion.Deadline : NotifyAt(suspicion)) - step.Now;
-        step.Schedule(new MembershipTimer.SuspicionOver(suspicion.Token, member.Node), left > TimeSpan.Zero ? left : TimeSpan.Zero);
+        step.Schedule(new MembershipTimer.SuspicionOver(suspicion.Token, member.Node), left > atLeast ? left : atLeast);
     }
 }

@@ -1,3 +1,4 @@
+using System.Reflection;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
@@ -28,7 +29,9 @@ internal class GatedConnectionHandler<THub>(
     )
     where THub : Hub
 {
-    private readonly HubAdmission _admission = services.GetRequiredService<HubAdmission>().Add(typeof(THub), ServesPresence(services));
+    private readonly HubAdmission _admission = services
+        .GetRequiredService<HubAdmission>()
+        .Add(typeof(THub), needsBans: ServesPresence(services), needsMemory: ServesPresence(services) || UsesHubPresence());
     private TimeProvider? _time;
 
     public override async Task OnConnectedAsync(ConnectionContext connection)
@@ -41,6 +44,13 @@ internal class GatedConnectionHandler<THub>(
         ClientActivity.Watch(connection, live, _time ??= ApplicationClock.Of(services));
         await base.OnConnectedAsync(connection).ConfigureAwait(false);
     }
+
+    private static bool UsesHubPresence() =>
+        typeof(THub)
+            .GetConstructors()
+            .Concat<MethodBase>(typeof(THub).GetMethods())
+            .SelectMany(method => method.GetParameters())
+            .Any(parameter => parameter.ParameterType == typeof(HubPresence));
 
     private static bool ServesPresence(IServiceProvider services) =>
         typeof(THub).IsAssignableTo(typeof(PresenceHub))

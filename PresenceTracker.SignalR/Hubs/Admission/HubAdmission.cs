@@ -25,8 +25,8 @@ namespace PresenceTracker.SignalR.Hubs.Admission;
 /// </remarks>
 internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider services) : MatcherPolicy, IEndpointSelectorPolicy
 {
-    // The registered hubs, and whether their connections must also wait until the node has loaded the banned users from its store.
-    private readonly ConcurrentDictionary<Type, bool> _hubs = new();
+    // The registered hubs, and whether their connections also need the stored bans, and free memory.
+    private readonly ConcurrentDictionary<Type, (bool Bans, bool Memory)> _hubs = new();
     private readonly ConditionalWeakTable<RouteEndpoint, RouteEndpoint> _replacements = [];
     private bool? _usesAzure;
 
@@ -54,20 +54,20 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
     }
 
     /// <summary>Registers a hub, so that its connections pass through the gate. Call it when the hub is mapped.</summary>
-    public HubAdmission Add(Type hub, bool needsBans)
+    public HubAdmission Add(Type hub, bool needsBans, bool needsMemory)
     {
         // SignalR has just registered the callback that aborts its connections and discards their unsent messages. Callbacks run newest
         // first, so ours runs before it, and after those that the application registers later.
         if (_hubs.IsEmpty)
             services.GetService<IHostApplicationLifetime>()?.ApplicationStopping.Register(gate.CloseHubs);
-        _hubs[hub] = needsBans;
+        _hubs[hub] = (needsBans, needsMemory);
         return this;
     }
 
     /// <summary>True at once if the endpoint is a gated copy (its metadata has this policy). Otherwise waits at the gate now.</summary>
     public async ValueTask<bool> TryAdmitAsync(ConnectionContext connection, Type hub) =>
         connection.GetHttpContext()?.GetEndpoint()?.Metadata.GetMetadata<HubAdmission>() is not null
-        || await gate.AdmitAsync(connection.ConnectionClosed, needsBans: _hubs[hub]).ConfigureAwait(false) is null;
+        || await gate.AdmitAsync(connection.ConnectionClosed, _hubs[hub].Bans, _hubs[hub].Memory).ConfigureAwait(false) is null;
 
     /// <summary>Registers an admitted connection with the gate, which closes it at shutdown so that its client reconnects.</summary>
     /// <returns>Null under Azure SignalR Service, which chooses the server for a client, and has a graceful shutdown of its own.</returns>
@@ -105,7 +105,7 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
         if (UsesAzure)
             return new(WithGuards(endpoint, next), endpoint.RoutePattern, endpoint.Order, metadata, endpoint.DisplayName);
 
-        var needsBans = _hubs[metadata.GetRequiredMetadata<HubMetadata>().HubType];
+        var needs = _hubs[metadata.GetRequiredMetadata<HubMetadata>().HubType];
         var isNegotiate = AzureSignalRGuards.IsNegotiate(endpoint);
 
         // The guards also run first, so that a request that they reject takes no place in the queue.
@@ -118,7 +118,7 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
 
         async Task AdmitAsync(HttpContext context)
         {
-            var rejected = await gate.AdmitAsync(context.RequestAborted, needsBans).ConfigureAwait(false);
+            var rejected = await gate.AdmitAsync(context.RequestAborted, needs.Bans, needs.Memory).ConfigureAwait(false);
             await (rejected is null ? next(context) : rejected.ToProblem(context.Response).ExecuteAsync(context)).ConfigureAwait(false);
         }
     }

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
 using PresenceTracker.SignalR.Hubs.Clients;
+using PresenceTracker.SignalR.Hubs.Protocols;
 
 namespace PresenceTracker.SignalR.Hubs.Calls;
 
@@ -34,6 +35,16 @@ internal sealed class ConnectionCalls(HubClient client)
     public bool MayOverlap { get; set; }
 
     public static ConnectionCalls Of(HubCallerContext connection) => connection.Features.GetRequiredFeature<ConnectionCalls>();
+
+    /// <summary>Lets an overloaded node merge the connection's updates, except with stateful reconnect, which counts messages.</summary>
+    public void AllowMerging()
+    {
+        if (
+            client.Connection.Protocol is UpdateMergingProtocol { Sessions: null } protocol
+            && !HubSocket.HasStatefulReconnect(client.Connection)
+        )
+            protocol.Sessions = client.Session.Registry;
+    }
 
     /// <summary>Runs a call after the earlier calls that share a subject with it.</summary>
     /// <param name="subjects">Null to wait for all earlier calls.</param>

@@ -7,7 +7,11 @@ namespace PresenceTracker.SignalR.Hubs.Calls;
 /// <summary>How the calls of one <see cref="PresenceHub"/> method run in one hub class.</summary>
 /// <param name="MayOverlap">Whether a call that has subjects, such as a topic, may run while calls about others are in progress.</param>
 /// <param name="Run">Runs a call, including the application's filters if they apply. Null to leave that to SignalR.</param>
-internal sealed record HubRoute(PresenceMethod Method, bool MayOverlap, HubPipeline? Run);
+internal sealed record HubRoute(PresenceMethod Method, bool MayOverlap, HubPipeline? Run)
+{
+    /// <summary>Whether a call may be skipped for a later one, because none of the application's hub code would see it.</summary>
+    public bool MayMerge { get; init; }
+}
 
 /// <summary>
 /// Chooses a <see cref="HubRoute"/> for each method that one hub class inherits from <see cref="PresenceHub"/>. Each such method needs a
@@ -66,7 +70,10 @@ internal sealed class HubRoutes
         // Code written for one call at a time can be bypassed by concurrent calls, for example if it counts a connection's rooms.
         var runsApplicationCode = _filters.InterceptCalls || IsOverridden(method.Name);
         var mayOverlap = !runsApplicationCode || options.AllowConcurrentHubCode;
-        return new(rules, mayOverlap, OlderGuardsOf(method.Name, rules) ?? OwnFiltersOf(method));
+        return new(rules, mayOverlap, OlderGuardsOf(method.Name, rules) ?? OwnFiltersOf(method))
+        {
+            MayMerge = method.Name == nameof(PresenceHub.Update) && !runsApplicationCode,
+        };
     }
 
     /// <summary>Protects a newer method with what the application has put in front of the older methods that it stands for.</summary>

@@ -48,6 +48,8 @@ internal sealed class PresenceCallFilter(IServiceProvider services, SignalRInter
         var routes = _routesByHub.GetOrAdd(call.HubMethod.ReflectedType!, static (hub, filter) => filter.CreateRoutes(hub), this);
         var route = routes.Find(call.HubMethod);
         var run = route?.Run ?? next;
+        if (route is { MayMerge: true })
+            connection.AllowMerging();
 
         // Unless the client has asked for overlapping calls, SignalR alone decides when a call starts.
         if (!connection.MayOverlap)

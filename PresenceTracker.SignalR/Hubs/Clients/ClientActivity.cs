@@ -7,6 +7,7 @@ namespace PresenceTracker.SignalR.Hubs.Clients;
 
 /// <summary>
 /// Notes when a hub connection last received data, for the last-seen time. It wraps the transport, because SignalR does not expose pings.
+/// Under overload, it also lets other connections be read first.
 /// </summary>
 internal sealed class ClientActivity(ConnectionContext connection, LiveConnection? live, TimeProvider time) : PipeReader, IDuplexPipe
 {
@@ -44,9 +45,17 @@ internal sealed class ClientActivity(ConnectionContext connection, LiveConnectio
         var isCanceled = false;
         try
         {
+            var yielding = live?.Session?.Invoke()?.YieldIfShedAsync();
+            if (yielding is not null)
+                await yielding.ConfigureAwait(false);
             var result = await _input.ReadAsync(cancellationToken).ConfigureAwait(false);
             isCanceled = result.IsCanceled;
-            return result;
+            if (yielding is null || !isCanceled || _isAbortedByServer)
+                return result;
+
+            // The client has closed the connection during the wait. SignalR would discard its last calls, so cancel the next read instead.
+            _input.CancelPendingRead();
+            return new(result.Buffer, isCanceled: false, isCompleted: false);
         }
         finally
         {

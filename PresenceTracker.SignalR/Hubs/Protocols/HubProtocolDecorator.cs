@@ -19,7 +19,7 @@ internal abstract class HubProtocolDecorator(IHubProtocol inner) : IHubProtocol
 
     public bool IsVersionSupported(int version) => inner.IsVersionSupported(version);
 
-    public void WriteMessage(HubMessage message, IBufferWriter<byte> output) => inner.WriteMessage(BeforeWrite(message), output);
+    public virtual void WriteMessage(HubMessage message, IBufferWriter<byte> output) => inner.WriteMessage(BeforeWrite(message), output);
 
     public ReadOnlyMemory<byte> GetMessageBytes(HubMessage message) => inner.GetMessageBytes(BeforeWrite(message));
 

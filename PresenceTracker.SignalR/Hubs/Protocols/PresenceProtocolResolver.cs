@@ -19,6 +19,9 @@ internal sealed class PresenceProtocolResolver(IHubProtocolResolver inner, Type 
             { Name: "json" } found => new LimitReportingProtocol(found, bytesMax),
             var other => other,
         };
-        return protocol is null || _aliased.Count == 0 ? protocol : new MethodAliasProtocol(protocol, _aliased);
+        var canMerge = protocol is LimitReportingProtocol && hubType.IsAssignableTo(typeof(PresenceHub));
+        if (protocol is not null && _aliased.Count > 0)
+            protocol = new MethodAliasProtocol(protocol, _aliased);
+        return canMerge ? new UpdateMergingProtocol(protocol!) : protocol;
     }
 }

@@ -39,14 +39,19 @@ internal sealed class AttemptRunner(Slot slot, SessionCore core, Queue<SessionCa
             return true;
         }
 
-        // The authorizer was asked too often, so defer the update unchecked. But after a rejected meta, check it at once, so that the
-        // client gets the error in its reply. That check counts against the connection's rate limit.
-        if (IsClientUpdate(call, change) && !(Updates ??= new(core.Rules.Options.UpdateInterval)).TryTakeCheck(core.Now))
+        if (IsClientUpdate(call, change))
         {
-            if (!Updates.WasRejected)
-                return Defer(new(change.Next!.Meta));
+            Updates ??= new(core.Rules.Options.UpdateInterval);
+            Updates.OnReceived(core.Now, core.Rules.Shedding);
+            if (Updates.IsShed)
+                core.ShedUpdates++;
 
-            change = change with { Checks = change.Checks | Checks.Rate };
+            // If the update is shed, or the authorizer was asked too often, defer it unchecked. But after a rejected meta, check it at
+            // once, so that the client gets the error in its reply. Too many such checks count against the connection's rate limit.
+            if (!Updates.WasRejected && (Updates.IsShed || !Updates.TryTakeCheck(core.Now)))
+                return Defer(new(change.Next!.Meta));
+            if (Updates.WasRejected && !Updates.TryTakeCheck(core.Now))
+                change = change with { Checks = change.Checks | Checks.Rate };
         }
 
         Begin(AttemptKind.Call, change, call);

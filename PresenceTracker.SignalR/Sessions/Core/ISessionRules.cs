@@ -7,6 +7,8 @@ internal interface ISessionRules
 {
     PresenceHubOptions Options { get; }
 
+    Shedding Shedding { get; }
+
     /// <summary>Returns why the key, or one of these users, may not use the topic; null if they may.</summary>
     /// <param name="topic">Null to consider only bans from all topics.</param>
     Refusal? BanOf(string[] userIds, string? topic, string? key);

@@ -66,6 +66,9 @@ internal sealed class SessionCore(ISessionRules rules, Owner.ConnectionOwner? ow
 
     public bool IsDisconnected { get; private set; }
 
+    /// <summary>How many meta updates were deferred because the node is overloaded.</summary>
+    public long ShedUpdates { get; set; }
+
     public IReadOnlyDictionary<SlotId, Slot> Slots => _slots;
 
     public Queue<SessionEffect> Effects { get; } = new();

@@ -25,7 +25,9 @@ internal sealed class SlotTimer(Slot slot)
 
         _isRunning = true;
         var interval = HasUndecidedKeys ? ContinuationInterval : slot.Core.Rules.Options.CountInterval;
-        slot.Core.Emit(new SessionEffect.StartTimer(slot, updates?.UntilDue(slot.Core.Now) ?? interval));
+        slot.Core.Emit(
+            new SessionEffect.StartTimer(slot, updates?.UntilDue(slot.Core.Now, slot.Core.Rules.Shedding, slot.Id.Name) ?? interval)
+        );
     }
 
     public void OnElapsed() => (_isRunning, _isContinuationDue) = (false, HasUndecidedKeys);

@@ -10,8 +10,16 @@ internal sealed class UpdateThrottle(TimeSpan interval)
     // This many updates in quick succession are authorized at once. After that, one per interval is.
     private const int ChecksBurst = 10;
 
+    // Under overload, this many updates in a row are treated as usual, such as the start and the end of typing.
+    private const int UnshedUpdates = 2;
+
+    // An overloaded node reads a connection in batches, and the pause between two of them must not look like a quiet presence.
+    private const int RecentUpdatesMax = 5;
+
     private readonly TokenBucket _checks = new(ChecksBurst, 1 / interval.TotalSeconds);
     private TimeSpan? _publishedAt;
+    private TimeSpan _receivedAt;
+    private double _recentUpdates;
     private DeferredUpdate? _authorized;
     private DeferredUpdate? _unchecked;
 
@@ -24,12 +32,29 @@ internal sealed class UpdateThrottle(TimeSpan interval)
     /// <summary>Identifies the client's last deferred call. The late check runs with that call's <c>AsyncLocal</c> values.</summary>
     public object? Origin { get; set; }
 
+    /// <summary>Whether the presence keeps changing faster than an overloaded node publishes. Its updates are deferred unchecked.</summary>
+    public bool IsShed => _recentUpdates > UnshedUpdates;
+
+    /// <summary>Counts an update in a leaky bucket, which loses one for each shedding interval.</summary>
+    public void OnReceived(TimeSpan now, Shedding shedding)
+    {
+        var left = shedding.Interval == TimeSpan.Zero ? 0 : _recentUpdates - ((now - _receivedAt) / shedding.Interval);
+        (_recentUpdates, _receivedAt) = (Math.Clamp(left + 1, 1, RecentUpdatesMax), now);
+    }
+
     public bool TryTakeCheck(TimeSpan now) => interval == TimeSpan.Zero || _checks.TryTake(now);
 
     public bool MustDefer(TimeSpan now) => Deferred is not null || now - _publishedAt < interval;
 
     /// <summary>The rest of the current interval. If none is running, as after a failed publish, the timer waits a whole one.</summary>
-    public TimeSpan UntilDue(TimeSpan now) => _publishedAt + interval - now is { Ticks: > 0 } left ? left : interval;
+    public TimeSpan UntilDue(TimeSpan now, Shedding shedding, string topic)
+    {
+        var left = _publishedAt + interval - now ?? TimeSpan.Zero;
+        if (IsShed && shedding.Interval > TimeSpan.Zero && shedding.UntilDue(topic) is var shed && shed > left)
+            return shed;
+
+        return left > TimeSpan.Zero ? left : interval;
+    }
 
     public void Defer(DeferredUpdate update)
     {

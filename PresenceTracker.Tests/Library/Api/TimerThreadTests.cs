@@ -1,4 +1,4 @@
-using PresenceTracker.Hosting;
+using PresenceTracker.Threading;
 
 namespace PresenceTracker.Tests.Library.Api;
 

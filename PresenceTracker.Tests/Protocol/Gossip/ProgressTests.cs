@@ -66,6 +66,20 @@ public sealed class ProgressTests
     }
 
     [Fact]
+    public void A_late_acknowledgement_does_not_block_the_pushes_to_a_stalled_peer()
+    {
+        var core = Synced(options: null, B);
+        core.Push(Delta(Replica(Self), from: 0, to: 1));
+        core.Feed(new GossipInput.PeerStalled(B));
+
+        core.Advance(TimeSpan.FromSeconds(4));
+        Assert.False(core.Progress().Single().IsBlocked);
+
+        core.Advance(TimeSpan.FromSeconds(2));
+        Assert.True(core.Progress().Single().IsBlocked);
+    }
+
+    [Fact]
     public void Progress_reports_unacknowledged_pushes_without_side_effects()
     {
         var core = Synced(options: null, B);

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
-using PresenceTracker.SignalR.Feeds;
+using PresenceTracker.Load;
 
 namespace PresenceTracker.Tests.SignalR.Feeds;
 
@@ -9,7 +9,7 @@ internal sealed class VirtualThreadPool
     private readonly FakeTimeProvider _time = new();
     private IThreadPoolWorkItem? _queued;
 
-    public ThreadPoolLoad Load => field ??= new ThreadPoolLoad(_time, probe => _queued = probe);
+    public ProcessLoad Load => field ??= new FakeRuntime(_time) { OnEnqueued = probe => _queued = probe }.Load;
 
     public int Probes { get; private set; }
 

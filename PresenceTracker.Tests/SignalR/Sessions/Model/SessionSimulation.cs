@@ -23,6 +23,7 @@ internal sealed class SessionSimulation
         _driver = new SimulatedDriver(_world, _random) { FailureRate = Pick(0, 0.02, 0.2) };
         _topics = [.. Enumerable.Range(0, Pick(1, 2, 2, 3, 24)).Select(number => $"t{number}")];
         _isSocket = Pick(false, false, true);
+        _world.Shedding = new(TimeSpan.FromSeconds(seed % 4 == 0 ? 2 : 0), DateTimeOffset.UnixEpoch);
     }
 
     /// <returns>The rule that was broken, followed by the history; null if all rules held.</returns>

@@ -12,6 +12,8 @@ internal sealed class SessionWorld : ISessionRules
 
     public PresenceHubOptions Options { get; } = new();
 
+    public Shedding Shedding { get; set; }
+
     public TimeSpan Now { get; set; }
 
     /// <summary>Counts the changes of access that the session was notified of.</summary>

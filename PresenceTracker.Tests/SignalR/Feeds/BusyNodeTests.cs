@@ -1,7 +1,7 @@
 namespace PresenceTracker.Tests.SignalR.Feeds;
 
 /// <summary>A node is busy while work keeps waiting for a thread. Only then does the rate of change widen the batch window.</summary>
-public sealed class ThreadPoolLoadTests
+public sealed class BusyNodeTests
 {
     private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
 

@@ -1,12 +1,15 @@
 namespace PresenceTracker.Benchmarks.Processes;
 
-/// <summary>Publishes the Host with ReadyToRun, as in the container image.</summary>
-internal static class PublishedHost
+/// <summary>Publishes programs with ReadyToRun, as in the container image.</summary>
+internal static class PublishedPrograms
 {
-    private static readonly Lazy<Task<string>> Published = new(PublishAsync);
+    private static readonly Lazy<Task<string>> Host = new(() => PublishAsync("PresenceTracker.Host"));
 
     /// <summary>Returns the path of the Host's DLL. The first call publishes it.</summary>
-    public static Task<string> ProgramAsync() => Published.Value;
+    public static Task<string> HostAsync() => Host.Value;
+
+    /// <summary>Publishes this program, which contains the benchmarks' servers, and returns the path of its DLL.</summary>
+    public static Task<string> BenchmarksAsync() => PublishAsync("PresenceTracker.Benchmarks");
 
     private static string RepositoryRoot()
     {
@@ -19,14 +22,14 @@ internal static class PublishedHost
         return root;
     }
 
-    private static async Task<string> PublishAsync()
+    private static async Task<string> PublishAsync(string project)
     {
-        var folder = Path.Combine(AppContext.BaseDirectory, "host");
+        var folder = Path.Combine(AppContext.BaseDirectory, "published", project);
         using var publish = Process.Start(
             "dotnet",
             [
                 "publish",
-                Path.Combine(RepositoryRoot(), "PresenceTracker.Host"),
+                Path.Combine(RepositoryRoot(), project),
                 "-c",
                 "Release",
                 "-p:PublishReadyToRun=true",
@@ -39,7 +42,7 @@ internal static class PublishedHost
         );
         await publish.WaitForExitAsync();
         return publish.ExitCode == 0
-            ? Path.Combine(folder, "PresenceTracker.Host.dll")
-            : throw new InvalidOperationException("Failed to publish the Host.");
+            ? Path.Combine(folder, $"{project}.dll")
+            : throw new InvalidOperationException($"Failed to publish {project}.");
     }
 }

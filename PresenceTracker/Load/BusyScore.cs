@@ -1,14 +1,14 @@
-namespace PresenceTracker.SignalR.Feeds;
+namespace PresenceTracker.Load;
 
 /// <summary>
 /// Detects whether the node is busy, from how long probes wait for a pool thread. Only <see cref="IsBusy"/> starts probes, so an idle node
 /// does no work. See decision 20 in docs/internals/decisions.md. Thread-safe.
 /// </summary>
-internal sealed class ThreadPoolLoad : IThreadPoolWorkItem, IDisposable
+internal sealed class BusyScore : IThreadPoolWorkItem
 {
     // A quick probe lowers the score by one. A slow one raises it by its wait in probe intervals, but by so little that one garbage
     // collection is not enough.
-    private const int BusyScore = 16;
+    private const int ScoreMax = 16;
     private const int ProbeScoreMax = 4;
 
     private static readonly TimeSpan ProbeInterval = TimeSpan.FromMilliseconds(5);
@@ -29,7 +29,7 @@ internal sealed class ThreadPoolLoad : IThreadPoolWorkItem, IDisposable
     private int _score;
 
     /// <param name="enqueue">Queues a probe behind the pool's other work.</param>
-    public ThreadPoolLoad(TimeProvider clock, Action<IThreadPoolWorkItem> enqueue)
+    public BusyScore(TimeProvider clock, Action<IThreadPoolWorkItem> enqueue)
     {
         (_clock, _createdAt) = (clock, clock.GetTimestamp());
         _timer = clock.CreateTimer(_ => Probe(), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
@@ -57,11 +57,9 @@ internal sealed class ThreadPoolLoad : IThreadPoolWorkItem, IDisposable
                 (_isProbing, _score) = (true, now - _finishedAt < BusyMin ? _score : 0);
             }
 
-            return _score == BusyScore || now < _busyUntil;
+            return _score == ScoreMax || now < _busyUntil;
         }
     }
-
-    public void Dispose() => _timer.Dispose();
 
     void IThreadPoolWorkItem.Execute()
     {
@@ -70,9 +68,9 @@ internal sealed class ThreadPoolLoad : IThreadPoolWorkItem, IDisposable
             var now = Now;
             var delay = now - _queuedAt;
             var isSlow = delay > (now < _busyUntil ? SlowDelayWhileBusy : SlowDelay);
-            _score = Math.Clamp(_score + (isSlow ? (int)Math.Clamp(delay / ProbeInterval, 1, ProbeScoreMax) : -1), 0, BusyScore);
+            _score = Math.Clamp(_score + (isSlow ? (int)Math.Clamp(delay / ProbeInterval, 1, ProbeScoreMax) : -1), 0, ScoreMax);
             (_isProbing, _finishedAt) = (false, now);
-            if (_score == BusyScore)
+            if (_score == ScoreMax)
                 _busyUntil = now + BusyMin;
         }
     }

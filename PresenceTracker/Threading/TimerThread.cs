@@ -1,4 +1,4 @@
-namespace PresenceTracker.Hosting;
+namespace PresenceTracker.Threading;
 
 /// <summary>
 /// The system clock, with timers that run on a dedicated thread. A busy thread pool cannot delay them. The thread sleeps until a timer
@@ -17,7 +17,7 @@ internal sealed class TimerThread : TimeProvider, IDisposable
     private bool _wasTimerSet;
     private bool _isDisposed;
 
-    public TimerThread() => new Thread(Run) { IsBackground = true, Name = "presence-timers" }.UnsafeStart();
+    public TimerThread(string name = "presence-timers") => new Thread(Run) { IsBackground = true, Name = name }.UnsafeStart();
 
     public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
     {

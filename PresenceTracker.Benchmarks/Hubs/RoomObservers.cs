@@ -1,0 +1,45 @@
+using System.Collections.Concurrent;
+using System.Text.Json;
+using Microsoft.AspNetCore.SignalR.Client;
+
+namespace PresenceTracker.Benchmarks.Hubs;
+
+/// <summary>Hub clients that time the updates in their rooms, and notice who is shown offline.</summary>
+internal sealed class RoomObservers : IAsyncDisposable
+{
+    private readonly List<HubConnection> _members = [];
+    private readonly ConcurrentDictionary<string, bool> _offline = new();
+    private int _updates;
+
+    /// <summary>The latency of each delivery, in milliseconds.</summary>
+    public ConcurrentQueue<double> Latencies { get; } = new();
+
+    public int ShownOffline => _offline.Count;
+
+    public async Task AddAsync(HubProcess server, params IEnumerable<string> topics)
+    {
+        var member = new HubConnectionBuilder().WithUrl(new Uri(server.Url, PresenceHubProgram.RoomsPath)).Build();
+        _members.Add(member);
+        member.On<string, JsonElement>("presence_diff", (_, diff) => Record(diff.GetProperty("joins"), diff.GetProperty("leaves")));
+        await member.StartAsync();
+        foreach (var topic in topics)
+            await member.InvokeAsync("Join", topic, member.ConnectionId, new { });
+    }
+
+    public Task UpdateNextAsync(string topic) =>
+        _members[_updates++ % _members.Count].SendAsync("Update", topic, new { at = Stopwatch.GetTimestamp() });
+
+    public async ValueTask DisposeAsync() => await Task.WhenAll(_members.Select(member => member.DisposeAsync().AsTask()));
+
+    private void Record(JsonElement joins, JsonElement leaves)
+    {
+        foreach (var joined in joins.EnumerateObject())
+        {
+            if (joined.Value.GetProperty("metas")[0].TryGetProperty("at", out var at))
+                Latencies.Enqueue(Stopwatch.GetElapsedTime(at.GetInt64()).TotalMilliseconds);
+        }
+
+        foreach (var left in leaves.EnumerateObject().Where(left => !joins.TryGetProperty(left.Name, out _)))
+            _offline[left.Name] = true;
+    }
+}

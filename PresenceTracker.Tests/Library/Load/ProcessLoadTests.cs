@@ -1,0 +1,153 @@
+using Microsoft.Extensions.Time.Testing;
+using PresenceTracker.Load;
+
+namespace PresenceTracker.Tests.Library.Load;
+
+public sealed class ProcessLoadTests
+{
+    private readonly FakeTimeProvider _time = new();
+    private readonly List<LoadSample> _samples = [];
+    private readonly FakeRuntime _runtime;
+
+    public ProcessLoadTests()
+    {
+        _runtime = new FakeRuntime(_time);
+        _runtime.Load.Sampled += _samples.Add;
+    }
+
+    private LoadSample Latest => _runtime.Load.Latest;
+
+    [Fact]
+    public void Waits_below_150_ms_and_single_longer_ones_shed_nothing()
+    {
+        Run(seconds: 30, delay: 0.1);
+        Run(seconds: 0.25, delay: 0.2);
+        Run(seconds: 30, delay: 0.1);
+
+        Assert.Contains(_samples, sample => sample.Delay.TotalSeconds > 0.15);
+        Assert.All(_samples, sample => Assert.Equal(LoadSample.Idle, sample with { Delay = TimeSpan.Zero }));
+    }
+
+    [Fact]
+    public void A_short_peak_sheds_updates_without_a_warning()
+    {
+        Run(seconds: 3, delay: 0.2);
+        Assert.Equal(4, Latest.SheddingInterval.TotalSeconds);
+
+        Run(seconds: 8);
+
+        Assert.Equal(LoadSample.Idle, Latest);
+        Assert.DoesNotContain(_samples, sample => sample.IsOverloaded);
+    }
+
+    [Fact]
+    public void A_blocked_pool_is_noticed_before_its_probe_ends_and_excuses_30_s_of_silence()
+    {
+        Run(seconds: 1, delay: 40);
+        Assert.Equal(3, Latest.SilenceAllowance.TotalSeconds, tolerance: 0.1);
+
+        Run(seconds: 39);
+        Assert.Equal((30, true), (Latest.SilenceAllowance.TotalSeconds, Latest.IsSlow));
+
+        Run(seconds: 3);
+        Assert.Equal(TimeSpan.Zero, Latest.SilenceAllowance);
+    }
+
+    [Fact]
+    public void A_pause_of_the_process_is_no_stall()
+    {
+        Run(seconds: 0.25, delay: 0.1);
+        _runtime.ReadDelay = TimeSpan.Zero;
+
+        _time.Advance(TimeSpan.FromSeconds(20));
+
+        Assert.All(_samples, sample => Assert.Equal(LoadSample.Idle, sample));
+    }
+
+    [Fact]
+    public void Low_priority_callers_resume_one_at_a_time_but_all_after_4_s()
+    {
+        Queue<IThreadPoolWorkItem> pool = [];
+        _runtime.OnEnqueued = pool.Enqueue;
+        var callers = Enumerable.Range(0, 3).Select(_ => _runtime.Load.LowPriority.YieldAsync()).ToList();
+
+        pool.Dequeue().Execute();
+        Assert.Equal([true, false, false], callers.Select(caller => caller.IsCompleted));
+
+        Run(seconds: 4);
+        pool.Dequeue().Execute();
+        Assert.Equal((true, 0, 4), (callers.TrueForAll(caller => caller.IsCompleted), pool.Count, Latest.SheddingInterval.TotalSeconds));
+    }
+
+    [Fact]
+    public async Task Garbage_does_not_make_a_node_full()
+    {
+        (_runtime.LiveBytes, _runtime.GarbageBytes) = (40 << 20, 55 << 20);
+
+        Run(seconds: 0.25);
+        var admitting = _runtime.Load.TryAdmitAsync().AsTask();
+        Assert.False(admitting.IsCompleted);
+        Run(seconds: 120);
+
+        Assert.True(await admitting);
+        Assert.DoesNotContain(_samples, sample => sample.IsFull);
+        Assert.Equal(1, _runtime.LastFullCollection);
+    }
+
+    [Theory]
+    [InlineData(200, 159, false)]
+    [InlineData(200, 161, true)]
+    [InlineData(8_000, 7_700, false)]
+    [InlineData(8_000, 7_800, true)]
+    public void A_node_keeps_a_fifth_of_its_heap_free_but_at_most_256_MB(long limit, long live, bool isFull)
+    {
+        (_runtime.HeapLimit, _runtime.LiveBytes) = (limit << 20, live << 20);
+
+        Run(seconds: 0.5);
+
+        Assert.Equal((isFull, isFull ? 1 : 0), (Latest.IsFull, _runtime.LastFullCollection));
+    }
+
+    [Fact]
+    public void With_server_GC_a_node_keeps_up_to_two_fifths_of_its_heap_free()
+    {
+        (_runtime.HeapCount, _runtime.HeapLimit, _runtime.LiveBytes) = (8, 300 << 20, 181 << 20);
+
+        Run(seconds: 0.5);
+
+        Assert.True(Latest.IsFull);
+    }
+
+    [Fact]
+    public async Task A_full_node_collects_once_a_minute_or_sooner_if_it_rejects_clients()
+    {
+        _runtime.LiveBytes = 85 << 20;
+        Run(seconds: 61);
+        Assert.Equal(2, _runtime.LastFullCollection);
+        (_runtime.LiveBytes, _runtime.GarbageBytes) = (40 << 20, 45 << 20);
+
+        Assert.False(await _runtime.Load.TryAdmitAsync());
+        Run(seconds: 10);
+
+        Assert.True(await _runtime.Load.TryAdmitAsync());
+    }
+
+    [Fact]
+    public async Task The_real_probe_completes_repeatedly()
+    {
+        var sensor = new RuntimeSensor();
+        using var completed = new SemaphoreSlim(0);
+        for (var probe = 0; probe < 3; probe++)
+        {
+            sensor.ProbeSocketRead(() => completed.Release());
+            Assert.True(await completed.WaitAsync(Expect.WaitTimeout));
+        }
+    }
+
+    private void Run(double seconds, double delay = 0)
+    {
+        _runtime.ReadDelay = TimeSpan.FromSeconds(delay);
+        for (var step = 0; step < seconds * 20; step++)
+            _time.Advance(TimeSpan.FromMilliseconds(50));
+    }
+}

@@ -1,0 +1,34 @@
+using PresenceTracker.Load;
+
+namespace PresenceTracker.Tests.Support;
+
+/// <summary>A thread pool and a heap whose load the test chooses. Both are idle at first.</summary>
+internal sealed class FakeRuntime(TimeProvider clock) : IRuntimeSensor
+{
+    public ProcessLoad Load => field ??= new(clock, clock, this);
+
+    /// <summary>How long the next read of a socket waits.</summary>
+    public TimeSpan ReadDelay { get; set; }
+
+    public Action<IThreadPoolWorkItem>? OnEnqueued { get; set; }
+
+    public int HeapCount { get; set; } = 1;
+
+    public long LiveBytes { get; set; }
+
+    public long GarbageBytes { get; set; }
+
+    public long HeapLimit { get; set; } = 100 << 20;
+
+    public long LastFullCollection { get; private set; }
+
+    public bool HasQueuedWork => ReadDelay > TimeSpan.Zero;
+
+    public long RetainedBytes => LiveBytes + GarbageBytes;
+
+    public void Enqueue(IThreadPoolWorkItem item) => OnEnqueued?.Invoke(item);
+
+    public void ProbeSocketRead(Action completed) => clock.CreateTimer(_ => completed(), state: null, ReadDelay, Timeout.InfiniteTimeSpan);
+
+    public void StartFullCollection() => (GarbageBytes, LastFullCollection) = (0, LastFullCollection + 1);
+}

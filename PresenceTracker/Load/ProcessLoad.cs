@@ -1,0 +1,128 @@
+using PresenceTracker.Protocol.Membership.FailureDetection;
+using PresenceTracker.Protocol.Time;
+using PresenceTracker.Threading;
+
+namespace PresenceTracker.Load;
+
+/// <summary>
+/// Knows how long work waits in this process, and how full its heap is. Batching, admission, membership, health and metrics read it. It
+/// samples only while a node is running. See "Overload" in docs/internals/decisions.md. Thread-safe.
+/// </summary>
+internal sealed class ProcessLoad
+{
+    // A waiting client uses memory too.
+    private const int WaitingMax = 200;
+
+    private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan SampleInterval = TimeSpan.FromMilliseconds(250);
+    private static readonly Lock SharedGate = new();
+
+    private readonly Lock _gate = new();
+    private readonly SheddingLevel _shedding = new();
+    private readonly ReadDelay _readDelay = new();
+    private readonly TimeProvider _clock;
+    private readonly IRuntimeSensor _sensor;
+    private readonly DelayProbe _probe;
+    private readonly BusyScore _busy;
+    private readonly HeapPressure _heap;
+    private readonly ITimer _timer;
+    private volatile Action<LoadSample>? _sampled;
+    private volatile LoadSample _latest = LoadSample.Idle;
+    private int _waiting;
+
+    /// <param name="sampler">A clock whose timers do not need the thread pool, and whose callbacks never overlap.</param>
+    public ProcessLoad(TimeProvider clock, TimeProvider sampler, IRuntimeSensor sensor)
+    {
+        (_clock, _sensor) = (clock, sensor);
+        (_probe, _busy, _heap) = (new(clock, sensor), new(clock, sensor.Enqueue), new(sensor));
+        LowPriority = new(clock, sensor);
+        _timer = sampler.CreateTimer(_ => Sample(), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+    }
+
+    /// <summary>Raised on the sampling thread, four times per second. Handlers must not block.</summary>
+    public event Action<LoadSample> Sampled
+    {
+        add
+        {
+            lock (_gate)
+            {
+                if (_sampled is null)
+                    _timer.Change(SampleInterval, SampleInterval);
+                _sampled += value;
+            }
+        }
+        remove
+        {
+            lock (_gate)
+            {
+                if ((_sampled -= value) is null)
+                    _timer.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            }
+        }
+    }
+
+    /// <summary>The load that new nodes use. All nodes of a process share its thread pool and heap. Only tests replace it.</summary>
+    public static ProcessLoad Shared
+    {
+        get
+        {
+#pragma warning disable RS0030 // Work waits in real time, whatever clock a node has.
+            lock (SharedGate)
+                return field ??= new(TimeProvider.System, new TimerThread("presence-load"), new RuntimeSensor());
+#pragma warning restore RS0030
+        }
+        set;
+    }
+
+    public LoadSample Latest => _latest;
+
+    /// <summary>Where a connection whose updates are shed waits before it reads on.</summary>
+    public LowPriorityQueue LowPriority { get; }
+
+    /// <inheritdoc cref="IRuntimeSensor.HeapLimit"/>
+    public long HeapLimit => _sensor.HeapLimit;
+
+    /// <summary>The earliest sign of load: whether any work is waiting for a thread right now.</summary>
+    public bool HasQueuedWork => _sensor.HasQueuedWork;
+
+    /// <inheritdoc cref="BusyScore.IsBusy"/>
+    public bool IsBusy() => _busy.IsBusy();
+
+    /// <summary>
+    /// Returns whether the heap has room for a new client or presence. If garbage may be all that fills it, first waits for its collection.
+    /// After a rejection, the heap is checked again sooner.
+    /// </summary>
+    public async ValueTask<bool> TryAdmitAsync()
+    {
+        if (_latest.Heap == HeapState.Checking)
+        {
+            var left = Interlocked.Increment(ref _waiting) <= WaitingMax ? WaitMax : TimeSpan.Zero;
+            for (; left > TimeSpan.Zero && _latest.Heap == HeapState.Checking; left -= SampleInterval)
+                await Task.Delay(SampleInterval, _clock).ConfigureAwait(false);
+            Interlocked.Decrement(ref _waiting);
+        }
+
+        if (_latest.Heap == HeapState.HasRoom)
+            return true;
+
+        _heap.OnRejected();
+        return false;
+    }
+
+    private void Sample()
+    {
+        try
+        {
+            var (now, delay) = (new MonotonicTime(_clock.GetElapsedTime(0).Ticks), _probe.Sample());
+            if (delay >= ReadDelay.Min)
+                _readDelay.Record(delay, now);
+            _shedding.Record(TimeSpan.FromTicks(Math.Max(delay.Ticks, LowPriority.Delay.Ticks)), now);
+            _latest = new(delay, _readDelay.Allowance(now), _shedding.Interval, _shedding.IsSustained, _heap.Sample(now));
+            _sampled?.Invoke(_latest);
+        }
+        catch (Exception failure) when (failure is OutOfMemoryException or AggregateException)
+        {
+            // The heap is full for a moment, or a logging provider has thrown. On this thread, that would end the process.
+        }
+    }
+}
