@@ -1,5 +1,6 @@
 using System.Collections.Frozen;
 using System.Threading.Channels;
+using PresenceTracker.Load;
 using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.SignalR.Feeds;
@@ -161,6 +162,10 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
                 // A change in the last fifth of the window flushes the batch early, or it would wait for almost the whole next window.
                 await Task.WhenAny(next, DelayAsync(sentAt, window)).ConfigureAwait(false);
             }
+
+            // A node's failure changes all topics at once, and each write holds a buffer until it is sent. So topics wait for each other.
+            if (feeds.Tracker.Load.Latest.Heap != HeapState.HasRoom)
+                await feeds.Tracker.Load.LowPriority.YieldAsync().ConfigureAwait(false);
 
             var now = Clock.GetTimestamp();
             await _deliveryLock.WaitAsync(_end.Token).ConfigureAwait(false);

@@ -207,6 +207,25 @@ public sealed class OverloadTests : VirtualNodesTest
     }
 
     [Fact]
+    public async Task A_full_node_sends_a_diff_only_after_its_queued_work()
+    {
+        var app = await StartAsync();
+        var screen = await WatchAsync(app);
+        Runtime.LiveBytes = Runtime.HeapLimit;
+        await Time.AdvanceAsync(Seconds(1));
+        var queued = new ConcurrentQueue<IThreadPoolWorkItem>();
+        Runtime.OnEnqueued = queued.Enqueue;
+
+        await app.Tracker.TrackAsync(Room, "ann", LongLease).InTime();
+        await Time.UntilAsync(() => !queued.IsEmpty);
+
+        Assert.False(screen.Shows("ann"));
+        Runtime.OnEnqueued = item => ThreadPool.UnsafeQueueUserWorkItem(item, preferLocal: false);
+        Assert.Single(queued).Execute();
+        await Time.UntilAsync(() => screen.Shows("ann"));
+    }
+
+    [Fact]
     public async Task A_full_node_closes_an_own_hub_to_newcomers_only_if_it_uses_presence()
     {
         var node = await StartAsync();

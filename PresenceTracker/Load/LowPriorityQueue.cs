@@ -2,7 +2,7 @@ namespace PresenceTracker.Load;
 
 /// <summary>
 /// Resumes its callers one at a time, each behind all other work of the thread pool. They get the CPU time that is left, and the pool's
-/// own queue stays short. It holds at most one caller for each connection. Thread-safe.
+/// own queue stays short. It holds at most one caller for each connection and topic. Thread-safe.
 /// </summary>
 internal sealed class LowPriorityQueue(TimeProvider clock, IRuntimeSensor sensor) : IThreadPoolWorkItem
 {

@@ -76,7 +76,7 @@ internal sealed class ProcessLoad
 
     public LoadSample Latest => _latest;
 
-    /// <summary>Where a connection whose updates are shed waits before it reads on.</summary>
+    /// <summary>For the reads of a connection whose updates are shed, and for the diffs of a full node.</summary>
     public LowPriorityQueue LowPriority { get; }
 
     /// <inheritdoc cref="IRuntimeSensor.HeapLimit"/>
