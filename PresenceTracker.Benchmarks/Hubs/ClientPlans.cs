@@ -44,7 +44,7 @@ internal sealed class ClientPlans
     public static string MemberKey(int position) => $"m{position:D7}";
 
     /// <summary>Different workloads get different topics, so that they can share servers.</summary>
-    public static string TopicOf(HubWorkload workload, int room) => $"room{(int)workload.Display}:{workload.RoomSize}:{room}";
+    public static string TopicOf(HubWorkload workload, int room) => $"r{(int)workload.Display}:{workload.Users}:{workload.RoomSize}:{room}";
 
     /// <summary>Returns a key that sorts at a random position among the server's members.</summary>
     public string VisitorKey(int user) => MemberKey(_random.Next(_roomSize)) + KeyOf(user);

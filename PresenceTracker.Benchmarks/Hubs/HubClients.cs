@@ -127,6 +127,11 @@ internal sealed class HubClients(HubWorkload workload, ClientPlans plans, int[] 
         {
             await Console.Error.WriteLineAsync($"Client {client.User} was dropped: {error.Message}");
         }
+        catch (Exception error)
+        {
+            // Nothing awaits this task, so the failure would look like a change that the server lost.
+            Environment.FailFast($"Client {client.User} of '{workload.Name}' failed.", error);
+        }
 
         lock (_lock)
             client.IsDropped = true;
