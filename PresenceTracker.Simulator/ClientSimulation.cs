@@ -69,16 +69,7 @@ internal sealed class ClientSimulation
             _cluster.Trace.Write(failure.Message);
         }
 
-        return new RunReport(
-            _cluster.Options,
-            failure?.Message,
-            failure?.FoundBy,
-            _convergedAfter,
-            _cluster.Events.Elapsed * Nodes,
-            _cluster.Events.HandledCount,
-            _cluster.Coverage,
-            _cluster.Trace.Hash
-        )
+        return RunReport.Of(_cluster, failure, _cluster.Events.Elapsed * Nodes, _convergedAfter) with
         {
             Replay = "replay --clients",
         };

@@ -73,15 +73,10 @@ internal sealed class DepartureSimulation
             RequireTruth();
         });
         _cluster.Coverage.Add($"departure: {_kind}, {_comeback}");
-        return new RunReport(
-            _cluster.Options,
-            failure is null ? null : $"departure ({_kind}, {_comeback}) at {_cluster.Events.Now}: {failure.Message}",
-            failure?.FoundBy,
-            ConvergedAfter: null,
-            _cluster.Events.Elapsed * _nodes.Count,
-            _cluster.Events.HandledCount,
-            _cluster.Coverage,
-            _cluster.Trace.Hash
+        return RunReport.Of(
+            _cluster,
+            failure?.In($"departure ({_kind}, {_comeback}) at {_cluster.Events.Now}"),
+            _cluster.Events.Elapsed * _nodes.Count
         );
     }
 

@@ -120,16 +120,7 @@ internal sealed class Simulation
             _cluster.Trace.Write(failure.Message);
         }
 
-        return new RunReport(
-            _cluster.Options,
-            failure?.Message,
-            failure?.FoundBy,
-            _convergedAfter,
-            _nodeTime,
-            _cluster.Events.HandledCount,
-            _cluster.Coverage,
-            _cluster.Trace.Hash
-        );
+        return RunReport.Of(_cluster, failure, _nodeTime, _convergedAfter);
     }
 
     private void RunFaultPhase()

@@ -79,16 +79,7 @@ internal sealed class StallSimulation
             Require(node => _cluster.Running.All(other => Sees(node, other, MemberState.Up)), "see all running nodes as up");
         });
         _cluster.Coverage.Add($"stall: {_kind}");
-        return new RunReport(
-            _cluster.Options,
-            failure is null ? null : $"stall ({_kind}) at {_cluster.Events.Now}: {failure.Message}",
-            failure?.FoundBy,
-            ConvergedAfter: null,
-            _cluster.Events.Elapsed * _nodes.Count,
-            _cluster.Events.HandledCount,
-            _cluster.Coverage,
-            _cluster.Trace.Hash
-        );
+        return RunReport.Of(_cluster, failure?.In($"stall ({_kind}) at {_cluster.Events.Now}"), _cluster.Events.Elapsed * _nodes.Count);
     }
 
     private void RunStalls()

@@ -24,12 +24,27 @@ internal sealed record RunReport(
 
     /// <summary>The complete command line that replays this run.</summary>
     public string ReplayLine => $"dotnet run --project PresenceTracker.Simulator -c Release -- {Replay} --seed {Options.Seed} --trace";
+
+    public static RunReport Of(SimulatedCluster cluster, RunFailure? failure, TimeSpan nodeTime, TimeSpan? convergedAfter = null) =>
+        new(
+            cluster.Options,
+            failure?.Message,
+            failure?.FoundBy,
+            convergedAfter,
+            nodeTime,
+            cluster.Events.HandledCount,
+            cluster.Coverage,
+            cluster.Trace.Hash
+        );
 }
 
 /// <summary>The reason why a run failed.</summary>
 /// <param name="FoundBy">The name of the checker, rule or exception type.</param>
 internal sealed record RunFailure(string Message, string FoundBy)
 {
+    /// <summary>Starts the message with the scenario that failed.</summary>
+    public RunFailure In(string scenario) => this with { Message = $"{scenario}: {Message}" };
+
     /// <summary>Runs the action, and returns its failure, or null if it succeeds.</summary>
     public static RunFailure? Of(Action run)
     {
