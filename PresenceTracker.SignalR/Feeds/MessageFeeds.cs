@@ -13,6 +13,9 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget, PresenceH
     private readonly SharedByKey<string, Feed> _feeds = new();
     private readonly EarlyMessages _early = new();
 
+    // After a mass join, a slow peer causes a report for each topic, so a report must not search all feeds. Topics can share a hash.
+    private readonly Dictionary<ulong, Feed[]> _byGroup = [];
+
     /// <summary>Whether a message with this name is withheld from clients to whom its sender appears offline.</summary>
     public bool RevealsSender(string name) => name == Typing || options.WithholdHiddenMessages;
 
@@ -26,19 +29,41 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget, PresenceH
 
     /// <summary>Subscribes the node to the topic. The listener receives nothing until it is started, and must be ended.</summary>
     public MessageListener Add(string topic, Outbox outbox, HiddenKeysSource hiddenKeys, IMessageSink sink) =>
-        new(this, _feeds.Acquire(topic, () => new Feed(tracker, topic, OnMessage)), outbox, hiddenKeys, sink);
+        new(this, _feeds.Acquire(topic, () => StartFeed(topic)), outbox, hiddenKeys, sink);
 
     public void Release(Feed feed)
     {
-        if (_feeds.Release(feed.Topic, feed))
-            tracker.Background.Observe(nameof(MessageFeeds), feed.EndAsync());
+        if (!_feeds.Release(feed.Topic, feed))
+            return;
+
+        lock (_byGroup)
+        {
+            if (_byGroup.Remove(feed.Group, out var feeds) && feeds.Length > 1)
+                _byGroup[feed.Group] = Array.FindAll(feeds, other => other != feed);
+        }
+
+        tracker.Background.Observe(nameof(MessageFeeds), feed.EndAsync());
     }
 
     /// <param name="groups">The hashes (<see cref="Feed.Group"/>) of the topics that may have lost messages; null for all topics.</param>
     public void ReportPossibleGap(IReadOnlySet<ulong>? groups)
     {
-        foreach (var listener in _feeds.All.Where(feed => groups?.Contains(feed.Group) ?? true).SelectMany(feed => feed.Listeners.All))
+        foreach (var listener in (groups?.SelectMany(FeedsOf) ?? _feeds.All).SelectMany(feed => feed.Listeners.All))
             listener.ReportPossibleGap();
+    }
+
+    private Feed StartFeed(string topic)
+    {
+        var feed = new Feed(tracker, topic, OnMessage);
+        lock (_byGroup)
+            _byGroup[feed.Group] = [.. FeedsOf(feed.Group), feed];
+        return feed;
+    }
+
+    private Feed[] FeedsOf(ulong group)
+    {
+        lock (_byGroup)
+            return _byGroup.GetValueOrDefault(group, []);
     }
 
     private void OnMessage(Feed feed, TopicMessage message, ulong id)

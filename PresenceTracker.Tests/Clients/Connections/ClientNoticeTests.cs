@@ -1,6 +1,8 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Time.Testing;
+using PresenceTracker.Messages;
 using PresenceTracker.SignalR.Client;
+using PresenceTracker.SignalR.Sessions;
 using PresenceTracker.Tests.Library.Diagnostics;
 using PresenceTracker.Tests.SignalR.Access;
 
@@ -84,6 +86,32 @@ public sealed class ClientNoticeTests : IAsyncLifetime
 
         Assert.Equal($"missed {Topic}", await NextEventAsync());
         Assert.Equal(connectionId, _connection.ConnectionId);
+    }
+
+    [Fact]
+    public async Task A_gap_in_one_topic_is_reported_without_examining_the_other_topics()
+    {
+        var other = new PresenceRoom(_client, "room:2");
+        other.Said += message => _events.Writer.TryWrite(message.Name);
+        other.MessagesMissed += topic => _events.Writer.TryWrite($"missed {topic}");
+        await other.JoinAsync().InTime();
+        var examined = new HashSet<ulong>();
+        var recording = EqualityComparer<ulong>.Create(
+            (left, right) => left == right,
+            group =>
+            {
+                examined.Add(group);
+                return group.GetHashCode();
+            }
+        );
+        var groups = new HashSet<ulong>(recording) { LocalGroups.HashOf("", Topic) };
+
+        _app.Services.GetRequiredService<SessionRegistry>().Messages.ReportPossibleGap(groups);
+
+        Assert.Equal($"missed {Topic}", await NextEventAsync());
+        await _app.Tracker.PublishAsync("room:2", "hello", 1);
+        Assert.Equal("hello", await NextEventAsync());
+        Assert.Single(examined);
     }
 
     [Fact]
