@@ -5,6 +5,9 @@ namespace PresenceTracker.Tests.Support;
 /// <summary>A thread pool and a heap whose load the test chooses. Both are idle at first.</summary>
 internal sealed class FakeRuntime(TimeProvider clock) : IRuntimeSensor
 {
+    // A fake clock's timer never fires if it is garbage collected first.
+    private ITimer? _probe;
+
     public ProcessLoad Load => field ??= new(clock, clock, this);
 
     /// <summary>How long the next read of a socket waits.</summary>
@@ -28,7 +31,11 @@ internal sealed class FakeRuntime(TimeProvider clock) : IRuntimeSensor
 
     public void Enqueue(IThreadPoolWorkItem item) => OnEnqueued?.Invoke(item);
 
-    public void ProbeSocketRead(Action completed) => clock.CreateTimer(_ => completed(), state: null, ReadDelay, Timeout.InfiniteTimeSpan);
+    public void ProbeSocketRead(Action completed)
+    {
+        _probe?.Dispose();
+        _probe = clock.CreateTimer(_ => completed(), state: null, ReadDelay, Timeout.InfiniteTimeSpan);
+    }
 
     public void StartFullCollection() => (GarbageBytes, LastFullCollection) = (0, LastFullCollection + 1);
 }
