@@ -76,7 +76,7 @@ internal sealed class NodeGauges
 
     private void ObserveLoad()
     {
-        Gauge("presence.load.delay", "s", "How long received data waits for the thread pool.", () =>
+        Gauge("presence.load.delay", "s", "How long received data waits for the thread pool or a pause.", () =>
             _runtime.Load.Latest.Delay.TotalSeconds
         );
         _meter.CreateObservableGauge("presence.overloaded", OverloadByCause, "{node}", "1 while this node is overloaded, by cause.");

@@ -214,6 +214,9 @@ internal sealed class ReplicaMonitorActor : PartActor
             case MembershipEffect.NodeLive or MembershipEffect.NodeDown or MembershipEffect.NodeRemoved:
                 RefreshMembers();
                 break;
+            case MembershipEffect.PeerStalled:
+                Runtime.Load.OnPeerStalled();
+                break;
         }
 
         base.Tell(other, message);

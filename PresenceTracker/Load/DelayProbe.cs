@@ -1,25 +1,43 @@
+using PresenceTracker.Protocol.Membership.FailureDetection;
+
 namespace PresenceTracker.Load;
 
-/// <summary>Measures how long received data waits for the thread pool, also while it is still waiting. Not thread-safe.</summary>
-internal sealed class DelayProbe(TimeProvider clock, IRuntimeSensor sensor)
+/// <summary>
+/// Measures how long received data waits, also while it is still waiting. It waits for the thread pool, and during a pause of the whole
+/// process, such as a garbage collection. Not thread-safe.
+/// </summary>
+/// <param name="interval">The time between two samples of a process that does not pause.</param>
+internal sealed class DelayProbe(TimeProvider clock, IRuntimeSensor sensor, TimeSpan interval)
 {
-    private const long Running = long.MaxValue;
+    /// <summary>By default, peers mark a node down after this pause. It counts as a suspension, which says nothing about load.</summary>
+    public static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(5);
 
-    // A longer gap between two samples is a pause of the whole process, which says nothing about its load.
-    private static readonly TimeSpan PauseMin = TimeSpan.FromSeconds(2);
+    private const long Running = long.MaxValue;
 
     private long? _startedAt;
     private long _finishedAt;
     private long _sampledAt;
 
-    /// <summary>Returns the wait of the current probe. If that has finished and work is queued, starts another.</summary>
+    /// <summary>Call it before the first sample and after a break in sampling, which would otherwise count as a pause.</summary>
+    public void Start() => _sampledAt = clock.GetTimestamp();
+
+    /// <summary>Returns the pause since the previous sample, or the wait of the current probe if that is longer.</summary>
     public TimeSpan Sample()
     {
-        var (now, finishedAt) = (clock.GetTimestamp(), Volatile.Read(ref _finishedAt));
-        if (clock.GetElapsedTime(_sampledAt, now) > PauseMin)
-            _startedAt += now - _sampledAt;
+        var now = clock.GetTimestamp();
+        var pause = clock.GetElapsedTime(_sampledAt, now) - interval;
+        if (pause > PauseMax)
+            (_startedAt, pause) = (_startedAt + now - _sampledAt, TimeSpan.Zero);
         _sampledAt = now;
 
+        // Short pauses are ordinary garbage collections, which must not make an idle node shed updates.
+        var wait = ProbeThreadPool(now);
+        return pause >= ReadDelay.Min && pause > wait ? pause : wait;
+    }
+
+    private TimeSpan ProbeThreadPool(long now)
+    {
+        var finishedAt = Volatile.Read(ref _finishedAt);
         var delay = _startedAt is { } start ? clock.GetElapsedTime(start, Math.Clamp(finishedAt, start, now)) : TimeSpan.Zero;
         if (finishedAt == Running)
             return delay;

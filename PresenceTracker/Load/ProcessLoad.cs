@@ -29,12 +29,14 @@ internal sealed class ProcessLoad
     private volatile Action<LoadSample>? _sampled;
     private volatile LoadSample _latest = LoadSample.Idle;
     private int _waiting;
+    private bool _hasPeerStalled;
+    private MonotonicTime? _lastStallAt;
 
     /// <param name="sampler">A clock whose timers do not need the thread pool, and whose callbacks never overlap.</param>
     public ProcessLoad(TimeProvider clock, TimeProvider sampler, IRuntimeSensor sensor)
     {
         (_clock, _sensor) = (clock, sensor);
-        (_probe, _busy, _heap) = (new(clock, sensor), new(clock, sensor.Enqueue), new(sensor));
+        (_probe, _busy, _heap) = (new(clock, sensor, SampleInterval), new(clock, sensor.Enqueue), new(sensor));
         LowPriority = new(clock, sensor);
         _timer = sampler.CreateTimer(_ => Sample(), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
@@ -47,7 +49,11 @@ internal sealed class ProcessLoad
             lock (_gate)
             {
                 if (_sampled is null)
+                {
+                    _probe.Start();
                     _timer.Change(SampleInterval, SampleInterval);
+                }
+
                 _sampled += value;
             }
         }
@@ -88,6 +94,9 @@ internal sealed class ProcessLoad
     /// <inheritdoc cref="BusyScore.IsBusy"/>
     public bool IsBusy() => _busy.IsBusy();
 
+    /// <summary>Records that another node has reported a stall.</summary>
+    public void OnPeerStalled() => Volatile.Write(ref _hasPeerStalled, true);
+
     /// <summary>
     /// Returns whether the heap has room for a new client or presence. If garbage may be all that fills it, first waits for its collection.
     /// After a rejection, the heap is checked again sooner.
@@ -116,8 +125,13 @@ internal sealed class ProcessLoad
             var (now, delay) = (new MonotonicTime(_clock.GetElapsedTime(0).Ticks), _probe.Sample());
             if (delay >= ReadDelay.Min)
                 _readDelay.Record(delay, now);
+            if (Interlocked.Exchange(ref _hasPeerStalled, false) || delay >= ReadDelay.Min)
+                _lastStallAt = now;
             _shedding.Record(TimeSpan.FromTicks(Math.Max(delay.Ticks, LowPriority.Delay.Ticks)), now);
-            _latest = new(delay, _readDelay.Allowance(now), _shedding.Interval, _shedding.IsSustained, _heap.Sample(now));
+            _latest = new(delay, _readDelay.Allowance(now), _shedding.Interval, _shedding.IsSustained, _heap.Sample(now))
+            {
+                ExpectsPauses = now - _lastStallAt < ReadDelay.Max,
+            };
             _sampled?.Invoke(_latest);
         }
         catch (Exception failure) when (failure is OutOfMemoryException or AggregateException)

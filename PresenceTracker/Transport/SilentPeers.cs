@@ -12,7 +12,7 @@ internal sealed class SilentPeers(string self, int peersMax)
 {
     private const int RequestsMin = 5;
 
-    // Within this time Akka.Remote notices a broken connection and closes it.
+    // Within this time Akka.Remote notices a broken connection and closes it, unless a node has stalled recently.
     private static readonly TimeSpan SilenceMin = TimeSpan.FromSeconds(5);
 
     // Both ends notice a half-dead connection. One waits this much longer, so that they do not reconnect simultaneously again.

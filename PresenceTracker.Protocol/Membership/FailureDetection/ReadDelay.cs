@@ -2,7 +2,7 @@ namespace PresenceTracker.Protocol.Membership.FailureDetection;
 
 /// <summary>
 /// Decides how much longer a stalled node waits before it takes silence for a failure. A node is stalled while it reads its connections
-/// late, because its thread pool is blocked or saturated. The answer that it misses may then be in its own receive buffer. Not thread-safe.
+/// late, because of a blocked or saturated thread pool, or a pause. A missing answer may then be in its receive buffer. Not thread-safe.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ReadDelay

@@ -54,7 +54,44 @@ public sealed class ProcessLoadTests
     }
 
     [Fact]
-    public void A_pause_of_the_process_is_no_stall()
+    public void A_pause_of_a_few_seconds_is_a_stall_and_more_are_expected_for_30_s()
+    {
+        Run(seconds: 0.25);
+
+        _time.Advance(TimeSpan.FromSeconds(3.25));
+        Assert.Equal((3, 12), (_samples.Max(sample => sample.Delay.TotalSeconds), Latest.SilenceAllowance.TotalSeconds));
+
+        Run(seconds: 29);
+        Assert.Equal(LoadSample.Idle with { ExpectsPauses = true }, Latest);
+        Run(seconds: 2);
+        Assert.Equal(LoadSample.Idle, Latest);
+    }
+
+    [Fact]
+    public void After_the_stall_of_a_peer_pauses_are_expected_but_failure_detection_is_not_delayed()
+    {
+        _runtime.Load.OnPeerStalled();
+
+        Run(seconds: 29);
+        Assert.All(_samples, sample => Assert.Equal(LoadSample.Idle with { ExpectsPauses = true }, sample));
+        Run(seconds: 2);
+        Assert.Equal(LoadSample.Idle, Latest);
+    }
+
+    [Fact]
+    public void The_time_between_two_nodes_of_a_process_is_no_pause()
+    {
+        _runtime.Load.Sampled -= _samples.Add;
+        Run(seconds: 3);
+        _runtime.Load.Sampled += _samples.Add;
+
+        Run(seconds: 0.25);
+
+        Assert.Equal([LoadSample.Idle], _samples);
+    }
+
+    [Fact]
+    public void A_suspension_of_the_process_is_no_stall()
     {
         Run(seconds: 0.25, delay: 0.1);
         _runtime.ReadDelay = TimeSpan.Zero;
