@@ -70,6 +70,20 @@ internal sealed class ReadyChecker : Checker
             peers.Remove(gone.Incarnation.ProcessId);
     }
 
+    // A peer can fail during the join. HoldChecker then requires arrivals to replace its presences, and LostChecker checks each such leave.
+    public override void Published(SimulatedNode node, int shard, PublishedView before, ChangeBatch batch, bool isRelease)
+    {
+        foreach (var change in batch.AllDiffs.SelectMany(diff => diff.Events))
+        {
+            if (change is { Kind: PresenceEventKind.Left, Reason: LeaveReason.Replaced, Presence: var replaced } && !isRelease)
+            {
+                _presencesAtFirstContact
+                    .GetValueOrDefault((node.ProcessId, replaced.Node.Incarnation.ProcessId))
+                    ?.RemoveAll(entry => entry.Presence.Id == replaced.Id);
+            }
+        }
+    }
+
     public override void BecameSynced(SimulatedNode node)
     {
         if (node.Options.Nodes > NodesMax || node.Options.Faults.Any(ShardRestartFaults.Contains))

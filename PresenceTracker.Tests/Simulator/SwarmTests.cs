@@ -39,6 +39,9 @@ public sealed class SwarmTests
     [Fact]
     public void Node_that_restarts_webhook_reporting_does_not_reuse_an_earlier_nodes_leave_event_ids() => Run(from: 42002191, seeds: 1);
 
+    [Fact]
+    public void Node_becomes_ready_after_an_arrival_has_replaced_a_presence_of_a_failed_peer() => Run(from: 47000340, seeds: 1);
+
     private static void Run(ulong from, int seeds) =>
         Run(SwarmSummary.OfSimulations(), seed => PresenceTracker.Simulator.Simulation.Run(seed), from, seeds);
 
