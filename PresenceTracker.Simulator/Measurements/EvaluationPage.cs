@@ -18,7 +18,7 @@ internal static class EvaluationPage
         a reference value from theory, a paper or another system. For CPU and memory, see [Performance](performance.md).
 
         The simulator runs on virtual time with fixed seeds, so the results are exactly reproducible. After you change the protocol,
-        regenerate the page. This takes a few minutes on two cores:
+        regenerate the page. This takes about 30 minutes on two cores:
 
         ```sh
         dotnet run --project PresenceTracker.Simulator -c Release -- measure all --write docs/internals
