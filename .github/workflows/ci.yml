@@ -104,6 +104,19 @@ jobs:
             artifacts/test-results
             artifacts/screenshots
 
+  speed:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0
+      - uses: actions/setup-dotnet@v5
+        with:
+          global-json-file: global.json
+      - run: dotnet run -c Release --project PresenceTracker.Benchmarks -- scenarios --against "$(.ci/previous-release)"
+
   packages:
     if: github.ref_type == 'tag'
     needs: [linux, default-suite, newest-sdk]

@@ -1,26 +1,34 @@
 using System.Collections.Immutable;
 using System.CommandLine;
-using System.Text.Json;
+using System.CommandLine.Parsing;
+using PresenceTracker.Benchmarks.Hubs;
 using PresenceTracker.Benchmarks.Scenarios;
 
 namespace PresenceTracker.Benchmarks.Commands;
 
-/// <summary>Runs the end-to-end benchmarks, and reports which targets are met.</summary>
+/// <summary>The command line of the end-to-end benchmarks.</summary>
 internal static class ScenariosCommand
 {
-    private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
-
     public static Command Create()
     {
         var only = new Option<string?>("--only")
         {
             Description = "The names of the benchmarks to run, such as track,memory. Default: all.",
         };
+        var against = new Option<string?>("--against")
+        {
+            Description =
+                "A commit, tag or branch to compare the working tree with. The exit code is 1 if a figure is over a fifth worse in all "
+                + $"three pairs of runs. Without --only, compares {ScenarioCatalog.ComparedByDefault}.",
+        };
+
+        // One run of --against. The other commit takes the place of the alternatives, and the pairs that of long repetitions.
+        var brief = new Option<bool>("--brief") { Hidden = true };
         var json = new Option<FileInfo?>("--json") { Description = "A file to write the results to, as JSON." };
         var isLong = new Option<bool>("--long") { Description = "Run the full number of repetitions, such as 30 kills instead of 5." };
         var withoutPeers = new Option<bool>("--without-peers")
         {
-            Description = "Skip Redis and DistributedData in the track and small benchmarks, which makes them much shorter.",
+            Description = "Skip Redis and DistributedData in the track, hub and small benchmarks, which makes them much shorter.",
         };
         var write = new Option<DirectoryInfo?>("--write")
         {
@@ -35,14 +43,14 @@ internal static class ScenariosCommand
         );
         var connections = NumberOption(
             "--connections",
-            "The number of connections per Host in the connections benchmark.",
+            "The number of connections per Host in the connections benchmarks.",
             ConnectionsScenario.PerHostDefault,
             $"a multiple of 10 from 1000 to {ConnectionsScenario.PerHostMax}",
             count => count is >= 1_000 and <= ConnectionsScenario.PerHostMax && count % ClientsProcess.RoomSize == 0
         );
         var hold = NumberOption(
             "--hold",
-            "The duration of the connections benchmark, in seconds.",
+            "The duration of the connections benchmarks, in seconds.",
             ConnectionsScenario.SecondsDefault,
             "at least 1",
             seconds => seconds >= 1
@@ -76,10 +84,19 @@ internal static class ScenariosCommand
         {
             Description = "Run the servers of the small benchmark with ReadyToRun, and without dynamic PGO.",
         };
+        var senders = new Option<Senders[]>("--senders")
+        {
+            Description = "How the clients of the small benchmark send their values. Awaited senders keep one call in flight.",
+            DefaultValueFactory = _ => Enum.GetValues<Senders>(),
+            Arity = ArgumentArity.OneOrMore,
+            AllowMultipleArgumentsPerToken = true,
+        };
         var host = new Option<FileInfo>("--host") { Description = "The Host's DLL for the deploy benchmark. Default: it is published." };
         var command = new Command("scenarios", "Runs the end-to-end benchmarks. The exit code is 0 if all targets are met.")
         {
             only,
+            against,
+            brief,
             isLong,
             withoutPeers,
             presences,
@@ -90,59 +107,92 @@ internal static class ScenariosCommand
             millicores,
             peakRate,
             precompiled,
+            senders,
             host.AcceptExistingOnly(),
             json,
             write,
         };
-        command.SetAction(
-            (parsed, _) =>
-                RunAsync(
-                    parsed.GetValue(only),
-                    ScenarioCatalog.All(
-                        parsed.GetValue(isLong),
-                        !parsed.GetValue(withoutPeers),
-                        parsed.GetValue(presences),
-                        [
-                            new ConnectionsScenario(parsed.GetValue(connections), parsed.GetValue(hold)),
-                            new SmallScenario(
-                                parsed.GetValue(servers),
-                                parsed.GetValue(millicores),
-                                parsed.GetValue(peakRate),
-                                parsed.GetValue(precompiled),
-                                !parsed.GetValue(withoutPeers)
-                            ),
-                            new DeployScenario(
-                                DeployKind.Large,
-                                Clients(parsed) ?? DeployScenario.LargeClientsDefault,
-                                parsed.GetValue(servers),
-                                parsed.GetValue(host)?.FullName
-                            )
-                            {
-                                ReplacesAll = parsed.GetValue(isLong),
-                            },
-                            new DeployScenario(
-                                DeployKind.Small,
-                                DeployScenario.SmallClients,
-                                parsed.GetValue(servers),
-                                parsed.GetValue(host)?.FullName
-                            ),
-                            new DeployScenario(
-                                DeployKind.Application,
-                                Clients(parsed) ?? DeployScenario.ApplicationClientsDefault,
-                                parsed.GetValue(servers)
-                            ),
-                        ]
-                    ),
-                    parsed.GetValue(json),
-                    parsed.GetValue(write),
-                    parsed.InvocationConfiguration.Output,
-                    parsed.InvocationConfiguration.Error
-                )
-        );
+        against.Validators.Add(result =>
+        {
+            if ((result.GetResult(write) ?? result.GetResult(host)) is { } other)
+                result.AddError($"--against cannot be combined with {other.Option.Name}. Remove one of them.");
+        });
+        command.SetAction(RunAsync);
         return command;
+
+        async Task<int> RunAsync(ParseResult parsed, CancellationToken cancellation)
+        {
+            var console = parsed.InvocationConfiguration;
+            var runner = new ScenarioRunner(Catalog(parsed), parsed.GetValue(json), console.Output, console.Error);
+            try
+            {
+                if (parsed.GetValue(against) is not { } reference)
+                    return await runner.MeasureAsync(
+                        runner.Select(parsed.GetValue(only), withParts: !parsed.GetValue(brief)),
+                        parsed.GetValue(write)
+                    );
+
+                var selected = runner.Select(parsed.GetValue(only) ?? ScenarioCatalog.ComparedByDefault, withParts: true);
+                string[] arguments = [command.Name, brief.Name, .. ArgumentsExcept(parsed, against, brief, only, json)];
+                return await runner.CompareAsync(selected, reference, arguments, cancellation);
+            }
+            catch (CommandFailedException failure)
+            {
+                console.Output.WriteLine(failure.Message);
+                return 2;
+            }
+        }
+
+        ImmutableArray<Scenario> Catalog(ParseResult parsed) =>
+            ScenarioCatalog.All(
+                parsed.GetValue(isLong),
+                parsed.GetValue(brief),
+                WithPeers(parsed),
+                parsed.GetValue(presences),
+                [
+                    new ConnectionsScenario(isOverload: false, parsed.GetValue(connections), parsed.GetValue(hold)),
+                    new ConnectionsScenario(isOverload: true, parsed.GetValue(connections), parsed.GetValue(hold)),
+                    new SmallScenario(
+                        parsed.GetValue(servers),
+                        parsed.GetValue(millicores),
+                        parsed.GetValue(peakRate),
+                        parsed.GetValue(precompiled),
+                        parsed.GetRequiredValue(senders),
+                        WithPeers(parsed)
+                    ),
+                    new DeployScenario(
+                        DeployKind.Large,
+                        Clients(parsed) ?? DeployScenario.LargeClientsDefault,
+                        parsed.GetValue(servers),
+                        parsed.GetValue(host)?.FullName
+                    )
+                    {
+                        ReplacesAll = parsed.GetValue(isLong),
+                    },
+                    new DeployScenario(
+                        DeployKind.Small,
+                        DeployScenario.SmallClients,
+                        parsed.GetValue(servers),
+                        parsed.GetValue(host)?.FullName
+                    ),
+                    new DeployScenario(
+                        DeployKind.Application,
+                        Clients(parsed) ?? DeployScenario.ApplicationClientsDefault,
+                        parsed.GetValue(servers)
+                    ),
+                ]
+            );
+
+        bool WithPeers(ParseResult parsed) => !parsed.GetValue(withoutPeers) && !parsed.GetValue(brief);
 
         int? Clients(ParseResult parsed) => parsed.GetValue(clients) is > 0 and var count ? count : null;
     }
+
+    private static IEnumerable<string> ArgumentsExcept(ParseResult parsed, params Option[] omitted) =>
+        parsed
+            .CommandResult.Children.OfType<OptionResult>()
+            .Where(given => !given.Implicit && !omitted.Contains(given.Option))
+            .SelectMany(given => given.Tokens.Select(token => token.Value).Prepend(given.Option.Name));
 
     private static Option<int> NumberOption(string name, string description, int defaultValue, string expected, Func<int, bool> isValid)
     {
@@ -153,53 +203,5 @@ internal static class ScenariosCommand
                 result.AddError($"Invalid {name} '{number}'. Expected {expected}.");
         });
         return option;
-    }
-
-    private static async Task<int> RunAsync(
-        string? only,
-        ImmutableArray<Scenario> all,
-        FileInfo? json,
-        DirectoryInfo? folder,
-        TextWriter output,
-        TextWriter progress
-    )
-    {
-        var names = only
-            ?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-            .Select(ScenarioCatalog.ResolveAlias)
-            .ToHashSet(StringComparer.OrdinalIgnoreCase);
-        string[] available = [.. all.SelectMany(scenario => new[] { scenario.PartOf, scenario.Name }).Distinct()];
-        if (names?.Except(available, StringComparer.OrdinalIgnoreCase).FirstOrDefault() is { } unknown)
-        {
-            output.WriteLine($"Unknown benchmark '{unknown}'. Available benchmarks: {string.Join(", ", available)}.");
-            return 2;
-        }
-
-        List<(Scenario Scenario, IReadOnlyList<ScenarioLine> Lines)> results = [];
-        foreach (var scenario in all.Where(scenario => names is null || names.Overlaps([scenario.Name, scenario.PartOf])))
-        {
-            output.WriteLine($"{scenario.Name}: {scenario.Title}");
-            var lines = await scenario.RunAsync(part => progress.WriteLine($"... {scenario.Name} {part}"));
-            results.Add((scenario, lines));
-            foreach (var line in lines)
-            {
-                output.WriteLine($"  {LineText.Of(line)}");
-            }
-        }
-
-        if (folder is not null)
-        {
-            PerformancePage.Write(folder, all, results);
-        }
-
-        if (json is not null)
-        {
-            await File.WriteAllTextAsync(json.FullName, JsonSerializer.Serialize(results.SelectMany(result => result.Lines), Indented));
-        }
-
-        var targets = results.SelectMany(result => result.Lines).SelectMany(line => line.Targets).ToList();
-        var missed = targets.Count(target => !target.IsMet);
-        output.WriteLine(missed == 0 ? $"All {targets.Count} targets are met." : $"{missed} of {targets.Count} targets are not met.");
-        return missed == 0 ? 0 : 1;
     }
 }

@@ -5,6 +5,7 @@ internal static class AlternatingLoad
 {
     public const int IntervalSeconds = 3;
     public const int WarmUpIntervals = 2;
+    public const int PgoWarmUpIntervals = 8;
     public const int MeasuredIntervals = 4;
 
     /// <summary>Connects the clients, and runs the load without measuring it.</summary>

@@ -116,6 +116,8 @@ internal sealed class HubClients(HubWorkload workload, ClientPlans plans, int[] 
                 await client.Connection.ConnectAsync(port, PresenceHubProgram.RoomsPath + client.Plan.UrlQuery);
                 if (client.Plan.Key is { } key)
                     Join(client, key, change);
+                if (workload.Display == Display.Messages)
+                    Invoke(client, "ListenToTopic", $"\"{client.Plan.Topic}\"");
                 if (client.Plan.ViewQuery is { } query)
                     Invoke(client, "WatchPresenceView", $"\"view\",{query}", $"{RawHubConnection.ChangePrefix}{ViewOpenedId}");
             }
@@ -140,7 +142,11 @@ internal sealed class HubClients(HubWorkload workload, ClientPlans plans, int[] 
     private void UpdateNextClient()
     {
         var client = _clients[_updateOrder[_updates++ % _updateOrder.Length]];
-        Invoke(client, "Update", $"\"{client.Plan.Topic}\",{MetaOf(client.Plan.Key!, BeginChange(client))}");
+        var value = MetaOf(client.Plan.Key!, BeginChange(client));
+        if (workload.Display == Display.Messages)
+            Invoke(client, "SendToTopic", $"\"{client.Plan.Topic}\",\"cursor\",{value}");
+        else
+            Invoke(client, "Update", $"\"{client.Plan.Topic}\",{value}");
     }
 
     // The clients that send no updates take turns to join for a moment.

@@ -3,7 +3,10 @@ namespace PresenceTracker.Benchmarks.Hubs;
 /// <summary>The load that one group of SignalR clients generates.</summary>
 /// <param name="Users">The number of clients that connect before the changes start.</param>
 /// <param name="RoomSize">The size of each room, where a change is a meta update. Null for an online list, where it is a login.</param>
-internal sealed record HubWorkload(string Name, int Users, int? RoomSize, int ChangesPerSecond, Display Display = Display.FullList);
+internal sealed record HubWorkload(string Name, int Users, int? RoomSize, int ChangesPerSecond, Display Display = Display.FullList)
+{
+    public string DescribeRooms() => $"{Users:n0} clients in rooms of {RoomSize}, with {ChangesPerSecond:n0} updates per second in total";
+}
 
 /// <summary>What each client displays of its room.</summary>
 internal enum Display
@@ -20,4 +23,7 @@ internal enum Display
 
     /// <summary>A keys view of random members.</summary>
     Friends,
+
+    /// <summary>The full list and the room's messages. A change is a message instead of a meta update.</summary>
+    Messages,
 }

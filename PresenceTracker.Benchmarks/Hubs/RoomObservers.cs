@@ -5,7 +5,8 @@ using Microsoft.AspNetCore.SignalR.Client;
 namespace PresenceTracker.Benchmarks.Hubs;
 
 /// <summary>Hub clients that time the updates in their rooms, and notice who is shown offline.</summary>
-internal sealed class RoomObservers : IAsyncDisposable
+/// <param name="listens">Whether to time messages too.</param>
+internal sealed class RoomObservers(bool listens) : IAsyncDisposable
 {
     private readonly List<HubConnection> _members = [];
     private readonly ConcurrentDictionary<string, bool> _offline = new();
@@ -21,9 +22,14 @@ internal sealed class RoomObservers : IAsyncDisposable
         var member = new HubConnectionBuilder().WithUrl(new Uri(server.Url, PresenceHubProgram.RoomsPath)).Build();
         _members.Add(member);
         member.On<string, JsonElement>("presence_diff", (_, diff) => Record(diff.GetProperty("joins"), diff.GetProperty("leaves")));
+        member.On<string, JsonElement>("presence_message", (_, message) => RecordLatency(message.GetProperty("payload")));
         await member.StartAsync();
         foreach (var topic in topics)
+        {
             await member.InvokeAsync("Join", topic, member.ConnectionId, new { });
+            if (listens)
+                await member.InvokeAsync("ListenToTopic", topic);
+        }
     }
 
     public Task UpdateNextAsync(string topic) =>
@@ -31,13 +37,16 @@ internal sealed class RoomObservers : IAsyncDisposable
 
     public async ValueTask DisposeAsync() => await Task.WhenAll(_members.Select(member => member.DisposeAsync().AsTask()));
 
+    private void RecordLatency(JsonElement value)
+    {
+        if (value.TryGetProperty("at", out var at))
+            Latencies.Enqueue(Stopwatch.GetElapsedTime(at.GetInt64()).TotalMilliseconds);
+    }
+
     private void Record(JsonElement joins, JsonElement leaves)
     {
         foreach (var joined in joins.EnumerateObject())
-        {
-            if (joined.Value.GetProperty("metas")[0].TryGetProperty("at", out var at))
-                Latencies.Enqueue(Stopwatch.GetElapsedTime(at.GetInt64()).TotalMilliseconds);
-        }
+            RecordLatency(joined.Value.GetProperty("metas")[0]);
 
         foreach (var left in leaves.EnumerateObject().Where(left => !joins.TryGetProperty(left.Name, out _)))
             _offline[left.Name] = true;

@@ -11,17 +11,6 @@ internal static class PublishedPrograms
     /// <summary>Publishes this program, which contains the benchmarks' servers, and returns the path of its DLL.</summary>
     public static Task<string> BenchmarksAsync() => PublishAsync("PresenceTracker.Benchmarks");
 
-    private static string RepositoryRoot()
-    {
-        var root = AppContext.BaseDirectory;
-        while (!File.Exists(Path.Combine(root, "PresenceTracker.sln")))
-        {
-            root = Path.GetDirectoryName(root) ?? throw new DirectoryNotFoundException("Run the benchmark from a clone of the repository.");
-        }
-
-        return root;
-    }
-
     private static async Task<string> PublishAsync(string project)
     {
         var folder = Path.Combine(AppContext.BaseDirectory, "published", project);
@@ -29,7 +18,7 @@ internal static class PublishedPrograms
             "dotnet",
             [
                 "publish",
-                Path.Combine(RepositoryRoot(), project),
+                Path.Combine(Repository.Root, project),
                 "-c",
                 "Release",
                 "-p:PublishReadyToRun=true",

@@ -1,4 +1,5 @@
 using System.Globalization;
+using PresenceTracker.Benchmarks.Comparisons;
 
 namespace PresenceTracker.Benchmarks.Results;
 
@@ -13,6 +14,19 @@ internal static class LineText
             )
             .Prepend($"ours {Number(line.Ours)}{line.Unit}");
         return $"{line.What}: {string.Join("; ", values)}{(line.Targets.IsEmpty ? "" : " | ")}{string.Join("; ", line.Targets.Select(Of))}";
+    }
+
+    public static string Of(ComparedFigure figure)
+    {
+        return $"{figure.Benchmark}: {figure.What}: "
+            + $"{Median(Ratio)} x ({Number(figure.Pairs.Min(Ratio))} to {Number(figure.Pairs.Max(Ratio))}); "
+            + $"{Median(pair => pair.Current)}{figure.Unit} against {Median(pair => pair.Reference)}{figure.Unit}"
+            + (figure.IsWorse ? " | WORSE" : "");
+
+        string Median(Func<RunPair, double> value) => Number(figure.Pairs.Select(value).Order().ElementAt(figure.Pairs.Count / 2));
+
+        // Both counts can be zero.
+        static double Ratio(RunPair pair) => pair.Current == pair.Reference ? 1 : pair.Current / pair.Reference;
     }
 
     public static string Of(Target target) =>

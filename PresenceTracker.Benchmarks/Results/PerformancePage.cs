@@ -9,7 +9,8 @@ namespace PresenceTracker.Benchmarks.Results;
 /// Generates docs/internals/performance.md and its plots. Each benchmark's results are stored as JSON next to the page, so that one
 /// benchmark can be rerun alone. Page.md has the text, and a line such as <c>{track}</c> where a benchmark's section belongs.
 /// </summary>
-internal static class PerformancePage
+/// <param name="commit">The commit that is being measured.</param>
+internal sealed class PerformancePage(DirectoryInfo folder, string commit)
 {
     public const string FileName = "performance.md";
 
@@ -18,18 +19,13 @@ internal static class PerformancePage
 
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
 
-    public static void Write(
-        DirectoryInfo folder,
-        IEnumerable<Scenario> scenarios,
-        IEnumerable<(Scenario Scenario, IReadOnlyList<ScenarioLine> Lines)> measured
-    )
-    {
-        var figures = folder.CreateSubdirectory(FiguresFolder);
-        foreach (var (scenario, lines) in measured)
-        {
-            File.WriteAllText(FileOf(figures, scenario), JsonSerializer.Serialize(lines, Indented) + "\n");
-        }
+    private readonly DirectoryInfo _figures = folder.CreateSubdirectory(FiguresFolder);
 
+    public void Store(Scenario scenario, IReadOnlyList<ScenarioLine> lines) =>
+        File.WriteAllText(FileOf(scenario), JsonSerializer.Serialize(new StoredResult(commit, lines), Indented) + "\n");
+
+    public void Write(IEnumerable<Scenario> scenarios)
+    {
         var page = ReadTemplate();
         foreach (var scenario in scenarios)
         {
@@ -37,27 +33,27 @@ internal static class PerformancePage
             if (!page.Contains(placeholder, StringComparison.Ordinal))
                 throw new InvalidOperationException($"{Template} has no place for a benchmark. Add the line {placeholder.Trim()} to it.");
 
-            var section = File.Exists(FileOf(figures, scenario)) ? SectionOf(scenario, figures) : "";
+            var section = File.Exists(FileOf(scenario)) ? SectionOf(scenario) : "";
             page = page.Replace(placeholder, section, StringComparison.Ordinal);
         }
 
         File.WriteAllText(Path.Combine(folder.FullName, FileName), page);
     }
 
-    private static string SectionOf(Scenario scenario, DirectoryInfo figures)
+    private string SectionOf(Scenario scenario)
     {
-        var lines = JsonSerializer.Deserialize<List<ScenarioLine>>(File.ReadAllText(FileOf(figures, scenario)))!;
+        var lines = JsonSerializer.Deserialize<StoredResult>(File.ReadAllText(FileOf(scenario)))!.Lines;
         var page = new StringBuilder($"\n### {scenario.Title}\n\n`{scenario.Name}`: {scenario.Method}\n\n{ResultTableText.Of(lines)}");
         foreach (var plot in PerformancePlots.Of(scenario.Name, lines))
         {
-            File.WriteAllText(Path.Combine(figures.FullName, $"{plot.Name}.svg"), SvgPlot.Write(plot));
+            File.WriteAllText(Path.Combine(_figures.FullName, $"{plot.Name}.svg"), SvgPlot.Write(plot));
             page.Append($"\n![{plot.Title}]({FiguresFolder}/{plot.Name}.svg)\n");
         }
 
         return page.ToString();
     }
 
-    private static string FileOf(DirectoryInfo figures, Scenario scenario) => Path.Combine(figures.FullName, $"{scenario.Name}.json");
+    private string FileOf(Scenario scenario) => Path.Combine(_figures.FullName, $"{scenario.Name}.json");
 
     private static string ReadTemplate()
     {
@@ -66,4 +62,6 @@ internal static class PerformancePage
         );
         return reader.ReadToEnd();
     }
+
+    private sealed record StoredResult(string Commit, IReadOnlyList<ScenarioLine> Lines);
 }

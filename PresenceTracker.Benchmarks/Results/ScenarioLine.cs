@@ -13,4 +13,12 @@ internal sealed record ScenarioLine(
     ImmutableArray<PeerValue> Peers,
     [property: JsonPropertyName("Bars")] ImmutableArray<Target> Targets,
     PlotPoint? Point = null
-);
+)
+{
+    /// <summary>Limits our value to a multiple of each alternative's.</summary>
+    public ScenarioLine WithRatioTarget(double limit) =>
+        this with
+        {
+            Targets = [.. Peers.Select(peer => Target.AtMost($"of {peer.Name}", Ours / peer.Value, limit))],
+        };
+}

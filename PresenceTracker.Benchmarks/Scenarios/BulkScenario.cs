@@ -43,7 +43,7 @@ internal sealed class BulkScenario : Scenario
         var shared = await MeasureLeasesAsync(hosts, "shared", _ => "guest");
         return
         [
-            new("until all are accepted", " s", times[0], [new("last request", times[^1])], [Target.AtMost("s", times[0], 5)]),
+            new("until all are accepted", " s", times[0], [new("last request", times[^1])], []),
             Ratio("leases", shared.Tracking, separate.Tracking),
             Ratio("renewals", shared.Renewing, separate.Renewing),
         ];

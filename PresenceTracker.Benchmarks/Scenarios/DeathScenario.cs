@@ -58,9 +58,9 @@ internal sealed class DeathScenario : Scenario
         var (track, list, diff) = (new Times(tracks), new Times(lists), await largest);
         return
         [
-            new ScenarioLine("track, p99", " ms", track.Percentile99, [], [Target.AtMost("ms", track.Percentile99, 20)]),
+            new ScenarioLine("track, p99", " ms", track.Percentile99, [], []),
             new ScenarioLine("track, max", " ms", track.Longest, [], []),
-            new ScenarioLine("list, p99", " ms", list.Percentile99, [], [Target.AtMost("ms", list.Percentile99, 20)]),
+            new ScenarioLine("list, p99", " ms", list.Percentile99, [], []),
             new ScenarioLine("largest diff", " events", diff, [], [Target.AtMost("events", diff, LargestDiff)]),
         ];
     }

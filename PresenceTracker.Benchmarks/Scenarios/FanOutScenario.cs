@@ -20,24 +20,8 @@ internal sealed class FanOutScenario : Scenario
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress) =>
         [
-            .. await CompareAsync(
-                "200 rooms of 10",
-                users: 2_000,
-                roomSize: 10,
-                perSecond: 500,
-                progress,
-                (ours, baseline) => [Target.AtMost("of the baseline", ours.CpuMicroseconds / baseline.CpuMicroseconds, 1.2)],
-                _ => []
-            ),
-            .. await CompareAsync(
-                "a room of 500",
-                users: 500,
-                roomSize: 500,
-                perSecond: 100,
-                progress,
-                (ours, baseline) => [Target.AtMost("of the baseline", ours.CpuMicroseconds / baseline.CpuMicroseconds, 1)],
-                ours => [Target.AtMost("ms", ours.Times.Median, 30)]
-            ),
+            .. await CompareAsync("200 rooms of 10", users: 2_000, roomSize: 10, perSecond: 500, progress, cpuRatioMax: 1.2),
+            .. await CompareAsync("a room of 500", users: 500, roomSize: 500, perSecond: 100, progress, cpuRatioMax: 1),
         ];
 
     private static async Task<IEnumerable<ScenarioLine>> CompareAsync(
@@ -46,8 +30,7 @@ internal sealed class FanOutScenario : Scenario
         int roomSize,
         int perSecond,
         Action<string> progress,
-        Func<Figures, Figures, Target[]> cpuTargets,
-        Func<Figures, Target[]> latencyTargets
+        double cpuRatioMax
     )
     {
         async Task<Figures> MeasureAsync(string name, Func<Task<HubProcess>> startAsync)
@@ -76,15 +59,9 @@ internal sealed class FanOutScenario : Scenario
                 " µs",
                 ours.CpuMicroseconds,
                 [new("baseline", baseline.CpuMicroseconds)],
-                [.. cpuTargets(ours, baseline)]
+                [Target.AtMost("of the baseline", ours.CpuMicroseconds / baseline.CpuMicroseconds, cpuRatioMax)]
             ),
-            new(
-                $"{rooms}, latency to all members, median",
-                " ms",
-                ours.Times.Median,
-                [new("baseline", baseline.Times.Median)],
-                [.. latencyTargets(ours)]
-            ),
+            new($"{rooms}, latency to all members, median", " ms", ours.Times.Median, [new("baseline", baseline.Times.Median)], []),
             new(
                 $"{rooms}, latency to all members, p99",
                 " ms",

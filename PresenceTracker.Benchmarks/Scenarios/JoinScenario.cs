@@ -1,7 +1,8 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
 /// <summary>Measures the initial synchronization of a new node.</summary>
-internal sealed class JoinScenario : Scenario
+/// <param name="isBrief">Whether to skip the run that measures stalls.</param>
+internal sealed class JoinScenario(bool isBrief) : Scenario
 {
     private const int Count = 500_000;
     private const int Topics = 5_000;
@@ -12,29 +13,39 @@ internal sealed class JoinScenario : Scenario
 
     public override string Method =>
         $"One process is loaded with {Count:n0} presences in {Topics:n0} topics, and then garbage collected to resemble a long-running "
-        + "node. A second, newly started process joins it. Both continuously send trivial requests to each of their shards to measure "
-        + "stalls. Byte counts cover the tracker's messages.";
+        + "node. A new process joins it, and the time includes its start. In a second run, both nodes probe each shard every millisecond "
+        + "to measure stalls. Byte counts cover the tracker's messages.";
 
-    public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
+    public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress) =>
+        [await MeasureTimeAsync(progress), .. isBrief ? [] : await MeasureStallsAsync(progress)];
+
+    // In this process, the time would depend on the code that earlier benchmarks have compiled.
+    private static async Task<ScenarioLine> MeasureTimeAsync(Action<string> progress)
     {
+        progress("a new process");
+        await using var source = await NodeProcess.StartAsync();
+        await source.PreloadAsync(Count, Topics);
+        var clock = Stopwatch.StartNew();
+        await using var joining = await NodeProcess.StartAsync(source.Address);
+        await joining.WaitForCountAsync(Count);
+        return new("until the node is ready and lists all", " s", clock.Elapsed.TotalSeconds, [], []);
+    }
+
+    private static async Task<ScenarioLine[]> MeasureStallsAsync(Action<string> progress)
+    {
+        progress("with probes");
+
         // Start and stop a node first, to exclude the process's one-time startup cost.
         await (await TrackerStore.StartAsync()).DisposeAsync();
         await using var source = await NodeProcess.StartAsync();
-        progress("filling the cluster");
         await source.PreloadAsync(Count, Topics);
-        progress("joining");
         await source.ProbeAsync();
         var clock = Stopwatch.StartNew();
         await using var joining = TrackerStore.Start(source.Address);
         var probe = ShardProbe.Start(joining.Tracker);
         var listing = Task.Run(() => TimeListsAsync(joining));
         await joining.Tracker.Ready;
-        var ready = clock.Elapsed.TotalSeconds;
-        while (joining.Count < Count)
-        {
-            await Task.Delay(TimeSpan.FromMilliseconds(5));
-        }
-
+        await joining.WaitForCountAsync(Count);
         var complete = clock.Elapsed.TotalSeconds;
         var lists = await listing;
         var joiningStall = (await probe.StopAsync()).TotalMilliseconds;
@@ -42,10 +53,9 @@ internal sealed class JoinScenario : Scenario
         var bytes = joining.Tracker.Nodes.Sum(node => node.Received.Bytes) / (double)Count;
         return
         [
-            new ScenarioLine("until all are listed", " s", complete, [], [Target.AtMost("s", complete, 4)]),
-            new ScenarioLine("until the node is ready", " s", ready, [], []),
+            new ScenarioLine("with probes, excluding the start", " s", complete, [], []),
             new ScenarioLine("bytes received per presence", " B", bytes, [], [Target.AtMost("B", bytes, 190)]),
-            new ScenarioLine("list on the new node, p99", " ms", lists.Percentile99, [], [Target.AtMost("ms", lists.Percentile99, 5)]),
+            new ScenarioLine("list on the new node, p99", " ms", lists.Percentile99, [], []),
             new ScenarioLine("longest shard stall on the new node", " ms", joiningStall, [], []),
             new ScenarioLine("longest shard stall on the source node", " ms", sourceStall, [], []),
         ];

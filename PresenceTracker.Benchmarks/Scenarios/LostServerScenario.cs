@@ -5,8 +5,6 @@ internal sealed class LostServerScenario : Scenario
 {
     private const int PerSecond = 100;
 
-    // The longest time until one of three nodes is suspected: two periods to probe it, one to time out, and one to spread the update.
-    private const double SuspicionMsMax = 4_000;
     private static readonly TimeSpan PauseDuration = TimeSpan.FromSeconds(12);
     private static readonly TimeSpan PhaseDuration = TimeSpan.FromSeconds(4);
 
@@ -58,13 +56,7 @@ internal sealed class LostServerScenario : Scenario
                 [new("on the paused node", outOfOrderThere)],
                 [Target.AtMost("messages", outOfOrder + outOfOrderThere, 0)]
             ),
-            new(
-                "longest gap between messages",
-                " ms",
-                longest.TotalMilliseconds,
-                [],
-                [Target.AtMost("ms", longest.TotalMilliseconds, SuspicionMsMax)]
-            ),
+            new("longest gap between messages", " ms", longest.TotalMilliseconds, [], []),
         ];
     }
 }

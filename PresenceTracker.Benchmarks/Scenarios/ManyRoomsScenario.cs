@@ -44,7 +44,7 @@ internal sealed class ManyRoomsScenario : Scenario
             times.Add(await JoinConcurrentlyAsync(url, $"user-{run}"));
         progress("one call at a time");
         var (ours, sequential) = (times.Order().ElementAt(Runs / 2), await JoinSequentiallyAsync(url));
-        return [new("until all rooms are joined", " s", ours, [new("one call at a time", sequential)], [Target.AtMost("s", ours, 1)])];
+        return [new("until all rooms are joined", " s", ours, [new("one call at a time", sequential)], [])];
     }
 
     private static async Task<double> JoinConcurrentlyAsync(string url, string key)

@@ -24,8 +24,8 @@ internal sealed class MassJoinScenario : Scenario
         var joins = await clients.ReconnectEachAsync(Reconnects, pause: TimeSpan.FromSeconds(1));
         return
         [
-            new("until every client lists all members", " s", massJoin.TotalSeconds, [], [Target.AtMost("s", massJoin.TotalSeconds, 3)]),
-            new("latency of one join to all members, median", " ms", joins.Median, [], [Target.AtMost("ms", joins.Median, 50)]),
+            new("until every client lists all members", " s", massJoin.TotalSeconds, [], []),
+            new("latency of one join to all members, median", " ms", joins.Median, [], []),
         ];
     }
 }

@@ -48,13 +48,7 @@ internal sealed class MemberListsScenario : Scenario
         return
         [
             Ratio("searches in a room of 1,000,000, CPU time", large.Cpu, "room of 10,000:", small.Cpu, ratioMax: 1.5),
-            new(
-                "searches in a room of 1,000,000, p99 latency",
-                " ms",
-                large.P99,
-                [new("room of 10,000:", small.P99)],
-                [Target.AtMost("ms", large.P99, 100)]
-            ),
+            new("searches in a room of 1,000,000, p99 latency", " ms", large.P99, [new("room of 10,000:", small.P99)], []),
             Ratio("previews, CPU time", previews, "pages:", pages, ratioMax: 0.5),
             new("first page, time", " s", firstPage.Seconds, [], []),
             new("first page, index memory per key", " B", firstPage.BytesPerKey, [], []),

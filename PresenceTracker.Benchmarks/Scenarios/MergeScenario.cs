@@ -49,7 +49,7 @@ internal sealed class MergeScenario : Scenario
                     " ms",
                     time,
                     [new PeerValue($"with {Sizes[0]:n0}", smallest.Value)],
-                    size == Sizes[^1] ? [Target.AtMost("ms", time, 0.5)] : [],
+                    size == Sizes[^1] ? [Target.AtMost($"of that with {Sizes[0]:n0}", time / smallest.Value, 4)] : [],
                     new PlotPoint($"Merging {Changes} changes", "presences held", size)
                 )
             );

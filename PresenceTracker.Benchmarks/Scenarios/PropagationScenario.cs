@@ -40,20 +40,8 @@ internal sealed class PropagationScenario : Scenario
         var reached = await remote.EndChurnAsync();
         return
         [
-            new ScenarioLine(
-                "idle, median",
-                " ms",
-                idle.Median,
-                [new PeerValue("raw Akka.Remote", raw.Median)],
-                [Target.AtMost("ms", idle.Median, 15)]
-            ),
-            new ScenarioLine(
-                "idle, p99",
-                " ms",
-                idle.Percentile99,
-                [new PeerValue("raw Akka.Remote", raw.Percentile99)],
-                [Target.AtMost("ms", idle.Percentile99, 100)]
-            ),
+            new ScenarioLine("idle, median", " ms", idle.Median, [new PeerValue("raw Akka.Remote", raw.Median)], []),
+            new ScenarioLine("idle, p99", " ms", idle.Percentile99, [new PeerValue("raw Akka.Remote", raw.Percentile99)], []),
             new ScenarioLine(
                 "with invalid connections, p99",
                 " ms",
@@ -62,13 +50,7 @@ internal sealed class PropagationScenario : Scenario
                 [Target.AtMost("times the idle p99", disturbed.Percentile99 / idle.Percentile99, 2)]
             ),
             new ScenarioLine($"with {reached:n0} changes/s, median", " ms", busy.Median, [], []),
-            new ScenarioLine(
-                $"with {reached:n0} changes/s, p99",
-                " ms",
-                busy.Percentile99,
-                [],
-                [Target.AtMost("ms", busy.Percentile99, 20)]
-            ),
+            new ScenarioLine($"with {reached:n0} changes/s, p99", " ms", busy.Percentile99, [], []),
         ];
     }
 

@@ -28,7 +28,7 @@ internal sealed class ReconnectScenario : Scenario
                 " s",
                 ours.ReconnectTime.TotalSeconds,
                 [new("baseline", baseline.ReconnectTime.TotalSeconds)],
-                [Target.AtMost("s", ours.ReconnectTime.TotalSeconds, 5)]
+                []
             ),
             new("users missing from a list in the meantime", "", ours.Gone, [], [Target.AtMost("times", ours.Gone, 0)]),
         ];

@@ -24,7 +24,7 @@ internal sealed class RedisTransportScenario : Scenario
     public override string Method =>
         $"""
             Two workloads run on two servers with `RedisTransport`, on two with direct links, and on SignalR with presence in Redis. They are
-            the cursors of the `hub` benchmark, and quiet rooms: {QuietRooms.Users:n0} clients in rooms of {QuietRooms.RoomSize}, with
+            `cursors` as metas, and quiet rooms: {QuietRooms.Users:n0} clients in rooms of {QuietRooms.RoomSize}, with
             {QuietRooms.ChangesPerSecond} updates per second in total. CPU time includes redis-server, which has its default limits.
 
             For the synchronization, a new process joins a node with {SyncedPresences:n0} presences, and the time includes its start. For
@@ -45,7 +45,7 @@ internal sealed class RedisTransportScenario : Scenario
             return null;
 
         await using var direct = await HubServers.StartTrackerAsync(withOnlineList: false);
-        var cursors = await CompareAsync(HubScenario.Cursors, JitWarmUpIntervals);
+        var cursors = await CompareAsync(CursorsScenario.Cursors, JitWarmUpIntervals);
         var quiet = await CompareAsync(QuietRooms, WarmUpIntervals);
         return [quiet with { Targets = [Target.AtMost($"of {Direct}", quiet.Ours / quiet.Peers[0].Value, 1.15)] }, cursors];
 

@@ -44,7 +44,7 @@ internal sealed class ReturnScenario : Scenario
         var all = clock.Elapsed.TotalSeconds;
         return
         [
-            new ScenarioLine("until all are tracked", " s", all, [], [Target.AtMost("s", all, 10)]),
+            new ScenarioLine("until all are tracked", " s", all, [], []),
             new ScenarioLine("longest call", " ms", times.Longest, [], []),
             new ScenarioLine("peak concurrent calls", "", pendingMax, [], []),
         ];

@@ -4,6 +4,8 @@ namespace PresenceTracker.Benchmarks.Scenarios;
 
 internal static class ScenarioCatalog
 {
+    public const string ComparedByDefault = "track,memory,sync,cursors,mass-login,start";
+
     private const int Kills = 30;
     private const int FewKills = 5;
 
@@ -32,10 +34,11 @@ internal static class ScenarioCatalog
     public static string ResolveAlias(string name) => Aliases.GetValueOrDefault(name, name);
 
     /// <param name="isLong">Whether to run the full number of repetitions.</param>
+    /// <param name="isBrief">Whether this is one of the many runs of a comparison with another commit.</param>
     /// <param name="withPeers">Whether to measure the slow alternatives too.</param>
     /// <param name="presences">The size of the list in <see cref="RestartScenario"/>.</param>
     /// <param name="configured">The benchmarks that are configured from the command line.</param>
-    public static ImmutableArray<Scenario> All(bool isLong, bool withPeers, int presences, Scenario[] configured) =>
+    public static ImmutableArray<Scenario> All(bool isLong, bool isBrief, bool withPeers, int presences, Scenario[] configured) =>
         [
             new TrackScenario(withPeers),
             new ListScenario(),
@@ -44,7 +47,7 @@ internal static class ScenarioCatalog
             new PropagationScenario(),
             new SustainedScenario(),
             new MergeScenario(),
-            new JoinScenario(),
+            new JoinScenario(isBrief),
             new RestartScenario(presences),
             new KillScenario(isLong ? Kills : FewKills),
             new TrafficScenario(),
@@ -55,13 +58,15 @@ internal static class ScenarioCatalog
             new FloodScenario(),
             new LostServerScenario(),
             new SubscriptionsScenario(),
-            new HubScenario(),
+            new HubScenario(withPeers),
+            new CursorsScenario(withPeers, isBrief),
+            new MassLoginScenario(),
             new RedisTransportScenario(),
             new ViewsScenario(),
             new SearchScenario(),
             new MemberListsScenario(),
             new FanOutScenario(),
-            new StartScenario(),
+            new StartScenario(isBrief),
             new MassJoinScenario(),
             new ManyRoomsScenario(),
             new ReconnectScenario(),

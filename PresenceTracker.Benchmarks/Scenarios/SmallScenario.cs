@@ -4,7 +4,9 @@ namespace PresenceTracker.Benchmarks.Scenarios;
 
 /// <param name="millicores">The CPU limit of each server, in thousandths of a CPU.</param>
 /// <param name="peakRate">Updates per second.</param>
-internal sealed class SmallScenario(int serverCount, int millicores, int peakRate, bool isPrecompiled, bool withPeers) : Scenario
+/// <param name="variants">Each runs on new servers, because unfinished JIT compilation is part of the result.</param>
+internal sealed class SmallScenario(int serverCount, int millicores, int peakRate, bool isPrecompiled, Senders[] variants, bool withPeers)
+    : Scenario
 {
     public const int MillicoresDefault = 250;
     public const int PeakRateDefault = 3_000;
@@ -17,6 +19,8 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
     private const int NormalRate = 50;
     private const int StepsPerSecond = 10;
 
+    // Not a multiple of a step, so that the samples fall at all times between two steps.
+    private static readonly TimeSpan AgeInterval = TimeSpan.FromMilliseconds(730);
     private static readonly HttpClient Http = new();
 
     private string? _precompiled;
@@ -30,7 +34,8 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
             {serverCount} servers have {Cpus} CPUs and {Megabytes} MB each, and {Settings}. Signals imitate the CPU limit, so this runs
             only on Linux. Redis itself has no limit. {UpdatingCrowd.Size} clients join rooms of {UpdatingCrowd.RoomSize} within
             {JoinSeconds} s. They send {NormalRate} updates per second for 40 s, and then {peakRate:n0} for a minute. A quiet room of
-            {QuietMembers} changes twice per second meanwhile.
+            {QuietMembers} changes twice per second meanwhile. Times are medians during that peak. A stale client lacks a last
+            value 10 s later.
             """;
 
     private double Cpus => millicores / 1e3;
@@ -46,36 +51,20 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
         }
 
         _precompiled = isPrecompiled ? await PublishedPrograms.BenchmarksAsync() : null;
-        progress("the tracker");
-        var ours = await MeasureAsync(seed => seed is null ? [HubProgram.Ours] : [HubProgram.Ours, seed]);
-        var redis = withPeers ? await MeasureRedisAsync(progress) : null;
-        return
-        [
-            Count("Connected users who were shown offline", result => result.Offline),
-            Count("Clients without everyone's last meta, 10 s after the peak", result => result.Stale),
-            Latency("Median latency of the quiet room in the peak", result => result.QuietMs),
-            Latency("Median latency of an ordinary page in the peak", result => result.PageMs),
-            Latency("Median latency of the busy metas that arrive", result => result.BusyMs) with
-            {
-                Targets = [],
-            },
-            Count("Share of the busy metas that arrive", result => result.BusyPercent) with
-            {
-                Unit = " %",
-                Targets = [],
-            },
-        ];
-
-        ScenarioLine Count(string what, Func<Result, double> of) =>
-            new(what, "", of(ours), redis is null ? [] : [new("Redis", of(redis))], [Target.AtMost("clients", of(ours), 0)]);
-
-        ScenarioLine Latency(string what, Func<Result, double> of) =>
-            Count(what, of) with
-            {
-                Unit = " ms",
-                Targets = redis is null ? [] : [Target.AtMost("of Redis", of(ours) / of(redis), isPrecompiled ? 0.7 : 4)],
-            };
+        List<ScenarioLine> lines = [];
+        foreach (var senders in variants)
+            lines.AddRange(await CompareAsync(senders, progress));
+        return lines;
     }
+
+    private static string Describe(Senders senders) =>
+        senders switch
+        {
+            Senders.Metas => "metas",
+            Senders.AwaitedMetas => "awaited metas",
+            Senders.Messages => "messages",
+            _ => "awaited messages",
+        };
 
     private static double Median(double[] values) => values.Order().ElementAt(values.Length / 2);
 
@@ -99,14 +88,41 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
         return watch.Elapsed.TotalMilliseconds;
     }
 
-    private async Task<Result?> MeasureRedisAsync(Action<string> progress)
+    private async Task<ScenarioLine[]> CompareAsync(Senders senders, Action<string> progress)
+    {
+        progress($"{Describe(senders)}, the tracker");
+        var ours = await MeasureAsync(senders, seed => seed is null ? [HubProgram.Ours] : [HubProgram.Ours, seed]);
+        var redis = withPeers ? await MeasureRedisAsync(senders, progress) : null;
+        var ratioMax = isPrecompiled ? 0.7 : 4;
+        return
+        [
+            Failures("shown offline", result => result.Offline),
+            Failures("stale clients", result => result.Stale),
+            Line("quiet room", " ms", result => result.QuietMs).WithRatioTarget(ratioMax),
+            Line("ordinary page", " ms", result => result.PageMs).WithRatioTarget(ratioMax),
+            Line("busy room", " ms", result => result.BusyMs),
+            Line("age of displayed values", " ms", result => result.AgeMs),
+            Line("values delivered", " %", result => result.BusyPercent),
+        ];
+
+        ScenarioLine Line(string what, string unit, Func<Result, double> of) =>
+            new($"{Describe(senders)}, {what}", unit, of(ours), redis is null ? [] : [new("Redis", of(redis))], []);
+
+        ScenarioLine Failures(string what, Func<Result, double> of) =>
+            Line(what, "", of) with
+            {
+                Targets = [Target.AtMost("clients", of(ours), 0)],
+            };
+    }
+
+    private async Task<Result?> MeasureRedisAsync(Senders senders, Action<string> progress)
     {
         var port = Ports.Free();
         using var redis = RedisStore.StartServer(port);
         try
         {
-            progress("Redis");
-            return redis is null ? null : await MeasureAsync(_ => [HubProgram.Redis, $"{port}"]);
+            progress($"{Describe(senders)}, Redis");
+            return redis is null ? null : await MeasureAsync(senders, _ => [HubProgram.Redis, $"{port}"]);
         }
         finally
         {
@@ -114,7 +130,7 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
         }
     }
 
-    private async Task<Result> MeasureAsync(Func<string?, string[]> argumentsForSeed)
+    private async Task<Result> MeasureAsync(Senders senders, Func<string?, string[]> argumentsForSeed)
     {
         List<HubProcess> servers = [];
         try
@@ -125,7 +141,7 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
                 servers.Add(await HubProcess.StartSmallAsync(arguments, Cpus, Megabytes, _precompiled));
             }
 
-            return await RunClientsAsync(servers);
+            return await RunClientsAsync(senders, servers);
         }
         finally
         {
@@ -134,11 +150,11 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
         }
     }
 
-    private async Task<Result> RunClientsAsync(List<HubProcess> servers)
+    private async Task<Result> RunClientsAsync(Senders senders, List<HubProcess> servers)
     {
-        using var crowd = new UpdatingCrowd();
-        await using var quiet = new RoomObservers();
-        await using var busy = new RoomObservers();
+        using var crowd = new UpdatingCrowd(senders);
+        await using var quiet = new RoomObservers(listens: false);
+        await using var busy = new RoomObservers(crowd.SendsMessages);
         await Task.WhenAll(Enumerable.Range(0, QuietMembers).Select(number => quiet.AddAsync(servers[number % serverCount], QuietRoom)));
         await Task.WhenAll(
             servers.Select((server, index) => busy.AddAsync(server, UpdatingCrowd.Rooms.Where((_, room) => room % serverCount == index)))
@@ -153,7 +169,11 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
         await UpdateAsync(seconds: 40, NormalRate);
         quiet.Latencies.Clear();
         busy.Latencies.Clear();
-        var pages = await UpdateAsync(PeakSeconds, peakRate);
+        var ages = new LatencyHistogram();
+        var peak = UpdateAsync(PeakSeconds, peakRate);
+        while (await Task.WhenAny(peak, Task.Delay(AgeInterval)) != peak)
+            crowd.SampleAges(ages);
+        var pages = await peak;
         await Task.Delay(TimeSpan.FromSeconds(10));
         var (stale, arrived) = (crowd.Stale, busy.Latencies.ToArray());
         return new(
@@ -162,6 +182,7 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
             Median(quiet.Latencies.ToArray()),
             Median(await Task.WhenAll(pages)),
             Median(arrived),
+            ages.Quantile(0.5),
             100.0 * arrived.Length / PeakSeconds / peakRate
         );
 
@@ -182,5 +203,5 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
         }
     }
 
-    private sealed record Result(int Offline, int Stale, double QuietMs, double PageMs, double BusyMs, double BusyPercent);
+    private sealed record Result(int Offline, int Stale, double QuietMs, double PageMs, double BusyMs, double AgeMs, double BusyPercent);
 }

@@ -1,7 +1,8 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
 /// <summary>Compares the Host's socket with bare WebSockets, right after startup and once it is warm.</summary>
-internal sealed class StartScenario : Scenario
+/// <param name="isBrief">Whether to measure only one start of the Host.</param>
+internal sealed class StartScenario(bool isBrief) : Scenario
 {
     private const int Users = 2_000;
     private const int Starts = 3;
@@ -30,6 +31,17 @@ internal sealed class StartScenario : Scenario
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
         await using Server ours = new(() => HubProcess.StartHostAsync(ServerCore));
+        if (isBrief)
+        {
+            var (joins, cost) = await ours.RestartAsync();
+            return
+            [
+                new("until all have joined", " s", joins.TotalSeconds, [], []),
+                new("after startup, CPU time per delivered change", " µs", cost.CpuMicroseconds, [], []),
+                new("after startup, latency to all members, p99", " ms", cost.Times.Percentile99, [], []),
+            ];
+        }
+
         await using Server baseline = new(() => HubProcess.StartUntunedBaselineAsync(ServerCore));
         for (var start = 1; start <= Starts; start++)
         {
@@ -97,7 +109,7 @@ internal sealed class StartScenario : Scenario
 
         public double Median(Func<Start, double> value) => MedianOf(_starts, value);
 
-        public async Task RestartAsync()
+        public async Task<Start> RestartAsync()
         {
             await DisposeAsync();
             _process = await startAsync();
@@ -105,6 +117,7 @@ internal sealed class StartScenario : Scenario
             var joins = await _clients.JoinAsync();
             await Task.Delay(AfterJoins);
             _starts.Add(new Start(joins, await Load.RunAsync(Seconds)));
+            return _starts[^1];
         }
 
         public async ValueTask DisposeAsync()

@@ -44,15 +44,7 @@ internal sealed class StoreWriteScenario : Scenario
                     [Target.AtMost("of that without a store", cost / baseline, 1.2)]
                 )
             );
-            lines.Add(
-                new(
-                    $"{store.Provider}, leaves",
-                    "/s",
-                    rate,
-                    [new("no store", baselineRate)],
-                    [Target.AtLeast("of the offered rate", rate / LeavesPerSecond, 0.95)]
-                )
-            );
+            lines.Add(new($"{store.Provider}, leaves", "/s", rate, [new("no store", baselineRate)], []));
         }
 
         return lines;

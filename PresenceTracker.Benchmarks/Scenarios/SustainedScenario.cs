@@ -27,27 +27,8 @@ internal sealed class SustainedScenario : Scenario
             await TimestampedPresences.ReceiveAsync(local.Tracker, Samples / 5, () => remote.TrackTimestampedAsync(Samples / 5, Pause));
             var lag = await TimestampedPresences.ReceiveAsync(local.Tracker, Samples, () => remote.TrackTimestampedAsync(Samples, Pause));
             var reached = await remote.EndChurnAsync();
-            var isLast = rate == Rates[^1];
-
-            // The target is 99%, because some changes are still pending when the clock is read.
-            lines.Add(
-                new ScenarioLine(
-                    $"of {rate:n0} changes/s requested",
-                    "/s",
-                    reached,
-                    [],
-                    isLast ? [Target.AtLeast("of the requested rate", reached / rate, 0.99)] : []
-                )
-            );
-            lines.Add(
-                new ScenarioLine(
-                    $"lag at that rate, p99",
-                    " ms",
-                    lag.Percentile99,
-                    [],
-                    isLast ? [Target.AtMost("ms", lag.Percentile99, 50)] : []
-                )
-            );
+            lines.Add(new ScenarioLine($"of {rate:n0} changes/s requested", "/s", reached, [], []));
+            lines.Add(new ScenarioLine($"lag at that rate, p99", " ms", lag.Percentile99, [], []));
         }
 
         return lines;

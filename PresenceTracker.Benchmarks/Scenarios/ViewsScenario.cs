@@ -95,14 +95,10 @@ internal sealed class ViewsScenario : Scenario
         await using var largeClients = new HubClientsProcess(LargeRoom, large);
         await using var smallClients = new HubClientsProcess(SmallRoom, small);
         var rooms = await CompareAsync(largeClients, smallClients);
-        var latency = rooms.Line("p99 latency", " ms", result => result.Report.Percentile99);
         return
         [
             rooms.Line("CPU time", " s", result => result.CpuTime.TotalSeconds, ratioMax: 1.5),
-            latency with
-            {
-                Targets = [Target.AtMost("ms", latency.Ours, 1_000)],
-            },
+            rooms.Line("p99 latency", " ms", result => result.Report.Percentile99),
         ];
     }
 
