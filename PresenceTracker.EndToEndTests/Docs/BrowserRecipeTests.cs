@@ -4,6 +4,8 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.Playwright;
 using PresenceTracker.EndToEndTests.Browser;
 using PresenceTracker.EndToEndTests.Clients;
+using PresenceTracker.Messages;
+using PresenceTracker.SignalR.Access;
 using PresenceTracker.Tests.Docs;
 
 namespace PresenceTracker.EndToEndTests.Docs;
@@ -56,9 +58,10 @@ public sealed class BrowserRecipeTests(Chromium chromium) : IClassFixture<Chromi
     public async Task A_cursor_reaches_its_last_position_and_disappears_with_its_user()
     {
         await using var server = await ServeAsync("live-cursors.md", CursorsMain, ["cursors.js"]);
-        var ann = await OpenAsync(server, "<b>ann");
+        await using var browser = new RemoteBrowser(chromium);
+        var ann = await OpenAsync(browser, server, "<b>ann");
         await ann.EvaluateAsync("started.then(() => {})");
-        var bob = await OpenAsync(server, "bob");
+        var bob = await OpenAsync(browser, server, "bob");
         await bob.EvaluateAsync("started.then(() => {})");
 
         await server.Tracker.PublishAsync("board", "cursor", new { x = 0, y = 0 }, sender: "unlisted");
@@ -72,7 +75,6 @@ public sealed class BrowserRecipeTests(Chromium chromium) : IClassFixture<Chromi
         await ann.EvaluateAsync("started.then(stop => stop())");
         await Assertions.Expect(bob.Locator("span")).ToHaveCountAsync(0);
         Assert.Empty(_errors);
-        await Task.WhenAll(ann.CloseAsync(), bob.CloseAsync());
     }
 
     [BrowserAndNpmFact]
@@ -80,18 +82,39 @@ public sealed class BrowserRecipeTests(Chromium chromium) : IClassFixture<Chromi
     {
         await using var server = await ServeAsync("live-cursors.md", CursorsMain, ["cursors.js"]);
         await using var messages = await server.Tracker.SubscribeMessagesAsync("board");
-        var ann = await OpenAsync(server, "ann");
+        await using var browser = new RemoteBrowser(chromium);
+        var ann = await OpenAsync(browser, server, "ann");
         await ann.EvaluateAsync("started.then(() => {})");
         await ann.Mouse.MoveAsync(100, 150);
         await messages.Messages().FirstAsync().AsTask().InTime();
 
-        var bob = await OpenAsync(server, "bob");
+        var bob = await OpenAsync(browser, server, "bob");
 
         await Assertions.Expect(bob.Locator("span")).ToHaveCSSAsync("left", "100px");
         await bob.ReloadAsync();
         await Assertions.Expect(bob.Locator("span")).ToHaveCSSAsync("top", "150px");
         Assert.Empty(_errors);
-        await Task.WhenAll(ann.CloseAsync(), bob.CloseAsync());
+    }
+
+    [BrowserAndNpmFact]
+    public async Task While_a_cursor_position_has_no_reply_only_the_latest_one_waits()
+    {
+        var release = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var server = await ServeAsync("live-cursors.md", CursorsMain, ["cursors.js"], new HeldMessages(release.Task));
+        await using var messages = await server.Tracker.SubscribeMessagesAsync("board");
+        await using var browser = new RemoteBrowser(chromium);
+        var ann = await OpenAsync(browser, server, "ann");
+        await ann.EvaluateAsync("started.then(() => {})");
+
+        for (var x = 5; x <= 200; x += 5)
+        {
+            await ann.Mouse.MoveAsync(x, 100);
+            await ann.EvaluateAsync("new Promise(requestAnimationFrame)");
+        }
+
+        release.SetResult();
+        var positions = messages.Messages().Select(message => message.As<JsonElement>().GetProperty("x").GetDouble());
+        Assert.Equal(1, await positions.TakeWhile(x => x < 0.5).CountAsync().AsTask().InTime());
     }
 
     public void Dispose() => _folder.Dispose();
@@ -99,7 +122,8 @@ public sealed class BrowserRecipeTests(Chromium chromium) : IClassFixture<Chromi
     private async Task FollowsTopicAsync(string guide, string main, params string[] files)
     {
         await using var server = await ServeAsync(guide, main, files);
-        var page = await OpenAsync(server, "ann");
+        await using var browser = new RemoteBrowser(chromium);
+        var page = await OpenAsync(browser, server, "ann");
         await Assertions.Expect(page.Locator("li")).ToHaveTextAsync(["ann"]);
 
         await server.Tracker.TrackAsync("lobby", "bob <b>", Owner.Connection("bob"));
@@ -116,11 +140,10 @@ public sealed class BrowserRecipeTests(Chromium chromium) : IClassFixture<Chromi
         await page.EvaluateAsync("unmount()");
         await Expect.UntilAsync(() => !server.Tracker.IsOnline("ann"), "Ann to leave");
         Assert.Empty(_errors);
-        await page.CloseAsync();
     }
 
     /// <param name="files">A file name for each code block of the guide.</param>
-    private async Task<HubApp> ServeAsync(string guide, string main, string[] files)
+    private async Task<HubApp> ServeAsync(string guide, string main, string[] files, IPresenceAuthorizer? authorizer = null)
     {
         var blocks = Example.InGuide(guide);
         Assert.Equal(files.Length, blocks.Count);
@@ -130,7 +153,7 @@ public sealed class BrowserRecipeTests(Chromium chromium) : IClassFixture<Chromi
 
         await ThirdPartyClients.InstalledAsync();
         await ConsoleProcess.ExecuteAsync("node", Path.Combine(ThirdPartyClients.Folder, "bundle-recipe.mjs"), _folder.FullName);
-        return await HubApp.StartAsync("presence.leave-grace = 1 h", map: app =>
+        return await HubApp.StartAsync("presence.leave-grace = 1 h", authorizer: authorizer, map: app =>
         {
             app.Use(
                 (context, next) =>
@@ -146,24 +169,25 @@ public sealed class BrowserRecipeTests(Chromium chromium) : IClassFixture<Chromi
         });
     }
 
-    private async Task<IPage> OpenAsync(HubApp server, string user)
+    private Task<IPage> OpenAsync(RemoteBrowser browser, HubApp server, string user) =>
+        browser.OpenAsync($"{server.Url}", user, page => page.Console += RecordProblem);
+
+    private void RecordProblem(object? page, IConsoleMessage message)
     {
-        var page = await chromium.NewPageAsync();
-        page.PageError += (_, error) => _errors.Enqueue(error);
-        page.Console += (_, message) =>
+        if (message.Type is "error" or "warning")
+            _errors.Enqueue(message.Text);
+    }
+
+    private sealed class HeldMessages(Task released) : StandardPresenceAuthorizer
+    {
+        public override async ValueTask<TopicMessage> StampMessageAsync(
+            PresenceCaller caller,
+            TopicMessage message,
+            CancellationToken token
+        )
         {
-            if (message.Type is "error" or "warning")
-                _errors.Enqueue(message.Text);
-        };
-        await page.Context.AddCookiesAsync([
-            new()
-            {
-                Name = "user",
-                Value = user,
-                Url = $"{server.Url}",
-            },
-        ]);
-        await page.GotoAsync($"{server.Url}");
-        return page;
+            await released;
+            return message;
+        }
     }
 }

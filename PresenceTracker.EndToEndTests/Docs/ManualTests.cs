@@ -44,6 +44,19 @@ public sealed class ManualTests
             text.Replace(Server, $"{host?.Url}".TrimEnd('/'), StringComparison.Ordinal).Replace("4053", port, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("README.md")]
+    [InlineData("docs/getting-started/concepts.md")]
+    public async Task An_introductory_program_prints_no_log_lines_with_its_output(string page)
+    {
+        var example = Example.In(page).First();
+        using var program = new CompiledProgram(example.Text, CompilerInputs.WebUsings);
+        await using var process = program.Start();
+
+        foreach (var line in example.Printed)
+            Assert.Equal(line, await process.NextLineAsync());
+    }
+
     [Fact]
     public void An_example_with_an_error_fails_to_compile() =>
         Assert.ThrowsAny<XunitException>(() => new CompiledProgram(CSharp.First().Text + "app.NoSuchMethod();", CompilerInputs.WebUsings));

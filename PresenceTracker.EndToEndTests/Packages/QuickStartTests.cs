@@ -1,4 +1,3 @@
-using Microsoft.Playwright;
 using PresenceTracker.EndToEndTests.Browser;
 using PresenceTracker.Tests.Docs;
 using static Microsoft.Playwright.Assertions;
@@ -20,8 +19,9 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
 
         var (server, url, _) = await programs.ServeAsync("Hello");
         await using var serverCleanup = server;
-        var ann = await OpenAsync($"{url}/?name=ann");
-        var bob = await OpenAsync($"{url}/?name=bob");
+        await using var browser = new RemoteBrowser(chromium);
+        var ann = await browser.OpenAsync($"{url}/?name=ann");
+        var bob = await browser.OpenAsync($"{url}/?name=bob");
         await Expect(ann.Locator("#users")).ToHaveTextAsync("ann, bob");
         await bob.CloseAsync(new() { RunBeforeUnload = true });
         await Expect(ann.Locator("#users")).ToHaveTextAsync("ann");
@@ -72,9 +72,10 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
         await using var bot = programs.Start("Bot", url);
         await bot.PrintsAsync("^The bot is in the room");
 
-        var ann = await OpenAsync($"{url}/?name=ann");
+        await using var browser = new RemoteBrowser(chromium);
+        var ann = await browser.OpenAsync($"{url}/?name=ann");
         await Expect(ann.Locator("#log")).ToContainTextAsync("bot: Hello ann!");
-        var bob = await OpenAsync($"{otherUrl}/?name=bob");
+        var bob = await browser.OpenAsync($"{otherUrl}/?name=bob");
         await Expect(bob.Locator("#log")).ToContainTextAsync("bot: Hello bob!");
         await Expect(bob.Locator("#people")).ToHaveTextAsync("ann, bob, bot");
         var typingShown = Expect(ann.Locator("#typing")).ToHaveTextAsync("bob is typing");
@@ -147,8 +148,9 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
         await using var firstCleanup = first;
         var (second, otherUrl, _) = await programs.ServeAsync("Online", node);
         await using var secondCleanup = second;
-        var ann = await OpenAsync($"{url}/?name=ann");
-        var bob = await OpenAsync($"{otherUrl}/?name=bob");
+        await using var browser = new RemoteBrowser(chromium);
+        var ann = await browser.OpenAsync($"{url}/?name=ann");
+        var bob = await browser.OpenAsync($"{otherUrl}/?name=bob");
         await Expect(ann.Locator("li")).ToHaveTextAsync(["ann", "bob"]);
         await Expect(bob.Locator("li")).ToHaveTextAsync(["ann", "bob"]);
         await bob.CloseAsync(new() { RunBeforeUnload = true });
@@ -160,13 +162,14 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
     {
         var (server, url, _) = await programs.ServeAsync(UserPrograms.Components);
         await using var serverCleanup = server;
-        var ann = await OpenAsync($"{url}/?name=ann");
+        await using var browser = new RemoteBrowser(chromium);
+        var ann = await browser.OpenAsync($"{url}/?name=ann");
         await Expect(ann.Locator("li")).ToHaveTextAsync(["ann here", "ann"]);
         await ann.GetByText("I am busy").ClickAsync();
         await Expect(ann.Locator("li")).ToHaveTextAsync(["ann busy", "ann"]);
-        await ann.GetByLabel("Message").FillAsync("hello");
-        await ann.GetByLabel("Message").PressAsync("Enter");
-        await Expect(ann.Locator("#log")).ToHaveTextAsync("ann: hello");
+        await ann.GetByLabel("Message").ClickAsync();
+        await RemoteBrowser.TypeAsync(ann, "hello\n\nhow are you\n");
+        await Expect(ann.Locator("#log")).ToHaveTextAsync("ann: hello ann: how are you");
     }
 
     private static async Task CheckBackendAsync(UserPrograms programs, string host)
@@ -187,12 +190,5 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
         while (lines.Count < count)
             lines.Add((await program.PrintsAsync(@"^(ann|bob|phil)\b.*$")).Value);
         return lines;
-    }
-
-    private async Task<IPage> OpenAsync(string address)
-    {
-        var page = await chromium.NewPageAsync();
-        await page.GotoAsync(address);
-        return page;
     }
 }

@@ -20,15 +20,19 @@ public sealed class ReactHistoryTests(Chromium chromium) : IClassFixture<Chromiu
         foreach (var text in (string[])["one", "two", "three"])
             await ann.CallAsync("SendToTopic", ChatHistoryApplication.FirstRoom, "new_msg", new { text });
 
-        var page = await chromium.NewPageAsync();
-        await page.GotoAsync($"{server.Url}");
+        await using var browser = new RemoteBrowser(chromium);
+        var page = await browser.OpenAsync($"{server.Url}");
         await page.AddScriptTagAsync(new() { Content = await ChatHistoryApplication.BundleReactPageAsync() });
 
         var lines = Assertions.Expect(page.Locator("[role=log] p"));
         await lines.ToHaveTextAsync(["Ann: one", "Ann: two", "Ann: three"]);
-        await page.GetByLabel("Message").PressSequentiallyAsync("four\n");
-        await lines.ToHaveTextAsync(["Ann: one", "Ann: two", "Ann: three", "Ann: four"]);
-        await chromium.ClosePagesAsync();
+        await page.GetByLabel("Message").FocusAsync();
+        await RemoteBrowser.TypeAsync(page, "four\n\nfive\n");
+        await lines.ToHaveTextAsync(["Ann: one", "Ann: two", "Ann: three", "Ann: four", "Ann: five"]);
+
+        browser.LinkOf(page).Partition();
+        await RemoteBrowser.TypeAsync(page, "six\n");
+        await Assertions.Expect(page.GetByText("Not sent: six")).ToBeVisibleAsync();
     }
 
     private static Task<HubApp> StartAsync(ChatHistoryDatabase database)
