@@ -147,6 +147,7 @@ public sealed class PresenceMessageForm : ComponentBase, IDisposable
         builder.AddAttribute(6, "data-retry", Labels.Retry);
         builder.AddAttribute(7, "data-discard", Labels.Discard);
         builder.AddAttribute(8, "data-too-many", Labels.TooMany);
+        builder.AddAttribute(9, "data-too-long", Labels.TooLong);
         builder.CloseElement();
     }
 

@@ -26,4 +26,7 @@ public sealed class PresenceMessageFormLabels
 
     /// <summary>Shown if the user submits a line while 50 are unsent. The line stays in the input.</summary>
     public string TooMany { get; init; } = "Too many messages have not been sent yet.";
+
+    /// <summary>Shown if typed or pasted text exceeds the input's <c>maxlength</c>, which replaces <c>{0}</c>.</summary>
+    public string TooLong { get; init; } = "The text was cut to the limit of {0} characters.";
 }

@@ -95,13 +95,22 @@ class MessageForm extends HTMLElement {
   static #userId;
 
   #rows = new Map();
+  #lengthNotice = Object.assign(element("div"), { className: "presence-too-long", role: "alert" });
   #outbox;
   #channel;
   #reconnects;
 
   constructor() {
     super();
-    this.addEventListener("input", () => this.#outbox?.setDraft(this.#input.value));
+    this.addEventListener("beforeinput", ({ target, inputType, data }) => {
+      // Enter keeps the notice, because the user may not have read it yet.
+      if (target === this.#input && inputType !== "insertLineBreak") this.#checkLength(data ?? "");
+    });
+    this.addEventListener("input", () => {
+      // A composition replaces its earlier text, so it may fit after all. A cut before a surrogate pair leaves one place free.
+      if (this.#input.value.length < this.#input.maxLength - 1) this.#lengthNotice.remove();
+      this.#outbox?.setDraft(this.#input.value);
+    });
     this.addEventListener("submit", event => {
       event.preventDefault();
       this.#submit();
@@ -134,7 +143,10 @@ class MessageForm extends HTMLElement {
 
     MessageForm.#userId = userId ?? MessageForm.#userId;
     const outbox = Outbox.of(MessageForm.#userId || userName, topic, name, this.#input.id);
-    if (outbox !== this.#outbox) this.#input.value = outbox.draft;
+    if (outbox !== this.#outbox) {
+      this.#input.value = outbox.draft;
+      this.#lengthNotice.remove();
+    }
     this.#input.disabled = !channel || disabled !== undefined;
 
     // A new circuit replaces the input while the user may be typing.
@@ -149,6 +161,14 @@ class MessageForm extends HTMLElement {
 
   #abandonChannel() {
     this.#outbox?.giveUp(line => line.channel === this.#channel);
+  }
+
+  // The browser enforces maxlength silently. Without that attribute, a long paste would close the circuit through @oninput.
+  #checkLength(added) {
+    const { value, selectionStart, selectionEnd, maxLength } = this.#input;
+    this.#lengthNotice.textContent = this.#list.dataset.tooLong.replace("{0}", maxLength);
+    if (maxLength >= 0 && value.length - (selectionEnd - selectionStart) + added.length > maxLength) this.#list.append(this.#lengthNotice);
+    else this.#lengthNotice.remove();
   }
 
   #submit() {

@@ -97,16 +97,44 @@ public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFi
     public async Task On_a_slow_link_the_form_neither_repeats_a_message_nor_loses_a_letter()
     {
         var server = await StartAsync(seed: null);
-        await using var link = new Balancer(server.Url) { Latency = TimeSpan.FromMilliseconds(75) };
-        var ann = await NewPageAsync(server, "ann");
-        await ann.GotoAsync($"{link.Url}?name=ann");
+        await using var browser = new RemoteBrowser(chromium);
+        var ann = await browser.OpenAsync($"{server.Url}?name=ann", "ann");
         await Assertions.Expect(ann.Locator("input")).ToBeEnabledAsync();
         await ann.Locator("input").FocusAsync();
         await ann.Keyboard.TypeAsync("one\n\none\n");
-        await ann.Keyboard.TypeAsync("two three\n", new() { Delay = 40 });
+        await RemoteBrowser.TypeAsync(ann, "two three\n");
 
         await LogShowsAsync(ann, "ann: one ann: one ann: two three");
-        await chromium.ClosePagesAsync();
+    }
+
+    [BrowserFact]
+    public async Task The_form_shows_a_notice_when_pasted_or_typed_text_does_not_fit()
+    {
+        var server = await StartAsync(seed: null);
+        await using var browser = new RemoteBrowser(chromium);
+        var ann = await browser.OpenAsync($"{server.Url}?name=ann", "ann");
+        await ann.Context.GrantPermissionsAsync(["clipboard-read", "clipboard-write"]);
+        await ann.Locator("input").ClickAsync();
+        var notice = Assertions.Expect(ann.GetByRole(AriaRole.Alert));
+
+        // An input event of this size would close the circuit.
+        await ReplaceByPastingAsync(new string('a', 40_000));
+        await notice.ToHaveTextAsync("The text was cut to the limit of 2000 characters.");
+        await ReplaceByPastingAsync(new string('b', 2_000));
+        await notice.ToHaveCountAsync(0);
+
+        await RemoteBrowser.TypeAsync(ann, "c\n");
+        await LogShowsAsync(ann, $"ann: {new string('b', 2_000)}");
+        await notice.ToBeVisibleAsync();
+        await RemoteBrowser.TypeAsync(ann, "d");
+        await notice.ToHaveCountAsync(0);
+
+        async Task ReplaceByPastingAsync(string text)
+        {
+            await ann.EvaluateAsync("text => navigator.clipboard.writeText(text)", text);
+            await ann.Keyboard.PressAsync("Control+A");
+            await ann.Keyboard.PressAsync("Control+V");
+        }
     }
 
     [BrowserFact]
