@@ -5,14 +5,21 @@ using PresenceTracker.SignalR.Client.Subscriptions;
 namespace PresenceTracker.Blazor.Client;
 
 /// <summary>Implements <see cref="PresenceView"/> and <see cref="TrackPresence"/> in the browser, through the presence hub.</summary>
-internal sealed class HubViewSource(PageConnection connection, PrerenderedData prerendered) : PresenceViewSource, IDisposable
+internal sealed class HubViewSource(PageConnection connection, RoomHandover handover, PrerenderedData prerendered)
+    : PresenceViewSource,
+        IDisposable
 {
     private PresenceRoom? _room;
 
     // Null until the list has arrived, and while the user may not see it.
     private ListedKeys? _users;
 
-    public void Dispose() => CloseRoom();
+    public void Dispose()
+    {
+        if (_room is not null)
+            _ = View.WatchOnly ? connection.CloseRoomAsync(_room) : handover.CloseLaterAsync(_room);
+        _room = null;
+    }
 
     protected override void OnParametersSet()
     {
@@ -21,8 +28,11 @@ internal sealed class HubViewSource(PageConnection connection, PrerenderedData p
 
         if (_room is null || _room.Topic != View.Topic)
         {
-            CloseRoom();
-            _room = connection.OpenRoom(View.Topic);
+            if (_room is not null)
+                _ = connection.CloseRoomAsync(_room);
+            if (!View.WatchOnly)
+                handover.Complete();
+            (_room, _users) = (connection.OpenRoom(View.Topic), null);
             _room.Changed += _ => InvokeAsync(StateHasChanged);
             _room.StatusChanged += _ => InvokeAsync(StateHasChanged);
             if (View.Render is not null && prerendered.Take(QueryOf(View.Topic)) is string json)
@@ -47,12 +57,5 @@ internal sealed class HubViewSource(PageConnection connection, PrerenderedData p
         builder.AddContent(0, ComponentErrors.Alert(_room?.Error?.Message));
         if (_users is not null)
             builder.AddContent(1, View.Render, _users);
-    }
-
-    private void CloseRoom()
-    {
-        if (_room is not null)
-            _ = connection.CloseRoomAsync(_room);
-        (_room, _users) = (null, null);
     }
 }

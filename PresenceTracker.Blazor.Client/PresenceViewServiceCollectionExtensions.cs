@@ -30,6 +30,7 @@ public static partial class PresenceViewServiceCollectionExtensions
         // If shared code calls this on the server too, the registrations of AddPresence win, whichever is called first.
         services.TryAddSingleton(new PresenceViewSource.Registration(typeof(HubViewSource)));
         services.TryAddScoped(provider => new PageConnection(() => CreateClient(provider)));
+        services.TryAddScoped<RoomHandover>();
         services.TryAddScoped(provider => new PrerenderedData(provider.GetService<PersistentComponentState>()));
         return services;
 

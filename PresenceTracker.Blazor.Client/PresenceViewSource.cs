@@ -11,6 +11,9 @@ namespace PresenceTracker.Blazor.Client;
 /// </summary>
 internal abstract class PresenceViewSource : ComponentBase
 {
+    /// <summary>How long a presence outlasts its component, so that the next page can load its data and take the presence over.</summary>
+    public static readonly TimeSpan HandoverTime = TimeSpan.FromMilliseconds(500);
+
     [Parameter]
     public TopicParameters View { get; set; } = null!;
 

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Security.Claims;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
+using PresenceTracker.Blazor.Client;
 using PresenceTracker.Diagnostics;
 using PresenceTracker.Errors;
 using PresenceTracker.Protocol.Presences;
@@ -144,7 +145,36 @@ public sealed partial class CircuitPresence
     internal Task RemoveHolderAsync(object holder, string topic)
     {
         ArgumentNullException.ThrowIfNull(topic);
-        return RunAsync(topic, joined => joined.Holders.Remove(holder) && joined.Holders.Count == 0 ? EndAsync(topic) : Task.CompletedTask);
+        return RunAsync(topic, joined =>
+        {
+            joined.Holders.Remove(holder);
+            return EndUnlessHeldAsync(topic, joined);
+        });
+    }
+
+    /// <summary>Removes a disposed component, but keeps the user listed until the router's next page has had time to join.</summary>
+    internal Task HandOverAsync(ComponentPresence holder, string topic)
+    {
+        if (!Client.IsConnected)
+            return RemoveHolderAsync(holder, topic);
+
+        var removing = RunAsync(topic, joined =>
+        {
+            joined.Holders.Remove(holder);
+            joined.HandedOverBy = holder;
+            return joined.IsListed && !IsExpectedBack(topic, joined.Key) ? Task.CompletedTask : EndUnlessHeldAsync(topic, joined);
+        });
+        Background.Observe(nameof(CircuitPresence), EndLaterAsync());
+        return removing;
+
+        async Task EndLaterAsync()
+        {
+            // Continues on the dispatcher, so never in the middle of the render that starts the next page's joins.
+            await Task.Delay(PresenceViewSource.HandoverTime, Tracker.SystemClock);
+            await Joins.WaitAsync(topic: null);
+            if (!Client.IsDisposed)
+                await RunAsync(topic, joined => joined.HandedOverBy == holder ? EndUnlessHeldAsync(topic, joined) : Task.CompletedTask);
+        }
     }
 
     internal CircuitTopic? Find(string topic) => _topics.GetValueOrDefault(topic);
@@ -208,6 +238,8 @@ public sealed partial class CircuitPresence
             OnRemoved(topic, "The page's user has changed.");
         return EndAsync(topic);
     }
+
+    private Task EndUnlessHeldAsync(string topic, CircuitTopic joined) => joined.Holders.Count == 0 ? EndAsync(topic) : Task.CompletedTask;
 
     private Task EndAsync(string topic) =>
         _topics.TryRemove(topic, out var joined) ? joined.LeaveAsync(withGrace: IsExpectedBack(topic, joined.Key)) : Task.CompletedTask;

@@ -52,6 +52,9 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
 
     public HashSet<object> Holders { get; } = new(ReferenceEqualityComparer.Instance);
 
+    /// <summary>The holder whose handover began last. An earlier handover must not cut that one short.</summary>
+    public object? HandedOverBy { get; set; }
+
     /// <summary>The removal that was last reported to the page; null once the page is listed again.</summary>
     public Refusal? Removal { get; private set; }
 

@@ -32,7 +32,7 @@ internal sealed class CircuitViewSource(CircuitPresence circuit, Tracker tracker
     {
         _isDisposed = true;
         circuit.Client.SignedIn -= OnSignedIn;
-        return new(Presence.MoveToAsync(topic: null));
+        return new(Presence.HandOverAsync());
     }
 
     public override Task SetParametersAsync(ParameterView parameters)

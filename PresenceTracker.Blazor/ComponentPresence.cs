@@ -17,6 +17,10 @@ internal sealed class ComponentPresence(CircuitPresence page, Func<Task> onRemov
 
     public Task OnRemovalChangedAsync() => onRemovalChanged();
 
+    /// <summary>The component was removed. The user leaves shortly, unless another component takes the presence over.</summary>
+    public Task HandOverAsync() =>
+        Interlocked.Exchange(ref _topic, null) is { } topic ? page.HandOverAsync(this, topic) : Task.CompletedTask;
+
     /// <summary>Joins the topic, and then leaves the previous one, so that friends do not see the user go offline in between.</summary>
     /// <param name="topic">Null to only leave.</param>
     /// <param name="isInteractive">False during prerendering, which only records that the page will join once its circuit starts.</param>

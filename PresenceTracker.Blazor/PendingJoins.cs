@@ -16,7 +16,8 @@ internal sealed class PendingJoins
     }
 
     /// <summary>Completes when the work that is in progress has ended. Never fails.</summary>
-    public async Task WaitAsync(string topic)
+    /// <param name="topic">Null for all topics.</param>
+    public async Task WaitAsync(string? topic)
     {
         await WhenAll(topic).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
@@ -24,9 +25,9 @@ internal sealed class PendingJoins
         await WhenAll(topic).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private Task WhenAll(string topic)
+    private Task WhenAll(string? topic)
     {
         lock (_pending)
-            return Task.WhenAll(_pending.Where(join => join.Topic == topic).Select(join => join.Work));
+            return Task.WhenAll(_pending.Where(join => topic is null || join.Topic == topic).Select(join => join.Work));
     }
 }

@@ -82,7 +82,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
         Circuit.Client.SignedIn -= OnSignedIn;
         _end.Cancel();
         _watched = null;
-        await Presence.MoveToAsync(topic: null);
+        await Presence.HandOverAsync();
     }
 
     protected override Task OnParametersSetAsync()

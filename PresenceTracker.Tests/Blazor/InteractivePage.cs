@@ -15,9 +15,10 @@ internal class InteractivePage(IServiceProvider services) : StaticHtmlRenderer(s
     protected override RendererInfo RendererInfo { get; } = new("Test", isInteractive: true);
 
     /// <summary>The services of a WebAssembly app that connects to the server's hub.</summary>
-    public static ServiceProvider BrowserServices(HubApp app, string? user) =>
+    public static ServiceProvider BrowserServices(HubApp app, string? user, TimeProvider? time = null) =>
         new ServiceCollection()
             .AddLogging()
+            .AddSingleton(time ?? TimeProvider.System)
             .AddSingleton<ComponentStatePersistenceManager>()
             .AddSingleton(services => services.GetRequiredService<ComponentStatePersistenceManager>().State)
             .AddSingleton<NavigationManager>(new Navigation(app.Url))
