@@ -14,6 +14,8 @@ public sealed class AppDb(DbContextOptions<AppDb> options) : DbContext(options)
 
     public DbSet<Block> Blocks => Set<Block>();
 
+    public DbSet<Reader> Readers => Set<Reader>();
+
     /// <summary>Creates a SQLite database in memory, which exists until the returned context is disposed.</summary>
     public static async Task<AppDb> CreateAsync(params IEnumerable<object> rows)
     {
@@ -43,4 +45,7 @@ public sealed class AppDb(DbContextOptions<AppDb> options) : DbContext(options)
 
     [PrimaryKey(nameof(UserId), nameof(BlockedId))]
     public sealed record Block(string UserId, string BlockedId);
+
+    [PrimaryKey(nameof(TicketId), nameof(UserId))]
+    public sealed record Reader(int TicketId, string UserId);
 }
