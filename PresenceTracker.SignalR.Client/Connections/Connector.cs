@@ -19,6 +19,11 @@ internal sealed class Connector
     // The close of a connection can overtake the notice that explains it.
     private static readonly TimeSpan ClosingNoticeWait = TimeSpan.FromMilliseconds(250);
 
+    // A credentials check delays the next attempt. It pauses after a lost connection, so that the client can return within the leave grace,
+    // and after any result but 401, to spare a busy server.
+    private static readonly TimeSpan CredentialsCheckPause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan CredentialsCheckTimeout = TimeSpan.FromSeconds(2);
+
     private readonly ClientLoop _loop;
     private readonly ClientIdentity _identity;
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -27,6 +32,7 @@ internal sealed class Connector
     private IDisposable? _reconnectTimer;
     private Action<IHubTransport>? _setUpTransport;
     private TimeSpan _startedAt;
+    private TimeSpan _nextCredentialsCheck;
     private int _failures;
 
     // The transport that has received presence_login, which carries the client's "place": its position among the user's logins. The client
@@ -235,7 +241,7 @@ internal sealed class Connector
             }
             else if (result is null)
             {
-                ScheduleReconnect(error, _loop.Backoff(_failures++));
+                OnAttemptFailed(error, run);
             }
             else if (ErrorPolicy.IsNotAdmitted(error) && _loop.Now - _startedAt < ConnectTimeout)
             {
@@ -248,6 +254,28 @@ internal sealed class Connector
                 result.SetException(error);
             }
         }
+    }
+
+    private void OnAttemptFailed(Exception error, CancellationToken run)
+    {
+        if (_loop.Now < _nextCredentialsCheck || Transport.AreCredentialsRejectedAsync(error, CredentialsCheckTimeout) is not { } check)
+        {
+            ScheduleReconnect(error, _loop.Backoff(_failures++));
+            return;
+        }
+
+        _loop.When(check, failure =>
+        {
+            if (failure is null && check.Result)
+                error = new HttpRequestException(
+                    "The server rejected the connection with HTTP 401. Sign in, or send a valid token.",
+                    error
+                );
+            else
+                _nextCredentialsCheck = _loop.Now + CredentialsCheckPause;
+            if (!run.IsCancellationRequested)
+                ScheduleReconnect(error, _loop.Backoff(_failures++));
+        });
     }
 
     private void BeginSession(Task<Exception?> closed)
@@ -302,6 +330,8 @@ internal sealed class Connector
                 _signedOut = code == PresenceErrorCodes.Unauthenticated ? notice.Result : null;
             }
 
+            _nextCredentialsCheck = ErrorPolicy.NeedsToken(code) ? _loop.Now : _loop.Now + CredentialsCheckPause;
+
             // Each attempt asks for a token again, so an expired or rejected one needs no backoff, unless the connection was short.
             ScheduleReconnect(error, wasStable && ErrorPolicy.NeedsToken(code) ? TimeSpan.Zero : _loop.Backoff(_failures++));
         });
@@ -309,8 +339,8 @@ internal sealed class Connector
 
     private void ScheduleReconnect(Exception? cause, TimeSpan delay)
     {
-        if (_signedOut is not null && (cause as HubException)?.GetErrorCode() is null)
-            cause = new HubException(_signedOut.Message, cause).WithCode(PresenceErrorCodes.Unauthenticated);
+        if ((_signedOut is not null || ErrorPolicy.IsUnauthorized(cause)) && (cause as HubException)?.GetErrorCode() is null)
+            cause = new HubException((_signedOut ?? cause)!.Message, cause).WithCode(PresenceErrorCodes.Unauthenticated);
 
         Error = cause;
         Disconnected?.Invoke(cause);

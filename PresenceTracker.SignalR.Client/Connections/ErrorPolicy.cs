@@ -1,3 +1,4 @@
+using System.Net.WebSockets;
 using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.SignalR;
 
@@ -40,6 +41,12 @@ internal static class ErrorPolicy
 
     /// <summary>Whether a connection attempt was rejected with HTTP 503. For a WebSocket, only the message has the status.</summary>
     public static bool IsNotAdmitted(Exception error) => Regex.IsMatch(error.Message, @"[ ']503\b");
+
+    /// <summary>Whether a request was rejected with HTTP 401. SignalR wraps the errors of the transports that it has tried.</summary>
+    public static bool IsUnauthorized(Exception? error) =>
+        error is HttpRequestException or WebSocketException
+            ? Regex.IsMatch(error.Message, @"[ ']401\b")
+            : error is not null && IsUnauthorized(error.InnerException);
 
     /// <summary>Whether only a new token can help.</summary>
     public static bool NeedsToken(string? code) => code is PresenceErrorCodes.Unauthenticated or PresenceErrorCodes.TokenExpired;

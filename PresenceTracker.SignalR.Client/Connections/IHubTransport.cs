@@ -30,6 +30,10 @@ internal interface IHubTransport : IAsyncDisposable
     /// <returns>A task that completes when that connection has closed, with the cause if there is one.</returns>
     Task<Task<Exception?>> ConnectAsync(CancellationToken cancellationToken);
 
+    /// <summary>Asks the server whether it rejects the credentials of the attempt that has just failed.</summary>
+    /// <returns>Null unless the platform hides the HTTP status from the error.</returns>
+    Task<bool>? AreCredentialsRejectedAsync(Exception error, TimeSpan timeout) => null;
+
     /// <summary>Starts closing the current connection.</summary>
     void Disconnect();
 

@@ -16,10 +16,13 @@ internal sealed class IdentifyingConnectionFactory(IConnectionFactory inner, boo
     /// <summary>False if the URL is signed, or the application opened the connection before it created the client.</summary>
     public bool HasIdentified { get; private set; }
 
+    /// <summary>The URL of the latest attempt.</summary>
+    public Uri? LastUrl { get; private set; }
+
     public ValueTask<ConnectionContext> ConnectAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
         if (Identity is not { } identity || endpoint is not UriEndPoint { Uri: var url } || IsSigned(url))
-            return inner.ConnectAsync(endpoint, cancellationToken);
+            return OpenAsync(endpoint, cancellationToken);
 
         HasIdentified = true;
         if (!url.Query.Contains(Parameter, StringComparison.Ordinal))
@@ -28,10 +31,16 @@ internal sealed class IdentifyingConnectionFactory(IConnectionFactory inner, boo
             endpoint = new UriEndPoint(new UriBuilder(url) { Query = query.TrimStart('?', '&') }.Uri);
         }
 
-        return inner.ConnectAsync(endpoint, cancellationToken);
+        return OpenAsync(endpoint, cancellationToken);
     }
 
     // Another parameter would invalidate the signature.
     private static bool IsSigned(Uri url) =>
         Regex.IsMatch(url.Query, @"[?&][\w-]*(sig|signature|hmac)=", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant);
+
+    private ValueTask<ConnectionContext> OpenAsync(EndPoint endpoint, CancellationToken cancellationToken)
+    {
+        LastUrl = (endpoint as UriEndPoint)?.Uri;
+        return inner.ConnectAsync(endpoint, cancellationToken);
+    }
 }

@@ -1,3 +1,5 @@
+using System.Net.WebSockets;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http.Connections.Client;
 using Microsoft.AspNetCore.SignalR;
@@ -20,6 +22,7 @@ internal sealed class SignalRTransport : IHubTransport
     private readonly EventReceiver? _events; // Handles events as they are parsed, so that they do not wait for other handlers.
     private readonly bool _usesMessagePack;
     private ClientIdentity? _identity;
+    private volatile Task<string?>? _lastToken;
     private volatile TaskCompletionSource<Exception?>? _closed;
 
     // Null while connecting, and always with SkipNegotiation.
@@ -64,7 +67,7 @@ internal sealed class SignalRTransport : IHubTransport
     public Func<Task<string?>>? TokenProvider
     {
         get => _http?.AccessTokenProvider is { } provider ? () => Task.Run(provider) : null;
-        set => _http?.AccessTokenProvider = () => value!().ContinueWith(token => token, TaskScheduler.Default).Unwrap();
+        set => _http?.AccessTokenProvider = () => value!().ContinueWith(token => _lastToken = token, TaskScheduler.Default).Unwrap();
     }
 
     private Type ReceivedType => _usesMessagePack ? typeof(object) : typeof(JsonElement);
@@ -103,6 +106,19 @@ internal sealed class SignalRTransport : IHubTransport
     // The inner task completes when the connection closes. Connects on the thread pool, because that runs the application's HTTP handlers.
     public Task<Task<Exception?>> ConnectAsync(CancellationToken cancellationToken) =>
         Task.Run<Task<Exception?>>(() => OpenAsync(cancellationToken), cancellationToken);
+
+    public Task<bool>? AreCredentialsRejectedAsync(Exception error, TimeSpan timeout)
+    {
+        if (
+            !RuntimeInformation.IsOSPlatform(OSPlatform.Create("BROWSER"))
+            || error is not WebSocketException
+            || _factory?.LastUrl is not { } url
+        )
+            return null;
+
+        var token = _lastToken is { IsCompletedSuccessfully: true } sent ? sent.Result : null;
+        return BrowserCredentialsCheck.IsRejectedAsync(url, token, timeout);
+    }
 
     public void Disconnect() => _stopped = Task.Run(() => _connection.StopAsync());
 

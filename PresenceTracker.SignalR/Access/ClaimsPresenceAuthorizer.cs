@@ -135,7 +135,10 @@ public class ClaimsPresenceAuthorizer : StandardPresenceAuthorizer
     private PresenceAccess Decide(PresenceCaller caller, Func<PresenceClaim, string, PresenceAccess> decide)
     {
         if (caller.UserId is not { } user)
-            return Anonymous;
+        {
+            var isAuthenticated = caller.User?.Identities.Any(identity => identity.IsAuthenticated) == true;
+            return isAuthenticated ? PresenceAccess.Refused(NoUserId, PresenceErrorCode.Unauthenticated) : Anonymous;
+        }
 
         var claim = ClaimOf(caller.User);
         return claim.Error is { } error ? Deny(error) : decide(claim, user);

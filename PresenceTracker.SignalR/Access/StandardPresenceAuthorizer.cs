@@ -1,4 +1,3 @@
-using System.Security.Claims;
 using Microsoft.AspNetCore.Authentication;
 using PresenceTracker.Messages;
 
@@ -15,6 +14,10 @@ namespace PresenceTracker;
 /// </remarks>
 public class StandardPresenceAuthorizer : IPresenceAuthorizer
 {
+    internal const string NoUserId =
+        "The authenticated user has no id: the claim NameIdentifier is missing. "
+        + "Add that claim, or call UseUserId in AddPresence with a function that returns an id for this user.";
+
     private static readonly PresenceAccess Anonymous = PresenceAccess.Refused(
         "Authentication is required to join a topic.",
         PresenceErrorCode.Unauthenticated
@@ -131,7 +134,7 @@ public class StandardPresenceAuthorizer : IPresenceAuthorizer
         }
 
         if (caller.User?.Identities.Any(identity => identity.IsAuthenticated) == true)
-            return PresenceAccess.Refused($"The authenticated user has no id: the claim {nameof(ClaimTypes.NameIdentifier)} is missing.");
+            return PresenceAccess.Refused(NoUserId);
 
         // If the application has users, an anonymous client must not be able to join under one of their ids.
         var mayHaveUsers = !_knowsSchemes || (_schemes is not null && (await _schemes.GetAllSchemesAsync().ConfigureAwait(false)).Any());

@@ -75,6 +75,7 @@ public static class PresenceApiEndpoints
             .WithSummary("Counts the keys and metas of a topic.");
         api.MapGet("topics/{topic}/events", TopicEndpoints.EventsAsync)
             .WithName("WatchTopic")
+            .WithMetadata(new ConnectionEndpointAttribute())
             .WithSummary(
                 "Streams a topic as server-sent events: 'presence_state' with the presence list, then 'presence_diff' for each change. "
                     + "With messages=true, the topic's messages are also sent, as 'message' events."
@@ -87,7 +88,7 @@ public static class PresenceApiEndpoints
             .ProducesProblem(StatusCodes.Status401Unauthorized);
         api.MapGet("events", EventEndpoint.GetAsync)
             .WithName("WatchTopics")
-            .WithMetadata(OverridableRoutes.Metadata)
+            .WithMetadata(OverridableRoutes.Metadata, new ConnectionEndpointAttribute())
             .WithSummary(
                 "Streams the presences of all topics that start with 'prefix' as server-sent events. Sends a 'present' event for each "
                     + "current presence, then one 'synced' event, then 'joined', 'updated' and 'left' events as presences change."

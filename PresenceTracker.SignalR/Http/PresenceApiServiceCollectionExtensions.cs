@@ -28,6 +28,8 @@ public static class PresenceApiServiceCollectionExtensions
         DrainService.AddTo(services);
         services.TryAddSingleton<AuthorizerNotice>();
         services.AddHostedService<ApiKeyNotice>();
+        services.AddHostedService<RuntimeNotice>();
+        ConnectionAuthentication.AddTo(services);
         services
             .AddOptions<PresenceApiOptions>()
             .Configure(options => configure?.Invoke(options))

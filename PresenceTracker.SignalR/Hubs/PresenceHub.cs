@@ -18,6 +18,7 @@ namespace PresenceTracker.SignalR.Hubs;
 /// </remarks>
 // A new method needs that attribute, so that it cannot clash with a method of an existing derived hub, and a row in PresenceMethods.
 // CallAsync records a failed call under the given topic and key, and throws a rejection as a HubException, whose text reaches the client.
+[ConnectionEndpoint]
 public class PresenceHub(HubPresence presence) : Hub
 {
     // The caller's state. Unlike Of(Context), it accepts any hub protocol, so it is only for calls that send the client no presence data.

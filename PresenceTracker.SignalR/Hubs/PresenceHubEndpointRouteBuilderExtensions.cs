@@ -71,7 +71,11 @@ public static class PresenceHubEndpointRouteBuilderExtensions
         // A request with an id belongs to a connection. Its session closes it, and a poll must still be able to fetch the reason.
         if (!context.Request.Query.ContainsKey("id") && SignOuts.RefusalOf(context) is { } signedOut)
             return RejectionLog.RejectAsync(context, signedOut);
-        return HubCredentials.TryStore(context) ? next(context) : RejectionLog.RejectAsync(context, Credentials.Expired);
+        if (!HubCredentials.TryStore(context))
+            return RejectionLog.RejectAsync(context, Credentials.Expired);
+
+        // Our clients check their credentials with HEAD after a failed WebSocket. That must not take a place in the admission queue.
+        return HttpMethods.IsHead(context.Request.Method) ? TypedResults.NoContent().ExecuteAsync(context) : next(context);
     }
 
     private static Task CheckApiKeyAsync(HttpContext context, RequestDelegate next)

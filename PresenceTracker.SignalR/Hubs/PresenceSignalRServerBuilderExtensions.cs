@@ -27,6 +27,8 @@ public static class PresenceSignalRServerBuilderExtensions
         PresenceCallFilter.AddTo(builder.Services);
         SessionRegistry.AddTo(builder.Services);
         HubAdmission.AddTo(builder.Services);
+        ConnectionAuthentication.AddTo(builder.Services);
+        builder.Services.AddHostedService<RuntimeNotice>();
         ScriptCaching.AddTo(builder.Services);
         PresenceUserIdProvider.AddTo(builder.Services);
         builder.Services.TryAddSingleton<AuthorizerNotice>();

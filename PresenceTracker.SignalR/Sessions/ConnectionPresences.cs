@@ -52,7 +52,10 @@ internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds f
     )
     {
         key ??= Client.Caller.UserId
-            ?? throw new PresenceRefusedException($"The argument {LegacyFragments.NoUser}.", PresenceErrorCode.Unauthenticated);
+            ?? throw new PresenceRefusedException(
+                Session.Requester.IsAnonymous ? $"The argument {LegacyFragments.NoUser}." : StandardPresenceAuthorizer.NoUserId,
+                PresenceErrorCode.Unauthenticated
+            );
         var call = new JoinCall(topic, key, meta, origin == CallOrigin.ServerTracking ? null : feed) { Origin = origin };
         return (await JoinAsync(call).ConfigureAwait(false)).Ref!;
     }

@@ -38,7 +38,7 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
         RequireServices(endpoints);
 
         // One group, so that conventions such as authorization apply to both WebSockets and long polling.
-        var group = endpoints.MapGroup("");
+        var group = endpoints.MapGroup("").WithMetadata(new ConnectionEndpointAttribute());
         var pipeline = endpoints.CreateApplicationBuilder();
         pipeline.UseWebSockets();
         pipeline.Run(AcceptAsync);

@@ -36,7 +36,8 @@ export declare class PresenceClient extends Unproxied {
     onConnected(callback: () => void): void;
     /**
      * Sets the callback for a lost connection and for each failed connection attempt. It is not called for `stop`. If the server closed the
-     * connection for a reason such as an expired token or a ban, the error is a `RefusedError` with a `code`.
+     * connection for a reason such as an expired token or a ban, the error is a `RefusedError` with a `code`. HTTP 401 has the code
+     * `Unauthenticated`.
      */
     onDisconnected(callback: (error: Error | undefined) => void): void;
     /** Watches chosen users of a topic, such as friends, with their metas. Returns immediately; the view's status reports errors. */

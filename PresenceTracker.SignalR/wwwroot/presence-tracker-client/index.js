@@ -277,6 +277,40 @@ var TokenSource = class {
   }
 };
 
+// src/connections/credentials-check.ts
+var TIMEOUT_MS2 = 2e3;
+var PAUSE_MS = 5e3;
+var REJECTED = "The server rejected the connection with HTTP 401. Sign in, or send a valid token.";
+var failedSockets = /* @__PURE__ */ new WeakMap();
+var isUnauthorized = (error) => error.message.includes("Status code '401'");
+var CredentialsCheck = class {
+  #pausedUntil = -Infinity;
+  /** A check delays the next attempt, so a client that can still return within the leave grace makes none without a reason. */
+  connectionLost({ isForToken }) {
+    this.#pausedUntil = isForToken ? -Infinity : performance.now() + PAUSE_MS;
+  }
+  /** Resolves with the error to report for a failed attempt. Returns undefined if no check is due. */
+  start(hub, cause, phase) {
+    const request = failedSockets.get(hub);
+    failedSockets.delete(hub);
+    const isDue = request && !/[?&]id=/.test(request.url) && !phase.aborted && performance.now() >= this.#pausedUntil;
+    return isDue ? this.#check(request, cause, phase) : void 0;
+  }
+  async #check(request, cause, phase) {
+    const call = new AbortController();
+    const status = await withDeadline(TIMEOUT_MS2, phase, statusOf(request, call.signal)).catch(() => void 0);
+    call.abort();
+    if (status === 401) {
+      return new RefusedError(REJECTED, { cause, code: "Unauthenticated" });
+    }
+    this.#pausedUntil = performance.now() + PAUSE_MS;
+    return cause;
+  }
+};
+async function statusOf({ url, headers }, signal) {
+  return (await fetch(url.replace(/^ws/, "http"), { method: "HEAD", headers, credentials: "include", redirect: "manual", signal })).status;
+}
+
 // src/common/names.ts
 var NAME_BYTES_MAX = { key: 256, topic: 512 };
 var PART_NAMES_MAX = 1e3;
@@ -410,12 +444,24 @@ var Session = class {
 // src/connections/socket-guard.ts
 var CONNECT_TIMEOUT_MS = 15e3;
 var SOCKET_CONNECTING = 0;
-var guardSocket = (Socket, { getSignal, isHandshakeNext }) => new Proxy(Socket, {
+var guardSocket = (Socket, { getSignal, isHandshakeNext, attempted }) => new Proxy(Socket, {
   construct(_, args) {
     const socket = new Socket(...args);
-    const cancel = onDeadline(CONNECT_TIMEOUT_MS, getSignal?.(), () => socket.readyState === SOCKET_CONNECTING && socket.close());
+    const headers = { ...args[2]?.headers };
+    let pending = { url: String(args[0]), headers };
+    const cancel = onDeadline(CONNECT_TIMEOUT_MS, getSignal?.(), () => {
+      pending = void 0;
+      if (socket.readyState === SOCKET_CONNECTING) {
+        socket.close();
+      }
+    });
+    attempted?.(void 0);
     void Promise.resolve().then(() => {
-      afterAttempt(socket, cancel);
+      socket.addEventListener?.("error", () => attempted?.(pending));
+      afterAttempt(socket, () => {
+        pending = void 0;
+        cancel();
+      });
       if (isHandshakeNext?.()) {
         ignoreMessagesBeforeHandshake(socket);
       }
@@ -470,7 +516,11 @@ function interceptWaits(hub, log, getSignal, wrapTokenCallback) {
     tokenCallbacks.add(options.accessTokenFactory).add(wrapper);
     options.accessTokenFactory = wrapper;
   }
-  options.WebSocket &&= guardSocket(options.WebSocket, { getSignal, isHandshakeNext: () => !isOpen(hub) });
+  options.WebSocket &&= guardSocket(options.WebSocket, {
+    getSignal,
+    isHandshakeNext: () => !isOpen(hub),
+    attempted: (failed) => void failedSockets.set(hub, failed)
+  });
 }
 function trySetHttpToken(hub, token) {
   const [connection, interception] = [innerConnectionOf(hub), interceptions.get(hub)];
@@ -943,6 +993,7 @@ var Connection = class {
   #identity;
   #log;
   #askedToMove = /* @__PURE__ */ new WeakSet();
+  #credentialsCheck = new CredentialsCheck();
   #hub;
   // The open connection that reported our "place": this login's position among the user's logins, of which a server may close the oldest.
   #loginHub;
@@ -953,7 +1004,7 @@ var Connection = class {
   #stopping;
   // Why the current connection is closing: the server's notice, a failure that this client detected, or a new token.
   #closing = {};
-  // Explains failures after a sign-out until a connection lasts, because browsers hide the status of a rejected WebSocket.
+  // Explains failures after a sign-out until a connection lasts, because an application's hub accepts the request and then closes.
   #signedOut;
   // Skips the delay before the next connection attempt, if there is one.
   #endWait = () => {
@@ -1170,6 +1221,7 @@ var Connection = class {
     if (notice) {
       this.#signedOut = notice.code === "Unauthenticated" ? notice : void 0;
     }
+    this.#credentialsCheck.connectionLost({ isForToken });
     if (isClosed) {
       void this.#connectLater(phase, isForToken && this.#attempt === 0 ? 0 : Math.random());
     }
@@ -1179,7 +1231,8 @@ var Connection = class {
     }
   }
   #explain(cause) {
-    return this.#signedOut ? new RefusedError(this.#signedOut.reason, { cause, code: this.#signedOut.code }) : cause;
+    const reason = this.#signedOut?.reason ?? (cause && isUnauthorized(cause) ? cause.message : void 0);
+    return reason === void 0 ? cause : new RefusedError(reason, { cause, code: "Unauthenticated" });
   }
   /** Returns the signal of the next phase, which is already aborted if a listener has stopped the client. */
   #endPhase() {
@@ -1230,8 +1283,10 @@ var Connection = class {
       if (!this.#hub) {
         this.#log.errorOnce(asError(error));
       }
+      const check = this.#hub && !this.#isPageLeft && this.#credentialsCheck.start(this.#hub, asError(error), phase);
+      const cause = check ? await check : asError(error);
       if (!phase.aborted && !this.#isPageLeft) {
-        this.#observer.failed(this.#explain(asError(error)), false);
+        this.#observer.failed(this.#explain(cause), false);
       }
       if (!phase.aborted) {
         void this.#connectLater(phase, Math.random());
@@ -1245,7 +1300,7 @@ async function buildHub(url, log, getSignal, accessTokenFactory) {
   const { HubConnectionBuilder, HttpTransportType, LogLevel } = globalThis.signalR ?? await import("@microsoft/signalr").catch((cause) => {
     throw new Error("Failed to load SignalR. Install @microsoft/signalr, or add a script tag for signalr.min.js.", { cause });
   });
-  const socket = socketOption({ getSignal, isHandshakeNext: () => true });
+  const socket = socketOption({ getSignal, isHandshakeNext: () => true, attempted: (failed) => void failedSockets.set(hub, failed) });
   const options = { skipNegotiation: true, transport: HttpTransportType.WebSockets, ...accessTokenFactory && { accessTokenFactory } };
   const hub = new HubConnectionBuilder().withUrl(url, { ...options, ...socket }).configureLogging(LogLevel.None).build();
   if (!socket) {
@@ -3476,7 +3531,8 @@ var PresenceClient = class PresenceClient extends Unproxied {
   }
   /**
    * Sets the callback for a lost connection and for each failed connection attempt. It is not called for `stop`. If the server closed the
-   * connection for a reason such as an expired token or a ban, the error is a `RefusedError` with a `code`.
+   * connection for a reason such as an expired token or a ban, the error is a `RefusedError` with a `code`. HTTP 401 has the code
+   * `Unauthenticated`.
    */
   onDisconnected(callback) {
     this.#listeners.set("disconnected", callback);

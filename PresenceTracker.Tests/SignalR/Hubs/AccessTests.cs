@@ -1,4 +1,5 @@
 using System.Security.Claims;
+using Microsoft.AspNetCore.Builder;
 using PresenceTracker.SignalR.Access;
 
 namespace PresenceTracker.Tests.SignalR.Hubs;
@@ -6,6 +7,10 @@ namespace PresenceTracker.Tests.SignalR.Hubs;
 /// <summary>Authorization and rate limits of hub calls.</summary>
 public sealed class AccessTests
 {
+    private const string NoUserId =
+        "The authenticated user has no id: the claim NameIdentifier is missing. "
+        + "Add that claim, or call UseUserId in AddPresence with a function that returns an id for this user.";
+
     [Fact]
     public async Task The_authorizer_controls_joins_lists_watches_and_metas()
     {
@@ -47,10 +52,25 @@ public sealed class AccessTests
         var signedIn = new ClaimsIdentity([new Claim("email", "alice@example.org")], "Bearer");
         var user = new PresenceCaller("c1", UserId: null, new ClaimsPrincipal([new ClaimsIdentity(), signedIn]));
 
-        Assert.Equal(
-            "The authenticated user has no id: the claim NameIdentifier is missing.",
-            (await policy.MayJoinAsync(user, "room:1", "alice", default)).Reason
+        Assert.Equal(NoUserId, (await policy.MayJoinAsync(user, "room:1", "alice", default)).Reason);
+        Assert.Equal(NoUserId, (await new ClaimsPresenceAuthorizer("*").MayJoinAsync(user, "room:1", "alice", default)).Reason);
+    }
+
+    [Fact]
+    public async Task A_join_without_a_key_or_a_user_id_names_the_claim_and_the_option()
+    {
+        await using var app = await HubApp.StartInMemoryAsync(map: web =>
+            web.Use(next =>
+                context =>
+                {
+                    context.User = new(new ClaimsIdentity([new Claim(ClaimTypes.Name, @"CORP\alice")], "Negotiate"));
+                    return next(context);
+                }
+            )
         );
+        await using var alice = await SignalRClient.ConnectAsync(app);
+
+        await alice.AssertRejectedAsync(NoUserId, "Join", "room:1", null, null);
     }
 
     [Fact]

@@ -149,7 +149,8 @@ export class PresenceClient extends Unproxied {
 
   /**
    * Sets the callback for a lost connection and for each failed connection attempt. It is not called for `stop`. If the server closed the
-   * connection for a reason such as an expired token or a ban, the error is a `RefusedError` with a `code`.
+   * connection for a reason such as an expired token or a ban, the error is a `RefusedError` with a `code`. HTTP 401 has the code
+   * `Unauthenticated`.
    */
   onDisconnected(callback: (error: Error | undefined) => void): void {
     this.#listeners.set("disconnected", callback);

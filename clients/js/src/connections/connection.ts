@@ -4,6 +4,7 @@ import { withDeadline } from "../common/deadline.js";
 import type { Log } from "../common/log.js";
 import { type Notice, RefusedError } from "../common/refused-error.js";
 import { type ClientIdentity, hasSignedUrl } from "./client-identity.js";
+import { CredentialsCheck, isUnauthorized } from "./credentials-check.js";
 import { retryDelay } from "./retry-delay.js";
 import { asError, isOpen, PROBE_METHOD, Session } from "./session.js";
 import { hasPendingCalls } from "./signalr-internals.js";
@@ -61,6 +62,7 @@ export class Connection {
   readonly #identity: ClientIdentity;
   readonly #log: Log;
   readonly #askedToMove = new WeakSet<HubConnection>();
+  readonly #credentialsCheck = new CredentialsCheck();
   #hub: HubConnection | undefined;
 
   // The open connection that reported our "place": this login's position among the user's logins, of which a server may close the oldest.
@@ -75,7 +77,7 @@ export class Connection {
   // Why the current connection is closing: the server's notice, a failure that this client detected, or a new token.
   #closing: { notice?: Notice; cause?: Error; isForToken?: boolean } = {};
 
-  // Explains failures after a sign-out until a connection lasts, because browsers hide the status of a rejected WebSocket.
+  // Explains failures after a sign-out until a connection lasts, because an application's hub accepts the request and then closes.
   #signedOut: Notice | undefined;
 
   // Skips the delay before the next connection attempt, if there is one.
@@ -332,6 +334,7 @@ export class Connection {
       this.#signedOut = notice.code === "Unauthenticated" ? notice : undefined;
     }
 
+    this.#credentialsCheck.connectionLost({ isForToken });
     if (isClosed) {
       void this.#connectLater(phase, isForToken && this.#attempt === 0 ? 0 : Math.random());
     }
@@ -343,7 +346,8 @@ export class Connection {
   }
 
   #explain(cause: Error | undefined): Error | undefined {
-    return this.#signedOut ? new RefusedError(this.#signedOut.reason, { cause, code: this.#signedOut.code }) : cause;
+    const reason = this.#signedOut?.reason ?? (cause && isUnauthorized(cause) ? cause.message : undefined);
+    return reason === undefined ? cause : new RefusedError(reason, { cause, code: "Unauthenticated" });
   }
 
   /** Returns the signal of the next phase, which is already aborted if a listener has stopped the client. */
@@ -407,8 +411,10 @@ export class Connection {
         this.#log.errorOnce(asError(error));
       }
 
+      const check = this.#hub && !this.#isPageLeft && this.#credentialsCheck.start(this.#hub, asError(error), phase);
+      const cause = check ? await check : asError(error);
       if (!phase.aborted && !this.#isPageLeft) {
-        this.#observer.failed(this.#explain(asError(error)), false);
+        this.#observer.failed(this.#explain(cause), false);
       }
 
       // The wait begins after the callback, or a callback that always calls `connectNow` would cause a tight loop.

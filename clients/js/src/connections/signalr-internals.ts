@@ -4,6 +4,7 @@
 import type { HubConnection, IHttpConnectionOptions } from "@microsoft/signalr";
 import type { Log } from "../common/log.js";
 import type { AbortableTokenCallback } from "../common/types.js";
+import { failedSockets } from "./credentials-check.js";
 import { isOpen } from "./session.js";
 import { guardSocket, type SocketGuard } from "./socket-guard.js";
 
@@ -68,7 +69,11 @@ export function interceptWaits(
     options.accessTokenFactory = wrapper;
   }
 
-  options.WebSocket &&= guardSocket(options.WebSocket, { getSignal, isHandshakeNext: () => !isOpen(hub) });
+  options.WebSocket &&= guardSocket(options.WebSocket, {
+    getSignal,
+    isHandshakeNext: () => !isOpen(hub),
+    attempted: failed => void failedSockets.set(hub, failed),
+  });
 }
 
 /**

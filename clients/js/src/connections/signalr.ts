@@ -1,5 +1,6 @@
 import type * as SignalR from "@microsoft/signalr";
 import type { Log } from "../common/log.js";
+import { failedSockets } from "./credentials-check.js";
 import { interceptWaits, socketOption } from "./signalr-internals.js";
 
 /**
@@ -14,7 +15,7 @@ export async function buildHub(url: string, log: Log, getSignal: () => AbortSign
     (await import("@microsoft/signalr").catch((cause: unknown) => {
       throw new Error("Failed to load SignalR. Install @microsoft/signalr, or add a script tag for signalr.min.js.", { cause });
     }));
-  const socket = socketOption({ getSignal, isHandshakeNext: () => true });
+  const socket = socketOption({ getSignal, isHandshakeNext: () => true, attempted: failed => void failedSockets.set(hub, failed) });
   const options = { skipNegotiation: true, transport: HttpTransportType.WebSockets, ...(accessTokenFactory && { accessTokenFactory }) };
 
   // The client logs failures itself. SignalR would also log every rejected attempt to switch nodes, and the URL with its token.

@@ -3,24 +3,46 @@ import { onDeadline } from "../common/deadline.js";
 export const CONNECT_TIMEOUT_MS = 15_000;
 const SOCKET_CONNECTING = 0;
 
+export interface SocketRequest {
+  url: string;
+  headers: Record<string, string>;
+}
+
 export interface SocketGuard {
   /** Returns a signal that is aborted when the current connection attempt is no longer needed. */
   getSignal?(): AbortSignal;
 
   /** Whether the client sends first on a new socket. On a stateful reconnect, the server may. */
   isHandshakeNext?(): boolean;
+
+  /** Receives the request of a socket that has failed by itself before it opened, and otherwise undefined. */
+  attempted?(failed: SocketRequest | undefined): void;
 }
 
 /** Returns a WebSocket class whose sockets close if they do not open in time. */
-export const guardSocket = (Socket: typeof WebSocket, { getSignal, isHandshakeNext }: SocketGuard): typeof WebSocket =>
+export const guardSocket = (Socket: typeof WebSocket, { getSignal, isHandshakeNext, attempted }: SocketGuard): typeof WebSocket =>
   new Proxy(Socket, {
     construct(_, args: ConstructorParameters<typeof WebSocket>) {
       const socket = new Socket(...args);
-      const cancel = onDeadline(CONNECT_TIMEOUT_MS, getSignal?.(), () => socket.readyState === SOCKET_CONNECTING && socket.close());
 
-      // SignalR sets its handlers when this returns.
+      // Outside browsers, SignalR passes the headers in a third argument.
+      const headers = { ...((args as unknown[])[2] as Partial<SocketRequest> | undefined)?.headers };
+      let pending: SocketRequest | undefined = { url: String(args[0]), headers };
+      const cancel = onDeadline(CONNECT_TIMEOUT_MS, getSignal?.(), () => {
+        pending = undefined;
+        if (socket.readyState === SOCKET_CONNECTING) {
+          socket.close();
+        }
+      });
+      attempted?.(undefined);
+
+      // SignalR sets its handlers when this returns. In Node.js, that removes earlier listeners.
       void Promise.resolve().then(() => {
-        afterAttempt(socket, cancel);
+        socket.addEventListener?.("error", () => attempted?.(pending));
+        afterAttempt(socket, () => {
+          pending = undefined;
+          cancel();
+        });
         if (isHandshakeNext?.()) {
           ignoreMessagesBeforeHandshake(socket);
         }

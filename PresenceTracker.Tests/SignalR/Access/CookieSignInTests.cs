@@ -1,0 +1,269 @@
+using System.Security.Claims;
+using Microsoft.AspNetCore.Authentication;
+using Microsoft.AspNetCore.Authentication.Cookies;
+using Microsoft.AspNetCore.Authorization;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Connections;
+using Microsoft.Extensions.Options;
+using PresenceTracker.SignalR.Client;
+
+namespace PresenceTracker.Tests.SignalR.Access;
+
+/// <summary>A connection request renews no cookie and starts no sign-in. The application's own requests still do both.</summary>
+public sealed class CookieSignInTests : WebServerTest
+{
+    private const string Negotiate = "POST /hubs/presence/negotiate";
+
+    private static readonly string[] ConnectionRequests =
+    [
+        Negotiate,
+        "GET /hubs/presence?id=unknown",
+        "HEAD /hubs/presence",
+        "POST /derived/negotiate",
+        "POST /own/negotiate?presence_client=0123456789abcdef.1",
+        "GET /socket/websocket",
+        "GET /socket/longpoll?vsn=2.0.0",
+        "GET /api/topics/room/events",
+        "GET /api/events",
+    ];
+
+    private static readonly string[] OtherRequests =
+    [
+        "GET /me",
+        "GET /me?presence_client=0123456789abcdef.1",
+        "POST /own/negotiate",
+        "GET /api/own",
+        "GET /presence/",
+    ];
+
+    private readonly CookieContainer _cookies = new();
+    private SignInApp _app = null!;
+
+    [Theory]
+    [InlineData(SignInSetup.None)]
+    [InlineData(SignInSetup.TicketStore | SignInSetup.AuthenticatesBeforeRouting | SignInSetup.PresenceAddedFirst)]
+    public async Task Only_requests_other_than_connections_extend_a_sign_in(SignInSetup setup)
+    {
+        await StartAsync(setup, map: MapApiAndPage);
+        List<string> extending = [];
+
+        foreach (var request in ConnectionRequests.Concat(OtherRequests))
+        {
+            await SignInAsync();
+            _app.Advance(9);
+            var response = await SendAsync(request);
+            _app.Advance(9);
+            var isExtended = await IsSignedInAsync();
+            Assert.Equal(isExtended, response.Headers.Contains("Set-Cookie"));
+            if (isExtended)
+                extending.Add(request);
+        }
+
+        Assert.Equal(OtherRequests, extending);
+    }
+
+    [Theory]
+    [InlineData(SignInSetup.AuthenticatesBeforeRouting)]
+    [InlineData(SignInSetup.OpenIdConnect | SignInSetup.PresenceAddedFirst)]
+    [InlineData(SignInSetup.OpenIdConnect | SignInSetup.AuthenticatesBeforeRouting)]
+    public async Task An_anonymous_connection_gets_401_and_other_requests_are_sent_to_the_sign_in_page(SignInSetup setup)
+    {
+        await StartAsync(setup, map: MapApiAndPage);
+
+        foreach (var request in ConnectionRequests)
+        {
+            var response = await SendAsync(request);
+            Assert.Equal((request, HttpStatusCode.Unauthorized, null), (request, response.StatusCode, response.Headers.Location));
+        }
+
+        Assert.Empty(_cookies.GetAllCookies());
+        Assert.Empty(_app.StartedSignIns);
+        foreach (var request in OtherRequests)
+            Assert.Matches("^/(Account/Login|provider)$", (await SendAsync(request)).Headers.Location?.AbsolutePath);
+        Assert.Equal(HttpStatusCode.Redirect, (await SendAsync("GET /presence/")).StatusCode);
+    }
+
+    [Fact]
+    public async Task A_forbidden_connection_gets_403_and_does_not_extend_the_sign_in()
+    {
+        await StartAsync(map: app => app.MapPresenceSocket("/staff/websocket").RequireAuthorization(policy => policy.RequireRole("staff")));
+        await SignInAsync();
+        _app.Advance(9);
+
+        Assert.Equal(HttpStatusCode.Forbidden, (await SendAsync("GET /staff/longpoll")).StatusCode);
+
+        _app.Advance(9);
+        Assert.False(await IsSignedInAsync());
+    }
+
+    [Fact]
+    public async Task A_connection_request_notices_a_changed_security_stamp_and_deletes_the_cookie()
+    {
+        await StartAsync();
+        await SignInAsync();
+        _app.Ann.SecurityStamp = "changed";
+        _app.Advance(9);
+
+        Assert.Equal(HttpStatusCode.Unauthorized, (await SendAsync(Negotiate)).StatusCode);
+        Assert.Empty(_cookies.GetAllCookies());
+    }
+
+    [Theory]
+    [InlineData(SignInSetup.None, false)]
+    [InlineData(SignInSetup.None, true)]
+    [InlineData(SignInSetup.TicketStore, false)]
+    public async Task A_token_that_a_cookie_event_rotates_is_saved_without_extending_the_sign_in(SignInSetup setup, bool usesClaim)
+    {
+        var events = new TokenRotation(usesClaim);
+        await StartAsync(setup, services =>
+            services.AddSingleton(events).ConfigureApplicationCookie(cookie => cookie.EventsType = typeof(TokenRotation))
+        );
+        await SignInAsync();
+        _app.Advance(9);
+
+        await SendAsync(Negotiate);
+        await SendAsync(Negotiate);
+
+        Assert.Equal(["sliding True", "token ", "sliding True", "token +"], events.Calls);
+        _app.Advance(9);
+        Assert.False(await IsSignedInAsync());
+    }
+
+    [Fact]
+    public async Task A_bearer_challenge_still_reaches_the_client()
+    {
+        await StartAsync(SignInSetup.OpenIdConnect, services =>
+            services
+                .Configure<AuthorizationOptions>(options =>
+                    options.DefaultPolicy = new AuthorizationPolicyBuilder("Bearer", "OpenIdConnect").RequireAuthenticatedUser().Build()
+                )
+                .AddAuthentication()
+                .AddJwtBearer()
+        );
+
+        var response = await SendAsync(Negotiate);
+
+        Assert.Equal((HttpStatusCode.Unauthorized, "Bearer"), (response.StatusCode, $"{response.Headers.WwwAuthenticate}"));
+    }
+
+    [Fact]
+    public async Task An_authentication_service_of_the_application_stays_in_use()
+    {
+        await StartAsync(add: services => services.AddScoped<IAuthenticationService, OwnService>());
+
+        Assert.Equal(HttpStatusCode.PaymentRequired, (await SendAsync("GET /me")).StatusCode);
+        Assert.Equal(HttpStatusCode.PaymentRequired, (await SendAsync(Negotiate)).StatusCode);
+    }
+
+    [Fact]
+    public async Task An_application_without_authentication_gets_no_authentication_service()
+    {
+        var app = DisposeAfterTest(await HubApp.StartAsync(url: null, validatesServices: true));
+        using var scope = app.Services.CreateScope();
+
+        Assert.Null(scope.ServiceProvider.GetService<IAuthenticationService>());
+    }
+
+    [Theory]
+    [InlineData(HttpTransportType.WebSockets)]
+    [InlineData(HttpTransportType.LongPolling)]
+    public async Task The_client_reports_an_expired_cookie_and_recovers_after_a_sign_in(HttpTransportType transport)
+    {
+        _app = DisposeAfterTest(await SignInApp.StartAsync(SignInSetup.None, "http://127.0.0.1:0"));
+        await SignInAsync();
+        var builder = new HubConnectionBuilder().WithUrl(_app.Hub, transport, http =>
+            (http.Cookies, http.SkipNegotiation) = (_cookies, transport == HttpTransportType.WebSockets)
+        );
+        var client = DisposeAfterTest(new PresenceHubClient(builder.Build()));
+        await client.StartAsync().InTime();
+        await new PresenceRoom(client, Room).JoinAsync().InTime();
+
+        _app.Advance(17);
+
+        await Expect.UntilAsync(
+            () => (client.Error as HubException)?.GetErrorCode() == "Unauthenticated",
+            "the code",
+            () => $"{client.Error}"
+        );
+        await SignInAsync();
+        await Expect.UntilAsync(() => client.Status == PresenceConnectionStatus.Connected, "the client to reconnect");
+    }
+
+    [Fact]
+    public async Task StartAsync_throws_the_HTTP_error_of_a_rejected_negotiation()
+    {
+        await StartAsync();
+        var client = DisposeAfterTest(new PresenceHubClient(InMemoryServers.ConnectionBuilder().WithUrl(_app.Hub).Build()));
+
+        var error = await Assert.ThrowsAsync<HttpRequestException>(() => client.StartAsync().InTime());
+
+        Assert.Equal(HttpStatusCode.Unauthorized, error.StatusCode);
+    }
+
+    private static void MapApiAndPage(WebApplication app)
+    {
+        app.MapPresenceApi().RequireAuthorization().MapGet("own", _ => Task.CompletedTask);
+        app.MapPresencePage().RequireAuthorization();
+    }
+
+    private async Task StartAsync(
+        SignInSetup setup = default,
+        Action<IServiceCollection>? add = null,
+        Action<WebApplication>? map = null
+    ) => _app = DisposeAfterTest(await SignInApp.StartAsync(setup, url: null, add, map));
+
+    private async Task SignInAsync() => Assert.Equal(HttpStatusCode.Redirect, (await SendAsync("POST /Account/Login")).StatusCode);
+
+    private async Task<bool> IsSignedInAsync() => (await SendAsync("GET /me")).IsSuccessStatusCode;
+
+    /// <returns>The response, without its body. Redirects are not followed.</returns>
+    private async Task<HttpResponseMessage> SendAsync(string methodAndPath)
+    {
+        using var handler = InMemoryServers.HandlerFor(_app.Url);
+        (handler as HttpClientHandler)?.AllowAutoRedirect = false;
+        using var http = new HttpClient(handler);
+        using var request = new HttpRequestMessage(new(methodAndPath.Split(' ')[0]), new Uri(_app.Url, methodAndPath.Split(' ')[1]));
+        request.Headers.TryAddWithoutValidation("Cookie", _cookies.GetCookieHeader(_app.Url));
+        using var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead).InTime();
+        foreach (var cookie in response.Headers.TryGetValues("Set-Cookie", out var cookies) ? cookies : [])
+            _cookies.SetCookies(_app.Url, cookie);
+        return response;
+    }
+
+    private sealed class TokenRotation(bool usesClaim) : CookieAuthenticationEvents
+    {
+        private const string Name = "refresh_token";
+
+        public ConcurrentQueue<string> Calls { get; } = new();
+
+        public override Task CheckSlidingExpiration(CookieSlidingExpirationContext context)
+        {
+            Calls.Enqueue($"sliding {context.ShouldRenew}");
+            return Task.CompletedTask;
+        }
+
+        public override Task ValidatePrincipal(CookieValidatePrincipalContext context)
+        {
+            var token = context.Properties.GetTokenValue(Name) ?? context.Principal!.FindFirstValue(Name);
+            Calls.Enqueue($"token {token}");
+            if (usesClaim)
+                context.ReplacePrincipal(new(new ClaimsIdentity([new(ClaimTypes.NameIdentifier, "ann"), new(Name, $"{token}+")], "test")));
+            else
+                context.Properties.StoreTokens([new() { Name = Name, Value = $"{token}+" }]);
+            context.ShouldRenew = true;
+            return Task.CompletedTask;
+        }
+    }
+
+    private sealed class OwnService(
+        IAuthenticationSchemeProvider schemes,
+        IAuthenticationHandlerProvider handlers,
+        IClaimsTransformation transform,
+        IOptions<AuthenticationOptions> options
+    ) : AuthenticationService(schemes, handlers, transform, options)
+    {
+        public override Task ChallengeAsync(HttpContext context, string? scheme, AuthenticationProperties? properties) =>
+            Results.StatusCode(StatusCodes.Status402PaymentRequired).ExecuteAsync(context);
+    }
+}
