@@ -7,11 +7,11 @@ namespace PresenceTracker.Protocol.Membership;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static class ReleaseNumber
 {
-    public const uint Own = 8;
+    public const uint Own = 9;
 
     public const uint Previous = Own - 1;
 
-    /// <summary>Names the rejected releases, which their nodes' records do not tell apart.</summary>
+    /// <summary>Names the rejected releases.</summary>
     public static string Unsupported { get; } = $"{NameOf(Previous - 1)} or earlier";
 
     /// <summary>What an operator must do about a node of an unsupported release.</summary>
