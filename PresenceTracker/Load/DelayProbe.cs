@@ -9,7 +9,7 @@ namespace PresenceTracker.Load;
 /// <param name="interval">The time between two samples of a process that does not pause.</param>
 internal sealed class DelayProbe(TimeProvider clock, IRuntimeSensor sensor, TimeSpan interval)
 {
-    /// <summary>By default, peers mark a node down after this pause. It counts as a suspension, which says nothing about load.</summary>
+    /// <summary>The longest pause that counts as load. By default, peers can mark a node down after a longer one.</summary>
     public static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(5);
 
     private const long Running = long.MaxValue;
@@ -18,8 +18,12 @@ internal sealed class DelayProbe(TimeProvider clock, IRuntimeSensor sensor, Time
     private long _finishedAt;
     private long _sampledAt;
 
-    /// <summary>Call it before the first sample and after a break in sampling, which would otherwise count as a pause.</summary>
-    public void Start() => _sampledAt = clock.GetTimestamp();
+    /// <summary>Starts or resumes sampling. The time since the previous sample counts neither as a pause nor as a wait.</summary>
+    public void Start()
+    {
+        var now = clock.GetTimestamp();
+        (_startedAt, _sampledAt) = (_startedAt + now - _sampledAt, now);
+    }
 
     /// <summary>Returns the pause since the previous sample, or the wait of the current probe if that is longer.</summary>
     public TimeSpan Sample()

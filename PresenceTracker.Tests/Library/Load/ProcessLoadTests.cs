@@ -79,8 +79,10 @@ public sealed class ProcessLoadTests
     }
 
     [Fact]
-    public void The_time_between_two_nodes_of_a_process_is_no_pause()
+    public void The_time_between_two_nodes_of_a_process_is_no_stall()
     {
+        Run(seconds: 0.25, delay: 2);
+        _samples.Clear();
         _runtime.Load.Sampled -= _samples.Add;
         Run(seconds: 3);
         _runtime.Load.Sampled += _samples.Add;
