@@ -17,6 +17,7 @@ public sealed class ReleasedStoreTests
     [Theory]
     [InlineData("0.5.0")]
     [InlineData("0.6.0")]
+    [InlineData("0.7.0")]
     public async Task The_SQLite_file_of_a_release_opens_whole(string release)
     {
         using var folder = new TestFolder();
