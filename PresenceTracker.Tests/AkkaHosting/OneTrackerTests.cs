@@ -152,6 +152,7 @@ public sealed class OneTrackerTests
     [Theory]
     [InlineData(typeof(PresenceNode), typeof(Tracker))]
     [InlineData(typeof(Tracker), typeof(PresenceNode))]
+    [InlineData(typeof(PresenceNode), typeof(PresenceNode))]
     public async Task The_node_and_its_tracker_may_be_requested_before_and_inside_AddAkka(Type first, Type inside)
     {
         object? known = null;

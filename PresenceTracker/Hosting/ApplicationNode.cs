@@ -24,24 +24,6 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
 
     // The separate node, if it had to start while the application's actor system was still being configured.
     private PresenceNode? _earlyNode;
-    private volatile bool _isResolvingSystem;
-    private volatile Tracker? _tracker;
-
-    /// <summary>
-    /// Returns the same tracker for every call. The node needs the application's actor system, whose factory may ask for the tracker. From
-    /// .NET 11 on, the container fails a singleton that is requested again meanwhile, so this avoids a nested request for the node.
-    /// </summary>
-    public Tracker GetTracker(IServiceProvider services)
-    {
-        if (_tracker is { } known)
-            return known;
-
-        if (!IsInsideSystemFactory())
-            services.GetService<ActorSystem>();
-        else if (_isResolvingSystem)
-            return _tracker = Start(services).Tracker;
-        return _tracker = services.GetRequiredService<PresenceNode>().Tracker;
-    }
 
     /// <exception cref="PresenceConfigurationException">
     /// The configuration is invalid, or options are set although the tracker runs in the application's actor system.
@@ -55,10 +37,8 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
             return _earlyNode ??= StartSeparateNode(options, services, providesTracker: false);
         }
 
-        _isResolvingSystem = true;
-        var system = services.GetService<ActorSystem>();
-        _isResolvingSystem = false;
-        if (system is not null && _earlyNode is null)
+        // The factory of the actor system may ask for the tracker, which calls this method again.
+        if (ContainerInternals.GetServiceAllowingReentry<ActorSystem>(services) is { } system && _earlyNode is null)
         {
             // Mark the system before checking it. If a tracker starts there concurrently, at least one side detects the other.
             WithoutTracker.AddOrUpdate(system, system.Name);

@@ -36,10 +36,8 @@ public static class PresenceTrackerServiceCollectionExtensions
         services.TryAddEnumerable(ServiceDescriptor.Singleton(typeof(IValidateOptions<>), typeof(BoundSectionCheck<>)));
         services.TryAddSingleton(_ => new ApplicationNode(services));
         services.TryAddSingleton(provider => provider.GetRequiredService<ApplicationNode>().Start(provider));
+        services.TryAddSingleton(provider => provider.GetRequiredService<PresenceNode>().Tracker);
         CallbackLifetimes.AddTo(services);
-
-        // There is only one tracker. It is registered as transient, because the factory of a singleton cannot be reentered.
-        services.TryAddTransient(provider => provider.GetRequiredService<ApplicationNode>().GetTracker(provider));
         services.AddHostedService<PresenceTrackerService>();
         return services;
     }
