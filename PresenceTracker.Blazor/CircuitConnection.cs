@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Text.Json;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.Logging;
-using PresenceTracker.Messages;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.SignalR.Client.Connections;
 using PresenceTracker.SignalR.Errors;
@@ -159,7 +158,7 @@ internal sealed partial class CircuitConnection : IViewClient, IMessageSink
     }
 
     private Task SendToTopicAsync(string topic, string name, JsonElement payload) =>
-        new MessageSend(_session, topic, name, MessageCheck.Serialize(payload, _session.Tracker.JsonSerializerOptions)).RunAsync();
+        new MessageSend(_session, topic, name, _session.Tracker.SerializePayload(payload)).RunAsync();
 
     /// <param name="topic">Null for the friends list.</param>
     private void ReportEnded(string? topic, Refusal reason)

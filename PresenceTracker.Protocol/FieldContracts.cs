@@ -8,7 +8,7 @@ namespace PresenceTracker;
 
 /// <summary>
 /// Adapts JSON contracts to types that keep their data in fields, as is common in games. If a type has no settable property, its public
-/// fields are included. Other types keep their fields out, as usual in System.Text.Json.
+/// fields can be included. Other types keep their fields out, as usual in System.Text.Json.
 /// </summary>
 internal static class FieldContracts
 {
@@ -21,21 +21,48 @@ internal static class FieldContracts
     public static bool IsEndless(JsonTypeInfo type, JsonPropertyInfo property) =>
         property.PropertyType == type.Type && type.Type.IsValueType && property.Set is null;
 
-    /// <param name="addsFields">False if the contract already has the fields that the application wants.</param>
-    public static void Modify(JsonTypeInfo type, bool addsFields)
+    /// <param name="addsFields">Returns false if the contract already has the members that the application wants.</param>
+    public static void Modify(JsonTypeInfo type, Func<bool> addsFields)
     {
         foreach (var endless in type.Properties.Where(property => IsEndless(type, property)))
             endless.ShouldSerialize = (_, _) => false;
 
-        var properties = type.Type.GetProperties(PublicInstance);
-        if (properties.Any(property => property.GetSetMethod() is not null && property.GetIndexParameters().Length == 0))
+        if (HasSettableProperty(type.Type))
             return;
 
-        if (addsFields)
+        if (UnmarkedFieldsOf(type.Type).Any() && addsFields())
             AddFields(type);
         if (type.CreateObject is not null)
             AddSetters(type);
     }
+
+    /// <summary>
+    /// Returns the fields that are written only if the application's options have no resolver for the type: the unmarked fields of a class
+    /// that has other members too.
+    /// </summary>
+    public static List<FieldInfo> AmbiguousFields(JsonTypeInfo type)
+    {
+        if (type.Kind != JsonTypeInfoKind.Object || type.Type.IsValueType || type.Options.IncludeFields || HasSettableProperty(type.Type))
+            return [];
+
+        var fields = UnmarkedFieldsOf(type.Type).Where(field => ConditionOf(field) != JsonIgnoreCondition.WhenWriting).ToList();
+        var others = type
+            .Properties.Where(member => member.Get is not null && !fields.Exists(field => field.Equals(member.AttributeProvider)))
+            .Select(member => member.Name)
+            .ToHashSet(StringComparer.OrdinalIgnoreCase);
+        return others.Count == 0 ? [] : fields.FindAll(field => !others.Contains(NameOf(field, type.Options)));
+    }
+
+    private static bool HasSettableProperty(Type type) =>
+        type.GetProperties(PublicInstance)
+            .Any(property => property.GetSetMethod() is not null && property.GetIndexParameters().Length == 0);
+
+    // If a field with [JsonInclude] is missing from a contract, the application has removed it.
+    private static IEnumerable<FieldInfo> UnmarkedFieldsOf(Type type) =>
+        type.GetFields(PublicInstance).Where(field => IsSerializable(field) && !field.IsDefined(typeof(JsonIncludeAttribute)));
+
+    private static string NameOf(FieldInfo field, JsonSerializerOptions options) =>
+        field.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name ?? options.PropertyNamingPolicy?.ConvertName(field.Name) ?? field.Name;
 
     // System.Text.Json creates a struct without its constructor, and would leave the members that it cannot set at zero.
     private static void AddSetters(JsonTypeInfo type)
@@ -73,16 +100,10 @@ internal static class FieldContracts
 
     private static void AddFields(JsonTypeInfo type)
     {
-        foreach (var field in type.Type.GetFields(PublicInstance).Where(IsSerializable))
+        foreach (var field in UnmarkedFieldsOf(type.Type))
         {
-            // If such a field is missing from the contract, the application has removed it.
-            if (field.IsDefined(typeof(JsonIncludeAttribute)))
-                continue;
-
             // The type may already have a JSON property with the field's name.
-            var name = field.GetCustomAttribute<JsonPropertyNameAttribute>()?.Name
-                ?? type.Options.PropertyNamingPolicy?.ConvertName(field.Name)
-                ?? field.Name;
+            var name = NameOf(field, type.Options);
             var same = type.Properties.FirstOrDefault(property => property.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
             if (same is { Get: null, Set: null })
                 type.Properties.Remove(same);

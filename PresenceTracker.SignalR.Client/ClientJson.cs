@@ -3,6 +3,7 @@ using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Microsoft.AspNetCore.SignalR;
+using Microsoft.Extensions.Logging;
 using PresenceTracker.SignalR.Client.Connections;
 
 namespace PresenceTracker.SignalR.Client;
@@ -37,6 +38,9 @@ internal sealed class ClientJson
 
     public JsonSerializerOptions Options { get; }
 
+    /// <summary>Called with the type of each value that is written.</summary>
+    public Action<Type>? CheckFields { get; set; }
+
     public static bool IsEmptyObject(JsonElement json) => json.ValueKind == JsonValueKind.Object && json.GetPropertyCount() == 0;
 
     public static T? Read<T>(JsonElement json, JsonSerializerOptions options) => json.Deserialize(TypeInfoOf<T>(options));
@@ -67,6 +71,12 @@ internal sealed class ClientJson
         foreach (var member in json.EnumerateObject().Where(member => !isRemoved(member.Name)))
             members[member.Name] = member.Value;
         return WireValues.ToJson(members);
+    }
+
+    public void WarnOfUnmarkedFields(Action<Action<ILogger>> log)
+    {
+        if (JsonSerializer.IsReflectionEnabledByDefault)
+            CheckFields = new UnmarkedFields(ListedBases.Prefer(Options), log).Check;
     }
 
     public JsonElement WriteMeta(object? meta)
@@ -100,8 +110,17 @@ internal sealed class ClientJson
 
     private static JsonTypeInfo<T> TypeInfoOf<T>(JsonSerializerOptions options) => (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
 
+    private JsonElement Write(object value, JsonSerializerOptions options)
+    {
+        if (!JsonSerializer.IsReflectionEnabledByDefault)
+            return Serialize(value, options);
+
+        CheckFields?.Invoke(value.GetType());
+        return ListedBases.Write(options, chosen => Serialize(value, chosen));
+    }
+
     // Serializing as object writes the type discriminator of a polymorphic base type.
-    private static JsonElement Write(object value, JsonSerializerOptions options)
+    private static JsonElement Serialize(object value, JsonSerializerOptions options)
     {
         try
         {

@@ -49,7 +49,7 @@ public sealed partial class Tracker
     {
         try
         {
-            var json = MessageCheck.Serialize(payload, JsonSerializerOptions);
+            var json = SerializePayload(payload);
             return PublishAsync(new TopicMessage(topic, name, json, sender), cancellationToken);
         }
         catch (InvalidPayloadException invalid)

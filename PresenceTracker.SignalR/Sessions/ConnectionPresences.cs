@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using PresenceTracker.Diagnostics;
-using PresenceTracker.Messages;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Phoenix;
 
@@ -128,7 +127,7 @@ internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds f
 
     // Serialized here and not by the tracker, because the rate limit needs the size first.
     public Task SendAsync<TPayload>(string topic, string name, TPayload payload) =>
-        new MessageSend(Session, topic, name, MessageCheck.Serialize(payload, Tracker.JsonSerializerOptions)).RunAsync();
+        new MessageSend(Session, topic, name, Tracker.SerializePayload(payload)).RunAsync();
 
     public async Task ListenAsync(string topic, IMessageSink sink)
     {

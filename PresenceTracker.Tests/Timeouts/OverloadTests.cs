@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.Hosting;
 using PresenceTracker.Load;
 using PresenceTracker.SignalR.Access;
@@ -296,6 +297,36 @@ public sealed class OverloadTests : VirtualNodesTest
         }
     }
 
+    [Fact]
+    public async Task A_stall_extends_no_deadline_of_a_node_with_a_fake_clock()
+    {
+        var clock = new FakeTimeProvider();
+        await using var node = await WithLoadAsync(() => PresenceNode.StartAsync(new() { InMemory = true, TimeProvider = clock }));
+        await node.Tracker.TrackAsync(Room, "ann", Owner.Connection("c1"));
+        node.Tracker.ConnectionLost("c1");
+        await node.Tracker.WaitForIdleAsync();
+        clock.Advance(Seconds(2));
+        Runtime.ReadDelay = Seconds(3);
+        await Time.AdvanceAsync(Seconds(3));
+        await node.Tracker.WaitForIdleAsync();
+
+        clock.Advance(Seconds(1.5));
+        await node.Tracker.WaitForIdleAsync();
+
+        Assert.False(node.Tracker.IsOnline("ann"));
+    }
+
+    [Fact]
+    public async Task A_node_whose_clock_only_shifts_the_date_still_notices_overload()
+    {
+        await using var node = await WithLoadAsync(() => PresenceNode.StartAsync(new() { InMemory = true, TimeProvider = new Tomorrow() }));
+
+        Runtime.ReadDelay = Seconds(0.2);
+        await Time.AdvanceAsync(Seconds(20));
+
+        Assert.True(Assert.Single(node.Tracker.Nodes).IsOverloaded);
+    }
+
     private static bool Shows(HubApp app, string key, int number) =>
         app.Tracker.GetByKey(key).Single().Meta.ToString() == $$"""{"stamped":{{number}}}""";
 
@@ -372,6 +403,11 @@ public sealed class OverloadTests : VirtualNodesTest
             Calls++;
             return next(invocationContext);
         }
+    }
+
+    private sealed class Tomorrow : TimeProvider
+    {
+        public override DateTimeOffset GetUtcNow() => base.GetUtcNow().AddDays(1);
     }
 
     /// <summary>Renames the field <c>n</c>, and rejects a negative one.</summary>

@@ -89,6 +89,8 @@ internal sealed class NodeRuntime : INodeContext
 
     public PresenceJsonSetup? Json { get; init; }
 
+    public UnmarkedFields? UnmarkedFields { get; init; }
+
     public LastSeenTimes LastSeen { get; }
 
     /// <summary>The visible presences of each shard.</summary>
@@ -99,7 +101,7 @@ internal sealed class NodeRuntime : INodeContext
 
     public NodeDirectory Directory { get; }
 
-    public ProcessLoad Load { get; } = ProcessLoad.Shared;
+    public ProcessLoad Load { get; init; } = ProcessLoad.Shared;
 
     public TrafficTable Traffic { get; } = new();
 

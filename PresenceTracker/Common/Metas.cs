@@ -12,12 +12,13 @@ public static class Metas
 
     /// <summary>
     /// Serializes a value to a meta with the System.Text.Json web defaults. To support types that keep their data in fields, public fields
-    /// are also serialized if the type has no settable properties.
+    /// are also serialized if the type has no settable properties. With <paramref name="options"/>, a class gets its fields only if it
+    /// has no other members.
     /// </summary>
     /// <remarks>If your tracker has JSON options, call <c>Tracker.CreateMeta</c> instead, which applies them.</remarks>
     /// <exception cref="InvalidMetaException">The value does not serialize to a JSON object that is a valid meta.</exception>
     public static Meta From<TMeta>(TMeta value, JsonSerializerOptions? options = null) =>
-        From(value, ApplicationJson.ForCall(options), nameof(value));
+        From(value, ApplicationJson.ForCall(options), nameof(value), isForCall: options is not null);
 
     /// <summary>Parses JSON text as a meta.</summary>
     /// <exception cref="InvalidMetaException">The text is not a JSON object that is a valid meta.</exception>
@@ -70,8 +71,13 @@ public static class Metas
     }
 
     /// <param name="parameter">The name of the public method's parameter that received the value, for the error message.</param>
-    internal static Meta From<TMeta>(TMeta value, JsonSerializerOptions? options, string parameter) =>
-        value as Meta ?? Parse(Serialize(value, options ?? ApplicationJson.Options, parameter), parameter);
+    internal static Meta From<TMeta>(
+        TMeta value,
+        JsonSerializerOptions? options,
+        string parameter,
+        UnmarkedFields? unmarked = null,
+        bool isForCall = false
+    ) => value as Meta ?? Parse(Serialize(value, options ?? ApplicationJson.Options, parameter, unmarked, isForCall), parameter);
 
     // If the options omitted the authorizer's "isAdmin = false", a client's "isAdmin": true would stay in the meta.
     private static JsonSerializerOptions CopyWritingAllFields(JsonSerializerOptions options) =>
@@ -85,11 +91,20 @@ public static class Metas
     private static Meta Parse(ReadOnlySpan<byte> utf8, string parameter) =>
         Meta.TryParse(utf8, out var fault) ?? throw new InvalidMetaException(Excerpt.Of(utf8), fault!, parameter);
 
-    private static byte[] Serialize<TMeta>(TMeta value, JsonSerializerOptions options, string parameter)
+    private static byte[] SerializeForCall<TMeta>(TMeta value, JsonSerializerOptions options) =>
+        ListedBases.Write(options, chosen => PolymorphicJson.Serialize(value, chosen, unmarked: null));
+
+    private static byte[] Serialize<TMeta>(
+        TMeta value,
+        JsonSerializerOptions options,
+        string parameter,
+        UnmarkedFields? unmarked,
+        bool isForCall
+    )
     {
         try
         {
-            return PolymorphicJson.Serialize(value, options);
+            return isForCall ? SerializeForCall(value, options) : PolymorphicJson.Serialize(value, options, unmarked);
         }
         catch (Exception unserializable) when (unserializable is JsonException or NotSupportedException or ArgumentException)
         {

@@ -39,6 +39,7 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
     private readonly IActorRef _following; // Serves the subscriptions.
     private readonly PresenceSettings _settings;
     private readonly RequestCheck _check;
+    private readonly UnmarkedFields _unmarkedFields;
     private readonly Owner.LeaseOwner _owner;
 
     private PresenceClient(ActorSystem system, PresenceSettings settings, PresenceClientOptions options, Owner.LeaseOwner owner)
@@ -46,6 +47,7 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
         _system = system;
         _settings = settings;
         _check = new RequestCheck(settings);
+        _unmarkedFields = PresenceTrackerExtension.UnmarkedFieldsOf(system);
         _owner = owner;
         system.Settings.InjectTopLevelFallback(DistributedPubSub.DefaultConfig());
         PresenceSerializer.Of((ExtendedActorSystem)system); // Registers the serializer.
@@ -123,7 +125,12 @@ public sealed class PresenceClient : IAsyncDisposable, IDisposable
         TMeta meta,
         CancellationToken cancellationToken = default
     ) =>
-        await TrackOrUpdateAsync(topic, key, Metas.From(meta, PresenceJsonSetup.Of(_system)?.Options, nameof(meta)), cancellationToken)
+        await TrackOrUpdateAsync(
+                topic,
+                key,
+                Metas.From(meta, PresenceJsonSetup.Of(_system)?.Options, nameof(meta), _unmarkedFields),
+                cancellationToken
+            )
             .ConfigureAwait(false);
 
     /// <summary>Immediately removes a presence that this program tracked.</summary>

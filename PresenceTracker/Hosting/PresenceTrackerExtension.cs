@@ -10,6 +10,7 @@ using PresenceTracker.Diagnostics;
 using PresenceTracker.Discovery;
 using PresenceTracker.Gateway;
 using PresenceTracker.Hosting;
+using PresenceTracker.Load;
 using PresenceTracker.Moderation;
 using PresenceTracker.Security;
 using PresenceTracker.Transport;
@@ -97,6 +98,11 @@ public sealed class PresenceTrackerExtension : IExtension
         }
     }
 
+    internal static UnmarkedFields UnmarkedFieldsOf(ActorSystem system) =>
+        new(PresenceJsonSetup.Of(system)?.Options ?? ApplicationJson.Options, write =>
+            write(Logging.GetLogger(system, typeof(Tracker)).AsLogger())
+        );
+
     private static NodeRuntime CreateRuntime(ExtendedActorSystem system, PresenceSettings settings, PresenceNode.SystemSetup? nodeSetup)
     {
         LocalSerializer.Register(system);
@@ -108,6 +114,13 @@ public sealed class PresenceTrackerExtension : IExtension
         {
             Ports = new PeerPorts(clock, HandshakeTrial.For(system)) { Resolver = PeerResolver.For(system.Settings.Config), Link = link },
             Json = PresenceJsonSetup.Of(system),
+            UnmarkedFields = UnmarkedFieldsOf(system),
+
+            // A real stall must not extend the deadlines of a test's clock.
+            Load =
+                system.Scheduler is TimeProviderScheduler scheduler && !scheduler.Follows(clock)
+                    ? ProcessLoad.Unsampled(clock)
+                    : ProcessLoad.Shared,
             LeaseOptions = nodeSetup?.LeaseOptions ?? new(),
             RandomSeed = RandomUInt64(),
         };

@@ -50,6 +50,13 @@ internal sealed class TimeProviderScheduler : SchedulerBase, IDateTimeOffsetNowT
         }
     }
 
+    /// <summary>Whether this scheduler has the timestamps of the given clock. A test's clock does not; one that only shifts the date does.</summary>
+    public bool Follows(TimeProvider clock)
+    {
+        var (before, own) = (clock.GetTimestamp(), _clock.GetTimestamp());
+        return before <= own && own <= clock.GetTimestamp();
+    }
+
     /// <summary>
     /// Runs all pending one-time actions now, as Akka.NET's scheduler does. Dispatchers rely on that to stop their threads.
     /// </summary>

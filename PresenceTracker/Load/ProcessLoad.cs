@@ -25,7 +25,7 @@ internal sealed class ProcessLoad
     private readonly DelayProbe _probe;
     private readonly BusyScore _busy;
     private readonly HeapPressure _heap;
-    private readonly ITimer _timer;
+    private readonly ITimer? _timer;
     private volatile Action<LoadSample>? _sampled;
     private volatile LoadSample _latest = LoadSample.Idle;
     private int _waiting;
@@ -33,12 +33,12 @@ internal sealed class ProcessLoad
     private MonotonicTime? _lastStallAt;
 
     /// <param name="sampler">A clock whose timers do not need the thread pool, and whose callbacks never overlap.</param>
-    public ProcessLoad(TimeProvider clock, TimeProvider sampler, IRuntimeSensor sensor)
+    public ProcessLoad(TimeProvider clock, TimeProvider? sampler, IRuntimeSensor sensor)
     {
         (_clock, _sensor) = (clock, sensor);
         (_probe, _busy, _heap) = (new(clock, sensor, SampleInterval), new(clock, sensor.Enqueue), new(sensor));
         LowPriority = new(clock, sensor);
-        _timer = sampler.CreateTimer(_ => Sample(), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer = sampler?.CreateTimer(_ => Sample(), state: null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>Raised on the sampling thread, four times per second. Handlers must not block.</summary>
@@ -51,7 +51,7 @@ internal sealed class ProcessLoad
                 if (_sampled is null)
                 {
                     _probe.Start();
-                    _timer.Change(SampleInterval, SampleInterval);
+                    _timer?.Change(SampleInterval, SampleInterval);
                 }
 
                 _sampled += value;
@@ -62,7 +62,7 @@ internal sealed class ProcessLoad
             lock (_gate)
             {
                 if ((_sampled -= value) is null)
-                    _timer.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+                    _timer?.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
             }
         }
     }
@@ -90,6 +90,9 @@ internal sealed class ProcessLoad
 
     /// <summary>The earliest sign of load: whether any work is waiting for a thread right now.</summary>
     public bool HasQueuedWork => _sensor.HasQueuedWork;
+
+    /// <summary>Returns a load that stays idle, for a node on a test's clock. A real stall must not extend its deadlines.</summary>
+    public static ProcessLoad Unsampled(TimeProvider clock) => new(clock, sampler: null, new RuntimeSensor());
 
     /// <inheritdoc cref="BusyScore.IsBusy"/>
     public bool IsBusy() => _busy.IsBusy();

@@ -21,12 +21,12 @@ internal static class MessageCheck
     }
 
     /// <exception cref="InvalidPayloadException">The value does not serialize to JSON.</exception>
-    public static byte[] Serialize<TPayload>(TPayload payload, JsonSerializerOptions options)
+    public static byte[] Serialize<TPayload>(TPayload payload, JsonSerializerOptions options, UnmarkedFields? unmarked = null)
     {
         // Serialization runs the caller's getters and converters, which can throw any exception.
         try
         {
-            return PolymorphicJson.Serialize(payload, options);
+            return PolymorphicJson.Serialize(payload, options, unmarked);
         }
         catch (Exception unserializable)
         {

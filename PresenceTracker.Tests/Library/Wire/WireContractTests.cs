@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Google.Protobuf.Reflection;
 using PresenceTracker.Wire.Schema;
 
@@ -8,20 +7,7 @@ namespace PresenceTracker.Tests.Library.Wire;
 public sealed class WireContractTests
 {
     [Fact]
-    public void The_wire_format_matches_the_approved_file()
-    {
-        var approved = File.ReadAllText(ApprovedPath());
-        var actual = Contract();
-        if (approved != actual)
-        {
-            var added = actual.Split('\n').Except(approved.Split('\n')).Select(line => "+ " + line);
-            var gone = approved.Split('\n').Except(actual.Split('\n')).Select(line => "- " + line);
-            Assert.Fail(
-                $"The wire format has changed:\n{string.Join('\n', gone.Concat(added))}\n\nIf that is intended, this is the new "
-                    + $"text:\n{actual}"
-            );
-        }
-    }
+    public void The_wire_format_matches_the_approved_file() => Approved.Verify("wire", Contract());
 
     [Fact]
     public void Every_manifest_names_a_message_of_the_schema() =>
@@ -61,7 +47,4 @@ public sealed class WireContractTests
             _ => type,
         };
     }
-
-    private static string ApprovedPath([CallerFilePath] string path = "") =>
-        Path.Combine(Path.GetDirectoryName(path)!, "wire.approved.txt");
 }
