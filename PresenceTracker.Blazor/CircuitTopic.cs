@@ -97,7 +97,8 @@ internal sealed class CircuitTopic(CircuitPresence page, string topic, string ke
         if (!_isPending || !IsListed)
             return TrackIfPendingAsync();
 
-        var shedding = _session!.Registry.Shedding;
+        _session!.Registry.CountUpdate();
+        var shedding = _session.Registry.Shedding;
         (_updates ??= new(TimeSpan.Zero)).OnReceived(page.Tracker.SystemClock.GetElapsedTime(0), shedding);
         if (!_updates.IsShed)
             return TrackIfPendingAsync();

@@ -9,6 +9,7 @@ return args switch
     [NotesProgram.Name, var seed] => await NotesProgram.RunAsync(seed),
     [AkkaProgram.Name, var options] => await AkkaProgram.RunAsync(JsonSerializer.Deserialize<AkkaProgramOptions>(options)!),
     [BlockingProgram.Name, var link, var hocon] => await BlockingProgram.RunAsync(link, hocon),
+    [CachingProgram.Name, var percent, .. var arguments] => await CachingProgram.RunAsync(int.Parse(percent), arguments),
     [SharedKeyProgram.Name] => await SharedKeyProgram.RunAsync(),
     [SortCultureProgram.Name] => await SortCultureProgram.RunAsync(),
     _ => 0,

@@ -108,6 +108,8 @@ internal sealed partial class RedisLink : INodeLink
                 return;
 
             _log = Logging.GetLogger(system, typeof(RedisLink)).AsLogger();
+            if (_source.SendsOnThreadPool)
+                LogSendsOnThreadPool(_log);
             _time = ClockSetup.SystemClockOf(system);
             _failures = new LogThrottle(_time);
             _discovery = new RedisDiscovery(new SchedulerClock(system));
@@ -345,4 +347,12 @@ internal sealed partial class RedisLink : INodeLink
 
     [LoggerMessage(1303, LogLevel.Information, "Sentinel at {Servers} has promoted another Redis server. This node reconnects to it.")]
     private static partial void LogFailover(ILogger logger, string servers);
+
+    [LoggerMessage(
+        1305,
+        LogLevel.Warning,
+        "This Redis connection sends on the thread pool, so this node's users go offline if the pool is blocked for a few seconds. "
+            + $"To prevent that, call ConnectionMultiplexer.SetFeatureFlag(\"{RedisThreads.FeatureFlag}\", true) before you connect."
+    )]
+    private static partial void LogSendsOnThreadPool(ILogger logger);
 }

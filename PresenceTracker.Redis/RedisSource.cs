@@ -27,6 +27,8 @@ internal sealed class RedisSource
     /// <summary>The configured hosts and ports, for the log.</summary>
     public string Servers { get; private set; }
 
+    public bool SendsOnThreadPool => RedisThreads.SendsOnThreadPool(isBorrowed: _borrowed is not null);
+
     public string ReplicaCause =>
         "The server is a replica, which does not pass messages on to other servers. "
         + (_borrowed is null ? "Unless a failover is in progress, set the connection string to the primary endpoint." : BorrowedRemedy);
@@ -124,8 +126,7 @@ internal sealed class RedisSource
         // The library treats INFO as an administrative command.
         options.AllowAdmin = true;
 
-        // The library's own threads cost a tenth more CPU time than the thread pool, but keep sending while the pool is blocked.
-        options.SocketManager = SocketManager.Shared;
+        RedisThreads.Dedicate(options);
 
         // Disable two library features that would need permissions for a key and for another channel.
         options.TieBreaker = "";

@@ -41,8 +41,9 @@ public sealed partial class Tracker
         _invisibleView = new ClusterView([.. runtime.ViewPairs.Select(pair => pair.Invisible)]);
         _supervisor = supervisor;
         _shards = runtime.Calls;
-        _earlyMessages = new StartupQueue(runtime.Shards, MessageExchange.Options.WaitingBytesMax, () =>
-            runtime.ReportRejected(MessageExchange.QueueFull())
+        Protection = runtime.Settings.OverloadProtection ? runtime.Load : ProcessLoad.Unsampled(runtime.SystemClock);
+        _earlyMessages = new StartupQueue(runtime.Shards, runtime.Settings.MessageSendQueueBytesMax, () =>
+            runtime.ReportRejected(runtime.Messages.QueueFull())
         );
         _connectionLost = ConnectionLost;
         _leases = new LeaseForwarding(runtime, _shards);
@@ -224,6 +225,9 @@ public sealed partial class Tracker
     internal Task Synced => _runtime.Synced;
 
     internal ProcessLoad Load => _runtime.Load;
+
+    /// <summary>The load by which the endpoints shed and reject. It stays idle if overload protection is off.</summary>
+    internal ProcessLoad Protection { get; }
 
     internal PeerPorts Ports => _runtime.Ports;
 

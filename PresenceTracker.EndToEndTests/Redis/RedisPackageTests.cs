@@ -55,6 +55,25 @@ public sealed class RedisPackageTests(PackageFolder packages) : WebServerTest
             DisposeAfterTest(programs.Start(Name, ArgumentsFor($"redis://presence:Hunter2@{redis.AddName().EndPoint}")));
     }
 
+    [Fact]
+    public async Task No_user_leaves_while_a_thread_pool_is_blocked_with_the_newest_client_library()
+    {
+        const string Name = "NewestLibraryBlocked";
+        using var folder = new TestFolder();
+        var programs = await BuildAsync(folder, Name, NewestLibrary);
+        var redis = DisposeAfterTest(await RedisServer.StartAsync());
+        List<ConsoleProcess> nodes = [Start(), Start()];
+        await AssertAllListedAsync(nodes);
+
+        await nodes[0].WriteLineAsync("block");
+        await nodes[0].PrintsAsync("^Unblocked");
+
+        nodes.Add(Start());
+        await AssertAllListedAsync(nodes);
+
+        ConsoleProcess Start() => DisposeAfterTest(programs.Start(Name, ArgumentsFor(redis.Url)));
+    }
+
     private static string[] ArgumentsFor(string connectionString) =>
         ["--urls", "http://127.0.0.1:0", "--ConnectionStrings:redis", connectionString];
 
@@ -92,6 +111,17 @@ public sealed class RedisPackageTests(PackageFolder packages) : WebServerTest
             {{line}}
             var app = builder.Build();
             await app.StartAsync();
+            new Thread(() =>
+            {
+                if (Console.ReadLine() != "block")
+                    return;
+                var unblocked = new ManualResetEvent(false);
+                for (var item = 0; item < 1_000; item++)
+                    ThreadPool.QueueUserWorkItem(_ => unblocked.WaitOne());
+                Thread.Sleep(25_000);
+                unblocked.Set();
+                Console.WriteLine("Unblocked");
+            }) { IsBackground = true }.Start();
 
             var tracker = app.Services.GetRequiredService<Tracker>();
             foreach (var number in Enumerable.Range(0, 2000))

@@ -175,8 +175,9 @@ internal sealed record HostOption(string Name, string? Value, string Default = H
     private static string? PlaceholderFor(ReferenceSetting setting) =>
         setting.Default.Split(' ') switch
         {
-            // Their default, auto, does not show that they take a duration.
+            // Their default, auto, does not show what they take.
             _ when setting.Key is "flush-window" or "last-seen-retention" => "TIME",
+            _ when setting.Key is "messages.send-queue" => "SIZE",
             ["[]"] => "HOST:PORT,...",
             ["off"] => null,
             ["on"] => "on/off",

@@ -3,6 +3,7 @@ using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using PresenceTracker.Diagnostics;
+using PresenceTracker.Load;
 using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Backplane;
@@ -29,6 +30,7 @@ internal sealed partial class BackplaneBudget : NodeMeter
     {
         (Background, Time, _logger) = (tracker.Background, tracker.SystemClock, logger);
         ClientBytesMax = options.Value.ConnectionQueueBytesMax;
+        GroupChangeBytesMax = Math.Max(options.Value.NodeQueueBytesMax / 8, MemoryBudget.Fit(16 * 1024 * 1024));
         Messages = new BytePool(options.Value.NodeQueueBytesMax / 2);
         Copies = new CopyLimiter(options.Value.NodeQueueBytesMax / 2);
         Meter.CreateObservableGauge(
@@ -60,6 +62,9 @@ internal sealed partial class BackplaneBudget : NodeMeter
     public TimeProvider Time { get; }
 
     public long ClientBytesMax { get; }
+
+    /// <summary>For the pending group changes of one hub. The default holds about 60,000.</summary>
+    public int GroupChangeBytesMax { get; }
 
     /// <summary>Queued messages. A message counts once, however many clients wait for it.</summary>
     public BytePool Messages { get; }

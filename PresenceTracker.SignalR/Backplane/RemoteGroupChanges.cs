@@ -1,7 +1,7 @@
-using PresenceTracker.Load;
 using PresenceTracker.Protocol.Messages;
 using PresenceTracker.Protocol.Time;
 using PresenceTracker.SignalR.Backplane.Schema;
+using PresenceTracker.SignalR.Hubs;
 
 namespace PresenceTracker.SignalR.Backplane;
 
@@ -9,19 +9,17 @@ namespace PresenceTracker.SignalR.Backplane;
 /// <remarks>If no node has the connection, an unreachable one may. The change then stays pending, and is resent when one returns.</remarks>
 internal sealed class RemoteGroupChanges(HubNodes nodes)
 {
-    private static readonly int PendingBytesMax = MemoryBudget.Fit(16 * 1024 * 1024); // About 60,000 changes.
-
     private const int ConcurrentRetries = 64;
 
     private static readonly TimeSpan ReplyTimeout = TimeSpan.FromSeconds(30); // The same as in the Redis backplane.
 
     private static readonly TimeSpan TickInterval = TimeSpan.FromMilliseconds(250);
 
-    private readonly PendingGroupChanges _pending = new(PendingBytesMax);
+    private readonly Lazy<PendingGroupChanges> _pending = new(() => new(nodes.Budget.GroupChangeBytesMax));
     private readonly Lock _gate = new();
     private bool _isRetrying;
 
-    public long PendingBytes => _pending.Bytes;
+    public long PendingBytes => _pending.Value.Bytes;
 
     private MonotonicTime Now => new(nodes.Time.GetElapsedTime(0).Ticks);
 
@@ -41,7 +39,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes)
             do
             {
                 lock (_gate)
-                    change = _pending.Stamp(connection, group, isRemoval, nodes.Time.GetUtcNow().UtcTicks, answer?.LaterStamp ?? 0);
+                    change = _pending.Value.Stamp(connection, group, isRemoval, nodes.Time.GetUtcNow().UtcTicks, answer?.LaterStamp ?? 0);
                 answer = await SendAsync(change, timeout.Token).ConfigureAwait(false);
             } while (answer is { LaterStamp: not 0 });
 
@@ -59,13 +57,13 @@ internal sealed class RemoteGroupChanges(HubNodes nodes)
     public void NodeLost()
     {
         lock (_gate)
-            _pending.NodeLost(Now);
+            _pending.Value.NodeLost(Now);
     }
 
     public void NodeReturned()
     {
         lock (_gate)
-            _pending.NodeReturned(Now);
+            _pending.Value.NodeReturned(Now);
     }
 
     /// <summary>Runs until nothing is pending. <c>Tick</c> drops all changes once no node has been missing for five minutes.</summary>
@@ -77,8 +75,8 @@ internal sealed class RemoteGroupChanges(HubNodes nodes)
             IReadOnlyList<StampedGroupChange> due;
             lock (_gate)
             {
-                due = _pending.Tick(Now, IsNodeMissing);
-                _isRetrying = _pending.Bytes > 0;
+                due = _pending.Value.Tick(Now, IsNodeMissing);
+                _isRetrying = _pending.Value.Bytes > 0;
                 if (!_isRetrying)
                     return;
             }
@@ -100,8 +98,8 @@ internal sealed class RemoteGroupChanges(HubNodes nodes)
         var isNodeMissing = IsNodeMissing;
         lock (_gate)
         {
-            var isAccepted = _pending.NotFound(change, Now, isNodeMissing);
-            if (_pending.Bytes > 0 && !_isRetrying)
+            var isAccepted = _pending.Value.NotFound(change, Now, isNodeMissing);
+            if (_pending.Value.Bytes > 0 && !_isRetrying)
             {
                 _isRetrying = true;
                 using (ExecutionContext.SuppressFlow())
@@ -116,8 +114,8 @@ internal sealed class RemoteGroupChanges(HubNodes nodes)
         throw new LimitExceededException(
             "group changes for unreachable servers",
             "the queue is full",
-            $"at most {PendingBytesMax} bytes",
-            "none"
+            $"at most {nodes.Budget.GroupChangeBytesMax} bytes",
+            nameof(PresenceHubOptions.NodeQueueBytesMax)
         )
         {
             IsTemporary = true,
@@ -140,7 +138,7 @@ internal sealed class RemoteGroupChanges(HubNodes nodes)
         if (answer is not null)
         {
             lock (_gate)
-                _pending.Confirm(change);
+                _pending.Value.Confirm(change);
         }
 
         return answer;

@@ -67,7 +67,7 @@ internal sealed class ConnectionGate(IServiceProvider services)
             Misrouted?.Invoke();
         return Refusal.Stopping;
 
-        async ValueTask<bool> IsFullAsync() => needsMemory && !await Tracker.Load.TryAdmitAsync().ConfigureAwait(false);
+        async ValueTask<bool> IsFullAsync() => needsMemory && !await Tracker.Protection.TryAdmitAsync().ConfigureAwait(false);
     }
 
     /// <summary>Registers an admitted connection.</summary>
@@ -84,6 +84,9 @@ internal sealed class ConnectionGate(IServiceProvider services)
             connection.Close();
         return connection;
     }
+
+    /// <inheritdoc cref="Load.ProcessLoad.CountConnection"/>
+    public IDisposable CountMemory() => Tracker.Load.CountConnection();
 
     public void Remove(LiveConnection connection)
     {

@@ -21,7 +21,7 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
 
     private readonly MemberSet<FeedSubscriber> _subscribers = new();
     private readonly Channel<FeedSubscriber> _joining = Channel.CreateUnbounded<FeedSubscriber>(new() { SingleReader = true });
-    private readonly BatchWindow _window = new(feeds.Options, feeds.Tracker.Load);
+    private readonly BatchWindow _window = new(feeds.Options, feeds.Tracker.Protection);
     private readonly CancellationTokenSource _end = new();
 
     private readonly SemaphoreSlim _deliveryLock = new(1, 1);
@@ -164,8 +164,8 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
             }
 
             // A node's failure changes all topics at once, and each write holds a buffer until it is sent. So topics wait for each other.
-            if (feeds.Tracker.Load.Latest.Heap != HeapState.HasRoom)
-                await feeds.Tracker.Load.LowPriority.YieldAsync().ConfigureAwait(false);
+            if (feeds.Tracker.Protection.Latest.Heap != HeapState.HasRoom)
+                await feeds.Tracker.Protection.LowPriority.YieldAsync().ConfigureAwait(false);
 
             var now = Clock.GetTimestamp();
             await _deliveryLock.WaitAsync(_end.Token).ConfigureAwait(false);

@@ -31,7 +31,7 @@ internal sealed partial class TopicFeeds : IDisposable
             {
                 FollowAsync = FollowAsync,
                 CountInterval = options.CountInterval,
-                PauseAfter = new BatchWindow(options, tracker.Load).ForSize,
+                PauseAfter = new BatchWindow(options, tracker.Protection).ForSize,
                 EnrichAsync = enricher.FetchAsync,
                 OnTooManyGroups = OnTooManyGroups,
             }

@@ -61,6 +61,7 @@ internal sealed class EventStream(string topic, TopicFeed? feed, MetaExtras extr
         try
         {
             using var end = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, client.Closed);
+            using var memory = client.Request.Gate.CountMemory();
             using var live = client.Request.Gate.Open(end.Cancel); // Registers the stream, so that a shutdown can close it.
             Begin(context);
             await write(writer, end).ConfigureAwait(false);

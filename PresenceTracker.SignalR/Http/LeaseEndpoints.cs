@@ -36,9 +36,9 @@ internal static class LeaseEndpoints
 
     /// <summary>A node near its memory limit still renews and updates leases, but accepts no new ones.</summary>
     public static ValueTask<bool> HasRoomForAsync(TrackRequest track, Tracker tracker) =>
-        tracker.Load.Latest.Heap == HeapState.HasRoom || tracker.GetAllByKey(track.Topic, track.Key, track.Owner.Id).Count > 0
+        tracker.Protection.Latest.Heap != HeapState.HasRoom && tracker.GetAllByKey(track.Topic, track.Key, track.Owner.Id).Count > 0
             ? new(true)
-            : tracker.Load.TryAdmitAsync();
+            : tracker.Protection.TryAdmitAsync();
 
     public static async Task<Results<NoContent, ProblemHttpResult>> UntrackAsync(
         PathName topic,

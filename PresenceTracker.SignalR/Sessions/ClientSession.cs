@@ -130,7 +130,7 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
     {
         var before = _shedBeforeYield;
         _shedBeforeYield = Driver.Core.ShedUpdates;
-        return before == _shedBeforeYield ? null : Tracker.Load.LowPriority.YieldAsync();
+        return before == _shedBeforeYield ? null : Tracker.Protection.LowPriority.YieldAsync();
     }
 
     public void Close(Refusal reason) => Driver.Apply(core => core.Close(reason));

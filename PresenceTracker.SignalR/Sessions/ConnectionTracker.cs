@@ -41,7 +41,7 @@ internal sealed class ConnectionTracker(Tracker tracker, PresenceHubOptions opti
         // circuit is the application's own connection, and was admitted without a memory check.
         if (
             attempt.Before?.Spec.Owner is null
-            && !await tracker.Load.TryAdmitAsync().ConfigureAwait(false)
+            && !await tracker.Protection.TryAdmitAsync().ConfigureAwait(false)
             && (session.HasPresence || session.Kind == ClientKind.Blazor)
         )
             Refusal.Full.Throw();

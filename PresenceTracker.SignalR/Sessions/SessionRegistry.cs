@@ -67,7 +67,7 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
     public PresenceHubOptions Options { get; }
 
     public Shedding Shedding =>
-        Options.HasDefaultUpdateInterval && Tracker.Load.Latest.SheddingInterval is { Ticks: > 0 } interval
+        Options.HasDefaultUpdateInterval && Tracker.Protection.Latest.SheddingInterval is { Ticks: > 0 } interval
             ? new(interval, Tracker.SystemClock.GetUtcNow())
             : default;
 
@@ -130,6 +130,8 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
 
     /// <summary>Whether a client may be at the other end of the connection.</summary>
     public bool IsOpen(string id) => _sessions.GetValueOrDefault(id) is { HasLostSocket: false, CloseReason: null, IsAborted: false };
+
+    public void CountUpdate() => Tracker.Protection.Updates.Count(1);
 
     public Refusal? BanOf(string[] userIds, string? topic, string? key) => Bans.RefusalOf(Tracker, userIds, topic, key);
 

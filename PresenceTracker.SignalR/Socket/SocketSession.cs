@@ -80,7 +80,9 @@ internal sealed partial class SocketSession : IPresenceClient
     public static async Task RunAsync(IServiceProvider services, SocketConnection connection, SocketUser user, CancellationToken aborted)
     {
         var session = ActivatorUtilities.CreateInstance<SocketSession>(services, connection, user, aborted);
-        using var live = services.GetRequiredService<ConnectionGate>().Open(session.Stop);
+        var gate = services.GetRequiredService<ConnectionGate>();
+        using var memory = gate.CountMemory();
+        using var live = gate.Open(session.Stop);
         live.Session = () => session.Session;
         await session.RunAsync().ConfigureAwait(false);
     }

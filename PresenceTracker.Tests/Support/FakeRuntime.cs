@@ -15,6 +15,8 @@ internal sealed class FakeRuntime(TimeProvider clock) : IRuntimeSensor
 
     public Action<IThreadPoolWorkItem>? OnEnqueued { get; set; }
 
+    public bool UsesDynamicPgo { get; set; }
+
     public int HeapCount { get; set; } = 1;
 
     public long LiveBytes { get; set; }
@@ -28,6 +30,21 @@ internal sealed class FakeRuntime(TimeProvider clock) : IRuntimeSensor
     public bool HasQueuedWork => ReadDelay > TimeSpan.Zero;
 
     public long RetainedBytes => LiveBytes + GarbageBytes;
+
+    /// <summary>Starts nodes that have this load. No other test may run meanwhile.</summary>
+    public async Task<T> UseAsync<T>(Func<Task<T>> start)
+    {
+        var idle = ProcessLoad.Shared;
+        ProcessLoad.Shared = Load;
+        try
+        {
+            return await start();
+        }
+        finally
+        {
+            ProcessLoad.Shared = idle;
+        }
+    }
 
     public void Enqueue(IThreadPoolWorkItem item) => OnEnqueued?.Invoke(item);
 

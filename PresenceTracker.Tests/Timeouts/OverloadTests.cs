@@ -3,7 +3,6 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.Hosting;
-using PresenceTracker.Load;
 using PresenceTracker.SignalR.Access;
 using PresenceTracker.SignalR.Hubs;
 using PresenceTracker.Tests.Blazor;
@@ -230,6 +229,7 @@ public sealed class OverloadTests : VirtualNodesTest
     public async Task A_full_node_closes_an_own_hub_to_newcomers_only_if_it_uses_presence()
     {
         var node = await StartAsync();
+        await node.PutAsync(Room, "ann");
         var builder = WebApplication.CreateSlimBuilder(["--urls", "http://127.0.0.1:0"]);
         builder.Logging.ClearProviders();
         builder.Services.AddSingleton(node.Node).AddSingleton(node.Tracker).AddSignalR().AddPresence();
@@ -253,6 +253,7 @@ public sealed class OverloadTests : VirtualNodesTest
         var app = await StartSlowAsync();
         var page = DisposeAfterTest(new BlazorPage(DisposeAfterTest(BlazorPage.Application(app.Node)), "ann"));
         await Time.RunAsync(page.ConnectAsync());
+        await app.PutAsync(Room, "bob");
         Runtime.LiveBytes = Runtime.HeapLimit;
         await Time.AdvanceAsync(Seconds(1));
         await Time.RunAsync(page.Presence.JoinAsync(Room));
@@ -274,8 +275,10 @@ public sealed class OverloadTests : VirtualNodesTest
         using var log = new RecordingLoggerProvider("PresenceTracker");
         using var loggers = new LoggerFactory([log]);
         var peer = await StartAppAsync();
-        var node = await WithLoadAsync(() => Task.FromResult(StartNode(Configure, "akka.loglevel = WARNING").Tracker));
+        var node = await Runtime.UseAsync(() => Task.FromResult(StartNode(Configure, "akka.loglevel = WARNING").Tracker));
         await Time.RunAsync(node.Ready);
+        await Time.RunAsync(node.TrackAsync(Room, "ann", LongLease));
+        Assert.True(await Runtime.Load.TryAdmitAsync());
         using var metrics = new MeterProbe(node.Self.Address);
 
         (Runtime.ReadDelay, Runtime.LiveBytes) = cause == "Memory" ? (TimeSpan.Zero, Runtime.HeapLimit) : (Seconds(1), 0);
@@ -301,7 +304,7 @@ public sealed class OverloadTests : VirtualNodesTest
     public async Task A_stall_extends_no_deadline_of_a_node_with_a_fake_clock()
     {
         var clock = new FakeTimeProvider();
-        await using var node = await WithLoadAsync(() => PresenceNode.StartAsync(new() { InMemory = true, TimeProvider = clock }));
+        await using var node = await Runtime.UseAsync(() => PresenceNode.StartAsync(new() { InMemory = true, TimeProvider = clock }));
         await node.Tracker.TrackAsync(Room, "ann", Owner.Connection("c1"));
         node.Tracker.ConnectionLost("c1");
         await node.Tracker.WaitForIdleAsync();
@@ -319,7 +322,9 @@ public sealed class OverloadTests : VirtualNodesTest
     [Fact]
     public async Task A_node_whose_clock_only_shifts_the_date_still_notices_overload()
     {
-        await using var node = await WithLoadAsync(() => PresenceNode.StartAsync(new() { InMemory = true, TimeProvider = new Tomorrow() }));
+        await using var node = await Runtime.UseAsync(() =>
+            PresenceNode.StartAsync(new() { InMemory = true, TimeProvider = new Tomorrow() })
+        );
 
         Runtime.ReadDelay = Seconds(0.2);
         await Time.AdvanceAsync(Seconds(20));
@@ -330,23 +335,8 @@ public sealed class OverloadTests : VirtualNodesTest
     private static bool Shows(HubApp app, string key, int number) =>
         app.Tracker.GetByKey(key).Single().Meta.ToString() == $$"""{"stamped":{{number}}}""";
 
-    // No other test runs meanwhile.
-    private async Task<T> WithLoadAsync<T>(Func<Task<T>> start)
-    {
-        var idle = ProcessLoad.Shared;
-        ProcessLoad.Shared = Runtime.Load;
-        try
-        {
-            return await start();
-        }
-        finally
-        {
-            ProcessLoad.Shared = idle;
-        }
-    }
-
     private Task<HubApp> StartAsync(Action<PresenceHubOptions>? configure = null) =>
-        WithLoadAsync(() =>
+        Runtime.UseAsync(() =>
             StartAppAsync(services =>
                 services.AddSingleton<IPresenceAuthorizer>(_authorizer).Configure(_configureHubs).Configure(configure ?? (_ => { }))
             )
@@ -356,6 +346,9 @@ public sealed class OverloadTests : VirtualNodesTest
     {
         var app = await StartAsync(configure);
         Runtime.ReadDelay = Seconds(0.2);
+
+        // The updates of other clients.
+        Runtime.Load.Sampled += _ => Runtime.Load.Updates.Count(250);
         await Time.AdvanceAsync(Seconds(2));
         return app;
     }

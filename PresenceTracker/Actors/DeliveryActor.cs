@@ -19,7 +19,13 @@ namespace PresenceTracker.Messages;
 internal sealed class DeliveryActor(NodeRuntime runtime) : PeerActor(runtime, Part.Delivery)
 {
     private readonly MessageExchange _exchange = runtime.Messages;
-    private readonly DeliveryPart _part = new(MessageExchange.Options, runtime.StartedAs);
+    private readonly DeliveryPart _part = new(
+        MessageExchange.Options with
+        {
+            WaitingBytesMax = runtime.Settings.MessageSendQueueBytesMax,
+        },
+        runtime.StartedAs
+    );
     private readonly Dictionary<ulong, TaskCompletionSource<ImmutableArray<NodeId>>> _callers = [];
 
     // Holds Send and Find back until this node has caught up and connected to the expected peers, or has waited too long. Null after that.
@@ -159,7 +165,7 @@ internal sealed class DeliveryActor(NodeRuntime runtime) : PeerActor(runtime, Pa
                 break;
             case DeliveryEffect.Rejected(var number):
                 if (_callers.Remove(number, out var refused))
-                    refused.TrySetException(_part.Core.HasDrained ? MessageExchange.Stopping() : MessageExchange.QueueFull());
+                    refused.TrySetException(_part.Core.HasDrained ? MessageExchange.Stopping() : _exchange.QueueFull());
                 break;
             case DeliveryEffect.SkipStalledReaders: // A channel that nobody has read for 2 s loses new messages until it catches up.
                 _handledBytes += _exchange.Channels.Values.Sum(channel => channel.ReleaseIfStalled());

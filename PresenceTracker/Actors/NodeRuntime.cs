@@ -54,7 +54,7 @@ internal sealed class NodeRuntime : INodeContext
         Directory = new NodeDirectory(startedAs);
         Metrics = new PresenceMetrics(Directory);
         Background = new BackgroundTasks(Metrics, () => Events.Log, Stopped, systemClock);
-        Messages = new MessageExchange(this, Metrics);
+        Messages = new MessageExchange(this, Metrics, settings.MessageSendQueueBytesMax);
         StoreHealth = new StoreHealth(Metrics, systemClock);
         Store = store is null ? null : new NodeStore(store, this, Bans, LastSeen, StoreHealth);
         Gauges = new NodeGauges(this);
@@ -182,6 +182,8 @@ internal sealed class NodeRuntime : INodeContext
     }
 
     public void ShardsStarted(IReadOnlyList<IActorRef> shards) => _started.TrySetResult(shards);
+
+    public long EstimatePresenceBytes() => Views.Sum(view => view.EstimatedBytes) + ViewPairs.Sum(pair => pair.Invisible.EstimatedBytes);
 
     /// <summary>Makes <see cref="Ready"/> wait until the task completes or fails. Has no effect if the node is already synced.</summary>
     public void DelayReady(Task prerequisite)

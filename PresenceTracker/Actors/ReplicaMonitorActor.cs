@@ -62,7 +62,7 @@ internal sealed class ReplicaMonitorActor : PartActor
         _discovered = new Discovered([], options.AwaitsMoreSeeds);
 
         // Not a timer of this actor: in an application's actor system, those need the thread pool.
-        var (monitor, overloadLog) = (Self, new OverloadLog(runtime.Load, Log, runtime.SystemClock));
+        var (monitor, overloadLog) = (Self, new OverloadLog(runtime.Load, runtime.Settings.OverloadProtection, Log, runtime.SystemClock));
         _onLoadSampled = sample =>
         {
             if (sample.Delay >= ReadDelay.Min)
@@ -102,6 +102,7 @@ internal sealed class ReplicaMonitorActor : PartActor
 
         Context.System.EventStream.Subscribe(Self, typeof(AssociationEvent));
         Handle(new MembershipInput.Started());
+        Runtime.Load.MeasuringPresences += Runtime.EstimatePresenceBytes;
         Runtime.Load.Sampled += _onLoadSampled;
         if (Runtime.Ports.Link is { } link)
         {
@@ -128,6 +129,7 @@ internal sealed class ReplicaMonitorActor : PartActor
 
     protected override void PostStop()
     {
+        Runtime.Load.MeasuringPresences -= Runtime.EstimatePresenceBytes;
         Runtime.Load.Sampled -= _onLoadSampled;
         Context.System.EventStream.Unsubscribe(Self);
     }

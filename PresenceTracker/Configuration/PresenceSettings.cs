@@ -1,5 +1,6 @@
 using System.Net;
 using Akka.Configuration;
+using PresenceTracker.Load;
 using static System.TimeSpan;
 
 namespace PresenceTracker.Configuration;
@@ -45,6 +46,7 @@ public sealed partial class PresenceSettings
         LeaveGrace = reader.Duration("leave-grace", TimeSpan.Zero, WireLimits.LeaveGraceMax);
         LastSeenRetention = reader.DurationOrAuto("last-seen-retention", FromDays(1), FromDays(36_500));
         SubscriberQueue = reader.Integer("subscriber-queue", 1, 1_000_000);
+        OverloadProtection = reader.Flag("overload-protection");
         OperationLogBytesMax = reader.Bytes("operation-log-size", 4 * 1024, 1024 * 1024 * 1024);
 
         MembershipKind = reader.Choice("membership.kind", "auto", "own", "akka-cluster");
@@ -87,6 +89,8 @@ public sealed partial class PresenceSettings
 
         MessagePort = reader.Integer("message-port", 0, ushort.MaxValue);
         MessageBytesMax = reader.Bytes("messages.size", 1024, WireLimits.TopicMessageBytesMax);
+        MessageSendQueueBytesMax = reader.BytesOrAuto("messages.send-queue", 8 << 20, 1 << 30)
+            ?? Math.Min(64 << 20, MemoryBudget.Fit(256 << 20));
         MessageSubscriberQueueBytesMax = reader.Bytes("messages.subscriber-queue", 1024, 1024 * 1024 * 1024);
     }
 
@@ -319,6 +323,15 @@ public sealed partial class PresenceSettings
 
     /// <summary>The maximum size in bytes of the messages queued for one subscriber. 1 KiB to 1 GiB. Default: 4 MiB.</summary>
     public int MessageSubscriberQueueBytesMax { get; }
+
+    /// <summary>
+    /// The maximum size in bytes of the messages that wait for one other node. 8 MiB to 1 GiB. Default: 64 MiB, or down to a third of that
+    /// with a heap limit below 384 MiB.
+    /// </summary>
+    public int MessageSendQueueBytesMax { get; }
+
+    /// <summary>Whether an overloaded node sheds frequent updates and rejects new clients. Default: true.</summary>
+    public bool OverloadProtection { get; }
 
     internal bool IsAkkaTlsEnabled { get; private set; }
 

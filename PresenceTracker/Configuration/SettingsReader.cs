@@ -115,6 +115,9 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
         return (int)(bytes ?? min);
     }
 
+    /// <returns>Null if the value is <c>auto</c>.</returns>
+    public int? BytesOrAuto(string key, int min, int max) => IsAuto(key) ? null : Bytes(key, min, max);
+
     public TimeSpan Duration(string key, TimeSpan min, TimeSpan max, TimeSpan? preset = null)
     {
         var expected = preset is null ? DurationRange(min, max) : $"{DurationRange(min, max)}, or {AsPreset}";
@@ -126,9 +129,7 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
 
     /// <returns>Null if the value is <c>auto</c>.</returns>
     public TimeSpan? DurationOrAuto(string key, TimeSpan min, TimeSpan max) =>
-        Text(key) is { } value && PlainText.Unquoted(value).Equals(Auto, StringComparison.OrdinalIgnoreCase)
-            ? null
-            : Read(key, $"{DurationRange(min, max)}, or {Auto}", text => Within(TimeText.Parse(text), min, max));
+        IsAuto(key) ? null : Read(key, $"{DurationRange(min, max)}, or {Auto}", text => Within(TimeText.Parse(text), min, max));
 
     public bool Flag(string key) => Read(key, PlainText.Flags, PlainText.Flag) ?? false;
 
@@ -255,4 +256,6 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
     }
 
     private string OriginOf(string key) => values(key)?.Origin ?? key;
+
+    private bool IsAuto(string key) => Text(key) is { } value && PlainText.Unquoted(value).Equals(Auto, StringComparison.OrdinalIgnoreCase);
 }

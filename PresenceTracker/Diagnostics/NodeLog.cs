@@ -292,16 +292,16 @@ internal static partial class NodeLog
     [LoggerMessage(
         1090,
         LogLevel.Warning,
-        "This node is overloaded: work keeps waiting for the thread pool, so frequent meta updates are published less often. "
-            + "If the process is at its CPU limit, raise the limit or add nodes. Otherwise, remove the calls that block its threads."
+        "This node is overloaded: work keeps waiting for the thread pool. "
+            + "If the process is at its CPU limit, {RuntimeRemedy}raise the limit or add nodes. "
+            + "If it is not, remove the calls that block its threads. {Protection}"
     )]
-    public static partial void ThreadPoolOverloaded(this ILogger log);
+    public static partial void ThreadPoolOverloaded(this ILogger log, string runtimeRemedy, string protection);
 
     [LoggerMessage(
         1091,
         LogLevel.Warning,
-        "This node is overloaded: its heap is near the limit of {Megabytes} MB, so new connections and presences are rejected. "
-            + "Raise the memory limit or add nodes."
+        "This node is overloaded: its heap is near the limit of {Megabytes} MB. Raise the memory limit or add nodes. {Protection}"
     )]
-    public static partial void HeapNearlyFull(this ILogger log, long megabytes);
+    public static partial void HeapNearlyFull(this ILogger log, long megabytes, string protection);
 }

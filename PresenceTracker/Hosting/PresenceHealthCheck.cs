@@ -29,7 +29,7 @@ internal sealed class PresenceHealthCheck(Tracker tracker) : IHealthCheck
         if (tracker.Load.Latest.IsSlow)
             problems.Add("The node is overloaded: work keeps waiting for the thread pool.");
         if (tracker.Load.Latest.IsFull)
-            problems.Add("The node is overloaded: its heap is nearly full, so it rejects new clients.");
+            problems.Add("The node is overloaded: its heap is nearly full.");
         return problems.Count == 0 ? HealthCheckResult.Healthy() : HealthCheckResult.Degraded(string.Join(' ', problems));
     }
 }

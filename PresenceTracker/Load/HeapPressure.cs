@@ -3,8 +3,8 @@ using PresenceTracker.Protocol.Time;
 namespace PresenceTracker.Load;
 
 /// <summary>
-/// Decides whether live data has nearly filled the heap. Only a full garbage collection can tell live data from garbage, and a node that
-/// rejects its clients may never cause one. So this class requests one, but only near the limit. Only one thread may sample.
+/// Decides whether live data has nearly filled the heap, and our clients are a real part of it. Only a full garbage collection can tell live
+/// data from garbage, and a node that rejects its clients may never cause one. So this class requests one. Only one thread may sample.
 /// </summary>
 internal sealed class HeapPressure(IRuntimeSensor sensor)
 {
@@ -19,40 +19,51 @@ internal sealed class HeapPressure(IRuntimeSensor sensor)
     private static readonly TimeSpan IdleCollectionInterval = TimeSpan.FromMinutes(1);
 
     private MonotonicTime? _requestedAt;
-    private long? _collectionBeforeRequest;
-    private volatile bool _hasRejected;
+    private MonotonicTime _confirmedAt;
+    private long? _collectionBefore;
+    private volatile bool _hasEndpoints;
+    private volatile bool _hasNewcomer;
     private HeapState _state;
 
     /// <summary>Can be called from any thread.</summary>
-    public void OnRejected() => _hasRejected = true;
+    public void OnNewcomer() => (_hasEndpoints, _hasNewcomer) = (true, true);
 
-    public HeapState Sample(MonotonicTime now)
+    /// <param name="ownBytes">The estimated memory of our clients and presences.</param>
+    public HeapState Sample(long ownBytes, MonotonicTime now)
     {
         // Read before the size, so that the size is not older than a collection that counts as ended.
-        var hasCollected = _collectionBeforeRequest is { } before && sensor.LastFullCollection != before;
+        var hasCollected = _collectionBefore is { } before && sensor.LastFullCollection != before;
         if (hasCollected)
-            _collectionBeforeRequest = null;
+            _collectionBefore = null;
 
+        // While our part is small, a newcomer takes little of what is free, and rejecting it would not save the process.
         var (limit, retained) = (sensor.HeapLimit, sensor.RetainedBytes);
-        var (free, reserve) = (limit - retained, ReserveOf(limit));
-        if (free > reserve + (_state == HeapState.Full ? reserve / 8 : 0))
+        var (free, reserve) = (Math.Max(0, limit - retained), Math.Min(ReserveOf(limit), 2 * ownBytes));
+        if (free >= reserve + (_state >= HeapState.Full ? reserve / 8 : 0))
             return _state = HeapState.HasRoom;
-        if (hasCollected)
-            return _state = HeapState.Full;
 
-        // A reconnect storm can use up the reserve faster than a slow CPU collects.
-        if (_state == HeapState.HasRoom && free < reserve * 7 / 8)
-            _state = HeapState.Checking;
+        var gigabytes = Math.Max(1, retained / Gigabyte);
+        if (hasCollected)
+            (_state, _confirmedAt) = (HeapState.Full, now);
+        else if (_state == HeapState.Full && now - _confirmedAt >= CollectionInterval * gigabytes)
+            _state = HeapState.WasFull;
+        else if (_state == HeapState.HasRoom && free < reserve * 7 / 8)
+            _state = HeapState.Checking; // A reconnect storm can use up the reserve faster than a slow CPU collects.
 
         var interval = _state switch
         {
             HeapState.Checking => UrgentCollectionInterval,
-            HeapState.Full when !_hasRejected => IdleCollectionInterval,
+            HeapState.WasFull when !_hasNewcomer => IdleCollectionInterval,
             _ => CollectionInterval,
         };
-        if (!(now - _requestedAt < interval * Math.Max(1, retained / Gigabyte)))
+        if (!_hasEndpoints)
         {
-            (_requestedAt, _collectionBeforeRequest, _hasRejected) = (now, sensor.LastFullCollection, false);
+            // There is no client to reject, so the runtime's own next collection is soon enough.
+            _collectionBefore ??= sensor.LastFullCollection;
+        }
+        else if (_state != HeapState.Full && !(now - _requestedAt < interval * gigabytes))
+        {
+            (_requestedAt, _collectionBefore, _hasNewcomer) = (now, sensor.LastFullCollection, false);
             sensor.StartFullCollection();
         }
 
@@ -73,4 +84,7 @@ internal enum HeapState
 
     /// <summary>Live data has nearly filled the heap.</summary>
     Full,
+
+    /// <summary>The collection that found the heap full is too old to reject a client by.</summary>
+    WasFull,
 }

@@ -5,6 +5,9 @@ internal interface IRuntimeSensor
 {
     bool HasQueuedWork { get; }
 
+    /// <summary>Whether the JIT compiler instruments hot methods. A process that is short of CPU runs that slow code for minutes.</summary>
+    bool UsesDynamicPgo { get; }
+
     /// <summary>The most heaps that the garbage collector uses: one, or with server GC one for each CPU.</summary>
     int HeapCount { get; }
 

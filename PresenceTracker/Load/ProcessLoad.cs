@@ -13,6 +13,9 @@ internal sealed class ProcessLoad
     // A waiting client uses memory too.
     private const int WaitingMax = 200;
 
+    // A hub connection with one subscription, as measured by FullNodeTests.
+    private const int ConnectionBytes = 28 * 1024;
+
     private static readonly TimeSpan WaitMax = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan SampleInterval = TimeSpan.FromMilliseconds(250);
     private static readonly Lock SharedGate = new();
@@ -29,6 +32,7 @@ internal sealed class ProcessLoad
     private volatile Action<LoadSample>? _sampled;
     private volatile LoadSample _latest = LoadSample.Idle;
     private int _waiting;
+    private long _connections;
     private bool _hasPeerStalled;
     private MonotonicTime? _lastStallAt;
 
@@ -67,6 +71,9 @@ internal sealed class ProcessLoad
         }
     }
 
+    /// <summary>Each node returns the estimated memory of its presences, in bytes. Raised on the sampling thread.</summary>
+    public event Func<long>? MeasuringPresences;
+
     /// <summary>The load that new nodes use. All nodes of a process share its thread pool and heap. Only tests replace it.</summary>
     public static ProcessLoad Shared
     {
@@ -85,40 +92,57 @@ internal sealed class ProcessLoad
     /// <summary>For the reads of a connection whose updates are shed, and for the diffs of a full node.</summary>
     public LowPriorityQueue LowPriority { get; }
 
+    /// <summary>Counts the updates that could be shed.</summary>
+    public UpdateRate Updates { get; } = new();
+
+    /// <inheritdoc cref="IRuntimeSensor.UsesDynamicPgo"/>
+    public bool UsesDynamicPgo => _sensor.UsesDynamicPgo;
+
     /// <inheritdoc cref="IRuntimeSensor.HeapLimit"/>
     public long HeapLimit => _sensor.HeapLimit;
 
     /// <summary>The earliest sign of load: whether any work is waiting for a thread right now.</summary>
     public bool HasQueuedWork => _sensor.HasQueuedWork;
 
-    /// <summary>Returns a load that stays idle, for a node on a test's clock. A real stall must not extend its deadlines.</summary>
+    /// <summary>Returns a load that never reports a stall or overload.</summary>
     public static ProcessLoad Unsampled(TimeProvider clock) => new(clock, sampler: null, new RuntimeSensor());
 
     /// <inheritdoc cref="BusyScore.IsBusy"/>
     public bool IsBusy() => _busy.IsBusy();
+
+    /// <summary>Counts the memory of an admitted connection as ours. Dispose the result once, when the connection has ended.</summary>
+    public IDisposable CountConnection()
+    {
+        Interlocked.Increment(ref _connections);
+        return new CountedConnection(this);
+    }
 
     /// <summary>Records that another node has reported a stall.</summary>
     public void OnPeerStalled() => Volatile.Write(ref _hasPeerStalled, true);
 
     /// <summary>
     /// Returns whether the heap has room for a new client or presence. If garbage may be all that fills it, first waits for its collection.
-    /// After a rejection, the heap is checked again sooner.
     /// </summary>
     public async ValueTask<bool> TryAdmitAsync()
     {
-        if (_latest.Heap == HeapState.Checking)
+        _heap.OnNewcomer();
+        if (_latest.NeedsCollection)
         {
             var left = Interlocked.Increment(ref _waiting) <= WaitingMax ? WaitMax : TimeSpan.Zero;
-            for (; left > TimeSpan.Zero && _latest.Heap == HeapState.Checking; left -= SampleInterval)
+            for (; left > TimeSpan.Zero && _latest.NeedsCollection; left -= SampleInterval)
                 await Task.Delay(SampleInterval, _clock).ConfigureAwait(false);
             Interlocked.Decrement(ref _waiting);
         }
 
-        if (_latest.Heap == HeapState.HasRoom)
-            return true;
+        return _latest.Heap == HeapState.HasRoom;
+    }
 
-        _heap.OnRejected();
-        return false;
+    private long EstimateOwnBytes()
+    {
+        var bytes = Interlocked.Read(ref _connections) * ConnectionBytes;
+        foreach (var measure in Delegate.EnumerateInvocationList(MeasuringPresences))
+            bytes += measure();
+        return bytes;
     }
 
     private void Sample()
@@ -130,8 +154,12 @@ internal sealed class ProcessLoad
                 _readDelay.Record(delay, now);
             if (Interlocked.Exchange(ref _hasPeerStalled, false) || delay >= ReadDelay.Min)
                 _lastStallAt = now;
-            _shedding.Record(TimeSpan.FromTicks(Math.Max(delay.Ticks, LowPriority.Delay.Ticks)), now);
-            _latest = new(delay, _readDelay.Allowance(now), _shedding.Interval, _shedding.IsSustained, _heap.Sample(now))
+
+            // Paused connections prolong shedding. The diffs of a full node wait in the same queue, and must not start it.
+            var paused = _latest.SheddingInterval > TimeSpan.Zero ? LowPriority.Delay : TimeSpan.Zero;
+            _shedding.Record(paused > delay ? paused : delay, now);
+            var interval = Updates.Sample(delay, now) ? _shedding.Interval : TimeSpan.Zero;
+            _latest = new(delay, _readDelay.Allowance(now), interval, _shedding.IsSustained, _heap.Sample(EstimateOwnBytes(), now))
             {
                 ExpectsPauses = now - _lastStallAt < ReadDelay.Max,
             };
@@ -141,5 +169,10 @@ internal sealed class ProcessLoad
         {
             // The heap is full for a moment, or a logging provider has thrown. On this thread, that would end the process.
         }
+    }
+
+    private sealed class CountedConnection(ProcessLoad load) : IDisposable
+    {
+        public void Dispose() => Interlocked.Decrement(ref load._connections);
     }
 }

@@ -11,6 +11,8 @@ internal sealed class RuntimeSensor : IRuntimeSensor
 
     public bool HasQueuedWork => ThreadPool.PendingWorkItemCount > 0;
 
+    public bool UsesDynamicPgo => IsOn("TieredCompilation") && IsOn("TieredPGO");
+
     public int HeapCount => GCSettings.IsServerGC ? Environment.ProcessorCount : 1;
 
     public long HeapLimit => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
@@ -31,6 +33,13 @@ internal sealed class RuntimeSensor : IRuntimeSensor
     public void ProbeSocketRead(Action completed) => _ = ProbeAsync(completed);
 
     public void StartFullCollection() => GC.Collect(GC.MaxGeneration, GCCollectionMode.Forced, blocking: false);
+
+    // The runtime does not report these settings. An environment variable overrides the project's property.
+    private static bool IsOn(string setting) =>
+        (Environment.GetEnvironmentVariable($"DOTNET_{setting}") ?? Environment.GetEnvironmentVariable($"COMPlus_{setting}"))
+            is { Length: > 0 } value
+            ? value != "0"
+            : !AppContext.TryGetSwitch($"System.Runtime.{setting}", out var isOn) || isOn;
 
     private static (Stream Reader, Stream Writer) OpenPipe()
     {

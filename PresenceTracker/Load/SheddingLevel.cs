@@ -29,7 +29,7 @@ internal sealed class SheddingLevel
     /// <summary>Zero, or 250 ms times a power of two, so that the intervals of different nodes end together.</summary>
     public TimeSpan Interval => (int)Math.Ceiling(_level) - LevelMin is >= 0 and var doublings ? IntervalMin * (1 << doublings) : default;
 
-    /// <summary>Whether work has still waited too long after ten seconds of shedding. Ends with the shedding.</summary>
+    /// <summary>Whether work has still waited too long ten seconds after the interval rose. Ends when that is zero again.</summary>
     public bool IsSustained { get; private set; }
 
     public void Record(TimeSpan delay, MonotonicTime now)

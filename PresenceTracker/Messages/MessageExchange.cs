@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using PresenceTracker.Diagnostics;
-using PresenceTracker.Load;
 using PresenceTracker.Protocol.Messages;
 using PresenceTracker.Protocol.Node;
 
@@ -18,6 +17,7 @@ internal sealed class MessageExchange
     private const int MessageOverheadBytes = 256;
 
     private readonly INodeContext _node;
+    private readonly int _waitingBytesMax;
     private long _mailboxBytes;
     private long _queuedBytes;
     private volatile bool _hasPeers;
@@ -26,9 +26,9 @@ internal sealed class MessageExchange
     private volatile bool _hasDrained;
     private volatile IReadOnlyList<NodeId> _brokenLinks = [];
 
-    public MessageExchange(INodeContext node, PresenceMetrics metrics)
+    public MessageExchange(INodeContext node, PresenceMetrics metrics, int waitingBytesMax)
     {
-        _node = node;
+        (_node, _waitingBytesMax) = (node, waitingBytesMax);
         Metrics = metrics;
         Groups = new LocalGroups(this);
     }
@@ -36,7 +36,7 @@ internal sealed class MessageExchange
     /// <summary>Raised by the delivery actor with the groups that may have missed messages, or with null for all.</summary>
     public event Action<IReadOnlySet<ulong>?>? MessagesMissed;
 
-    public static DeliveryOptions Options { get; } = new() { WaitingBytesMax = MemoryBudget.Fit(new DeliveryOptions().WaitingBytesMax) };
+    public static DeliveryOptions Options { get; } = new();
 
     public PresenceMetrics Metrics { get; }
 
@@ -70,7 +70,7 @@ internal sealed class MessageExchange
             return Task.CompletedTask;
         if (_hasDrained)
             return Task.FromException(Stopping());
-        if (!hasJoined && QueuedBytes >= Options.WaitingBytesMax)
+        if (!hasJoined && QueuedBytes >= _waitingBytesMax)
             return Task.FromException(QueueFull());
 
         var cost = content.Length + MessageOverheadBytes;
@@ -146,12 +146,12 @@ internal sealed class MessageExchange
     /// <summary>Creates the exception for a send that comes after the node's last message.</summary>
     public static TrackerStoppedException Stopping() => new("it was asked to");
 
-    public static LimitExceededException QueueFull() =>
+    public LimitExceededException QueueFull() =>
         new(
             "messages that wait",
             "the queue is full",
-            $"at most {Options.WaitingBytesMax} bytes per destination node",
-            LimitExceededException.CallLater
+            $"at most {_waitingBytesMax} bytes per destination node",
+            "presence.messages.send-queue"
         )
         {
             IsTemporary = true,

@@ -11,11 +11,16 @@ namespace PresenceTracker.Reading;
 /// <param name="lastSeen">Records the leaves; null if last-seen times are not needed.</param>
 internal sealed class ShardView(LastSeenTimes? lastSeen = null)
 {
+    // Rough sizes, without the text of keys and metas.
+    private const int PresenceBytes = 300;
+    private const int TopicBytes = 500;
+
     private readonly ConcurrentDictionary<string, TopicView> _topics = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<ReplicaId, ulong> _contexts = new();
     private readonly ConcurrentDictionary<string, int> _presencesOfNode = new(StringComparer.Ordinal);
     private (string? Address, int Change) _pendingCount;
     private long _presenceCount;
+    private long _presenceBytes;
     private int _topicCount;
     private int _applicationTopicCount;
     private long _version;
@@ -24,6 +29,8 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
 
     /// <summary>Excludes the <see cref="ReservedTopics"/>, as do <see cref="Changes"/> and <see cref="PresencesOf"/>.</summary>
     public long PresenceCount => Volatile.Read(ref _presenceCount);
+
+    public long EstimatedBytes => Volatile.Read(ref _presenceBytes) + ((long)ApplicationTopicCount * TopicBytes);
 
     // Counted separately, because ConcurrentDictionary.Count takes all of the dictionary's locks.
     public int TopicCount => Volatile.Read(ref _topicCount);
@@ -171,6 +178,8 @@ internal sealed class ShardView(LastSeenTimes? lastSeen = null)
         }
 
         _pendingCount.Change += change;
+        var bytes = PresenceBytes + (presence.Key.Length * sizeof(char)) + presence.Meta.Utf8.Length;
+        Volatile.Write(ref _presenceBytes, _presenceBytes + (change * bytes));
     }
 
     private void FlushPendingCount()

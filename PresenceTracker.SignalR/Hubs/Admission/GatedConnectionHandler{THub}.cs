@@ -40,6 +40,7 @@ internal class GatedConnectionHandler<THub>(
         if (!await _admission.TryAdmitAsync(connection, typeof(THub)).ConfigureAwait(false))
             return;
 
+        using var memory = _admission.CountMemory(typeof(THub));
         using var live = _admission.Open(connection);
         ClientActivity.Watch(connection, live, _time ??= ApplicationClock.Of(services));
         await base.OnConnectedAsync(connection).ConfigureAwait(false);

@@ -74,6 +74,9 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
     public LiveConnection? Open(ConnectionContext connection) =>
         UsesAzure ? null : gate.Open(() => HubClient.End(connection.Features, connection.Abort), connection.ConnectionClosed);
 
+    /// <summary>Counts the memory of a connection as ours, if its hub uses presence. Dispose the result when it has ended.</summary>
+    public IDisposable? CountMemory(Type hub) => _hubs[hub].Memory ? gate.CountMemory() : null;
+
     public bool AppliesToEndpoints(IReadOnlyList<Endpoint> endpoints) => endpoints.Any(IsReplaced);
 
     public Task ApplyAsync(HttpContext httpContext, CandidateSet candidates)

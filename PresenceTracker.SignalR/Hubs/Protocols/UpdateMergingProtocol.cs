@@ -60,6 +60,7 @@ internal sealed class UpdateMergingProtocol(IHubProtocol inner) : HubProtocolDec
         {
             if (!string.IsNullOrEmpty(call.InvocationId))
                 skippedIds.Add(call.InvocationId);
+            Sessions!.CountUpdate();
             call = next;
         }
 

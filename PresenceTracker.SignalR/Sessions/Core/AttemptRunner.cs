@@ -42,6 +42,7 @@ internal sealed class AttemptRunner(Slot slot, SessionCore core, Queue<SessionCa
         if (IsClientUpdate(call, change))
         {
             Updates ??= new(core.Rules.Options.UpdateInterval);
+            core.Rules.CountUpdate();
             Updates.OnReceived(core.Now, core.Rules.Shedding);
             if (Updates.IsShed)
                 core.ShedUpdates++;

@@ -9,6 +9,9 @@ internal interface ISessionRules
 
     Shedding Shedding { get; }
 
+    /// <summary>Counts a client's update toward the rate from which the node sheds.</summary>
+    void CountUpdate();
+
     /// <summary>Returns why the key, or one of these users, may not use the topic; null if they may.</summary>
     /// <param name="topic">Null to consider only bans from all topics.</param>
     Refusal? BanOf(string[] userIds, string? topic, string? key);

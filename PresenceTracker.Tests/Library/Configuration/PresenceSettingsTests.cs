@@ -114,6 +114,8 @@ public sealed class PresenceSettingsTests
             { nameof(PresenceSettings.MessagePort), "0", "message-port = 4054", "4054" },
             { nameof(PresenceSettings.MessageBytesMax), "1048576", "messages.size = 2 KB", "2000" },
             { nameof(PresenceSettings.MessageSubscriberQueueBytesMax), "4194304", "messages.subscriber-queue = 3 KiB", "3072" },
+            { nameof(PresenceSettings.MessageSendQueueBytesMax), "67108864", "messages.send-queue = 8 MiB", "8388608" },
+            { nameof(PresenceSettings.OverloadProtection), "True", "overload-protection = off", "False" },
         };
 
     [Theory]

@@ -13,7 +13,13 @@ public sealed class ProcessLoadTests
     {
         _runtime = new FakeRuntime(_time);
         _runtime.Load.Sampled += _samples.Add;
+        _runtime.Load.MeasuringPresences += () => OwnBytes ?? _runtime.LiveBytes;
+        Assert.True(_runtime.Load.TryAdmitAsync().IsCompleted);
     }
+
+    private long? OwnBytes { get; set; }
+
+    private int UpdatesPerSecond { get; set; } = 1_000;
 
     private LoadSample Latest => _runtime.Load.Latest;
 
@@ -106,6 +112,7 @@ public sealed class ProcessLoadTests
     [Fact]
     public void Low_priority_callers_resume_one_at_a_time_but_all_after_4_s()
     {
+        Run(seconds: 1, delay: 0.2);
         Queue<IThreadPoolWorkItem> pool = [];
         _runtime.OnEnqueued = pool.Enqueue;
         var callers = Enumerable.Range(0, 3).Select(_ => _runtime.Load.LowPriority.YieldAsync()).ToList();
@@ -116,6 +123,52 @@ public sealed class ProcessLoadTests
         Run(seconds: 4);
         pool.Dequeue().Execute();
         Assert.Equal((true, 0, 4), (callers.TrueForAll(caller => caller.IsCompleted), pool.Count, Latest.SheddingInterval.TotalSeconds));
+    }
+
+    [Fact]
+    public void Waiting_low_priority_callers_do_not_start_shedding()
+    {
+        _ = _runtime.Load.LowPriority.YieldAsync();
+
+        Run(seconds: 20);
+
+        Assert.All(_samples, sample => Assert.Equal(LoadSample.Idle, sample));
+    }
+
+    [Fact]
+    public void Few_updates_that_arrive_together_after_a_stall_are_not_shed()
+    {
+        UpdatesPerSecond = 0;
+        Run(seconds: 10.5, delay: 10);
+        _runtime.Load.Updates.Count(1_000);
+        UpdatesPerSecond = 100;
+        Run(seconds: 5);
+
+        Assert.All(_samples, sample => Assert.Equal(TimeSpan.Zero, sample.SheddingInterval));
+    }
+
+    [Fact]
+    public void Shedding_survives_a_dip_in_the_rate_but_ends_after_the_flood_although_the_process_stays_slow()
+    {
+        Run(seconds: 5, delay: 0.2);
+        UpdatesPerSecond = 40;
+
+        Run(seconds: 10, delay: 0.2);
+        Assert.Equal(4, Latest.SheddingInterval.TotalSeconds);
+        Run(seconds: 5, delay: 0.2);
+        Assert.Equal((TimeSpan.Zero, true), (Latest.SheddingInterval, Latest.IsSlow));
+    }
+
+    [Theory]
+    [InlineData(9, false)]
+    [InlineData(11, true)]
+    public void A_node_is_full_only_if_its_own_data_exceeds_half_of_what_is_free(long own, bool isFull)
+    {
+        (_runtime.LiveBytes, OwnBytes) = (80 << 20, own << 20);
+
+        Run(seconds: 0.5);
+
+        Assert.Equal((isFull, isFull ? 1 : 0), (Latest.IsFull, _runtime.LastFullCollection));
     }
 
     [Fact]
@@ -187,6 +240,9 @@ public sealed class ProcessLoadTests
     {
         _runtime.ReadDelay = TimeSpan.FromSeconds(delay);
         for (var step = 0; step < seconds * 20; step++)
+        {
+            _runtime.Load.Updates.Count(UpdatesPerSecond / 20);
             _time.Advance(TimeSpan.FromMilliseconds(50));
+        }
     }
 }

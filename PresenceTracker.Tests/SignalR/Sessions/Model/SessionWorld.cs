@@ -43,6 +43,8 @@ internal sealed class SessionWorld : ISessionRules
 
     public bool Rejects(Meta meta) => meta.StructurallyEquals(MetaOf(RejectedMeta));
 
+    public void CountUpdate() { }
+
     public Refusal? BanOf(string[] userIds, string? topic, string? key) =>
         Banned.Contains(topic ?? "") ? new(PresenceErrorCode.Banned, "Banned.") { IsTrackerBan = true } : null;
 
