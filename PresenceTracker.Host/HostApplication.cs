@@ -85,7 +85,7 @@ internal static partial class HostApplication
         builder.Services.AddHostedService<StartNotice>().AddHostedService<SecretFiles>();
         if (settings.Tokens is { } tokens)
             TokenAuthentication.AddTo(builder.Services, tokens);
-        if (settings is { WebhookUrl: not null, WebhookSecret: not null })
+        if (settings is { WebhookUrl: not null, WebhookSecret: not null } && !DesignTime.IsActive)
             builder.Services.AddHostedService<WebhookService>();
         builder.Services.AddOpenApi(OpenApiDescription.Configure);
         settings.Telemetry.AddTo(builder.Services);

@@ -59,4 +59,65 @@ public sealed class DesignTimeTests
         await tool.PrintsAsync("^Ready$");
         Assert.Empty(Directory.GetFiles(folder.FullName));
     }
+
+    [Theory]
+    [InlineData("GetDocument.Insider", false)]
+    [InlineData("dotnet-swagger", false)]
+    [InlineData("NSwag.AspNetCore.Launcher", false)]
+    [InlineData("ef", false)]
+    [InlineData("App.Tests", true)]
+    public async Task Only_a_design_time_host_creates_no_handler(string entryAssembly, bool runsHandler)
+    {
+        using var program = new CompiledProgram(
+            """
+            using Microsoft.Extensions.DependencyInjection;
+            using Microsoft.Extensions.Hosting;
+            using PresenceTracker;
+            using PresenceTracker.Handlers;
+            using PresenceTracker.Protocol.Presences;
+
+            var builder = Host.CreateEmptyApplicationBuilder(null);
+            builder.Services.AddPresenceTracker(options => options.InMemory = true).AddScopedPresenceHandler<Attendance>();
+            using var host = builder.Build();
+            await host.StartAsync();
+            await host.Services.GetRequiredService<Tracker>().Ready;
+            await host.StopAsync();
+            Console.WriteLine($"Created: {Attendance.WasCreated}");
+
+            sealed class Attendance : IPresenceHandler
+            {
+                public static bool WasCreated;
+                public Attendance() => WasCreated = true;
+                public PresenceHandlerScope Scope => PresenceHandlerScope.OneNode;
+                public ValueTask HandleAsync(PresenceEvent change, KeyChange key, CancellationToken token) => default;
+            }
+            """,
+            assemblyName: entryAssembly
+        );
+
+        await using var tool = program.Start();
+
+        await tool.PrintsAsync($"^Created: {runsHandler}$");
+    }
+
+    [Fact]
+    public async Task A_tracker_in_the_actor_system_of_a_design_time_host_contacts_no_seed()
+    {
+        using var seed = new TcpListener(IPAddress.Loopback, 0);
+        seed.Start();
+        using var program = new CompiledProgram(
+            """
+            var remoting = "akka.actor.provider = remote, akka.remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 }";
+            using var system = Akka.Actor.ActorSystem.Create("app", $"{remoting}\npresence.seeds = [\"{args[0]}\"]");
+            await PresenceTracker.PresenceTrackerExtension.For(system).Tracker.Ready;
+            Console.WriteLine("Ready");
+            """,
+            assemblyName: "GetDocument.Insider"
+        );
+
+        await using var tool = program.Start($"{seed.LocalEndpoint}");
+
+        await tool.PrintsAsync("^Ready$");
+        Assert.False(seed.Pending());
+    }
 }

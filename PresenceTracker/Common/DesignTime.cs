@@ -3,6 +3,7 @@ using System.Reflection;
 namespace PresenceTracker;
 
 /// <summary>Detects the tools that run an application only to inspect it, often as a step of its build.</summary>
+/// <remarks>Their node must have no effects, so it has no handlers, webhooks, store, seeds or discovery.</remarks>
 internal static class DesignTime
 {
     /// <summary>

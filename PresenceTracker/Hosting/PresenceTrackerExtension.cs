@@ -161,8 +161,8 @@ public sealed class PresenceTrackerExtension : IExtension
         }
     }
 
-    // Settings.HasCluster recognizes only one spelling of the provider's type name.
-    private static bool HasCluster(ExtendedActorSystem system) => system.Provider is IClusterActorRefProvider;
+    // Settings.HasCluster recognizes only one spelling of the provider's type name. A design-time tracker joins no cluster.
+    private static bool HasCluster(ExtendedActorSystem system) => system.Provider is IClusterActorRefProvider && !DesignTime.IsActive;
 
     private static bool HasRemoting(ExtendedActorSystem system) => system.Provider.DefaultAddress.Port is not null;
 
@@ -170,7 +170,7 @@ public sealed class PresenceTrackerExtension : IExtension
     private static PresenceSettings ReadSettings(ExtendedActorSystem system, PresenceSettings? inCode)
     {
         List<ConfigurationFault> faults = [];
-        var config = system.Settings.Config;
+        var config = DesignTime.IsActive ? InMemoryConfig.Over(system.Settings.Config) : system.Settings.Config;
         var settings = PresenceSettings.Read(config, faults, system.Name, HasCluster(system), inCode?.DiscoveryCallback, inCode?.Transport);
         if (!HasRemoting(system))
         {

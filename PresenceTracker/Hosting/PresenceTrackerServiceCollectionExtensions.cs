@@ -79,6 +79,9 @@ public static class PresenceTrackerServiceCollectionExtensions
     {
         CallbackLifetimes.AddTo(services);
         services.TryAddSingleton<RegisteredHandlers>();
+        if (DesignTime.IsActive)
+            return services;
+
         return services.AddHostedService(provider =>
             ActivatorUtilities.CreateInstance<PresenceHandlerService>(provider, provider.GetRequiredService<RegisteredHandlers>().All)
         );
