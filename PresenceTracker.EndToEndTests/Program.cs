@@ -1,4 +1,5 @@
 using PresenceTracker.EndToEndTests.AkkaNet;
+using PresenceTracker.EndToEndTests.Deployments;
 using PresenceTracker.EndToEndTests.Host;
 using PresenceTracker.EndToEndTests.Load;
 
@@ -7,6 +8,7 @@ return args switch
 {
     ["node"] => await NodeProgram.RunAsync(),
     [NotesProgram.Name, var seed] => await NotesProgram.RunAsync(seed),
+    [OrdersProgram.Name, .. var arguments] => await OrdersProgram.RunAsync(arguments),
     [AkkaProgram.Name, var options] => await AkkaProgram.RunAsync(JsonSerializer.Deserialize<AkkaProgramOptions>(options)!),
     [BlockingProgram.Name, var link, var hocon] => await BlockingProgram.RunAsync(link, hocon),
     [CachingProgram.Name, var percent, .. var arguments] => await CachingProgram.RunAsync(int.Parse(percent), arguments),

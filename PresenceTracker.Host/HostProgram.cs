@@ -77,6 +77,7 @@ internal static class HostProgram
             .. _signals,
             PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop),
             PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop),
+            PosixSignalRegistration.Create(PosixSignal.SIGHUP, Stop),
         ];
         var hasStarted = false;
         try

@@ -101,10 +101,10 @@ internal sealed class DepartureSimulation
         switch (_kind)
         {
             case DepartureKind.Leave when Departing.Reporter is { } reporter:
-                reporter.Stop(then: () => Departing.Tell(Part.Coordinator, new MembershipInput.LeaveRequested()));
+                reporter.Stop(then: Leave);
                 break;
             case DepartureKind.Leave:
-                Departing.Tell(Part.Coordinator, new MembershipInput.LeaveRequested());
+                Leave();
                 break;
             case DepartureKind.Partition:
                 EachLink((from, to) => _cluster.Network.Block(from, to, FaultKind.Partition));
@@ -129,6 +129,26 @@ internal sealed class DepartureSimulation
         if (_kind != DepartureKind.Partition)
             Kick(_crowd.FindLast(user => !user.IsInTime));
         Advance(end - _cluster.Events.Now);
+    }
+
+    // Half of the applications still have work. Their node withdraws, and later leaves or is killed.
+    private void Leave()
+    {
+        if (_prng.Chance(0.5))
+        {
+            RequestLeave();
+            return;
+        }
+
+        _cluster.Coverage.Add("withdrawal");
+        Departing.Tell(Part.Coordinator, new MembershipInput.WithdrawalRequested());
+        Departing.Reporter?.Drain();
+        _cluster.Events.After(
+            TimeSpan.FromSeconds(_prng.Between(1.0, 30)),
+            _prng.Chance(0.5) ? RequestLeave : () => Departing.End("crash")
+        );
+
+        void RequestLeave() => Departing.Tell(Part.Coordinator, new MembershipInput.LeaveRequested());
     }
 
     private void Kick(DepartedUser? user)

@@ -1,8 +1,9 @@
+using PresenceTracker.Protocol.Node;
 using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker;
 
-// Supports the drain: at shutdown, the client endpoints move their clients to other nodes before this node leaves.
+// The steps before a hosted node leaves: the endpoints move their clients to other nodes (the drain), and it withdraws its presences.
 public sealed partial class Tracker
 {
     // Added to leave graces during a drain, so that none runs out before the node leaves. No drain takes this long.
@@ -10,6 +11,7 @@ public sealed partial class Tracker
 
     // Not disposed, because it has no timer.
     private readonly CancellationTokenSource _stopping = new();
+    private readonly TaskCompletionSource _withdrawn = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>
     /// Canceled when a graceful shutdown begins: before the node moves its clients to other nodes, and before it leaves the cluster. A
@@ -28,7 +30,21 @@ public sealed partial class Tracker
     internal bool IsShuttingDown => IsDraining || HostShutdown is { Started.IsCancellationRequested: true };
 
     /// <summary>Like <see cref="IsReady"/>, but also true while the node drains.</summary>
-    internal bool IsInSync => _runtime.IsReady;
+    internal bool IsInSync => _runtime.IsReady && !Withdrawn.IsCompleted;
+
+    /// <summary>Completes if <see cref="WithdrawAsync"/> does. A node that stops quickly leaves without that step.</summary>
+    internal Task Withdrawn => _withdrawn.Task;
+
+    /// <summary>Raised before this node's presences end on other nodes, which waits for the returned tasks. May be raised twice.</summary>
+    internal event Func<Task>? Departing;
+
+    /// <inheritdoc cref="MembershipInput.WithdrawalRequested"/>
+    private async Task WithdrawAsync()
+    {
+        await RaiseAsync(Departing).ConfigureAwait(false);
+        _runtime.TellUnlessStopped(Part.Coordinator, new MembershipInput.WithdrawalRequested());
+        _withdrawn.TrySetResult();
+    }
 
     /// <summary>Runs the callbacks of <see cref="Stopping"/>, unless they have already run.</summary>
     internal void NotifyStopping()

@@ -16,6 +16,7 @@ public sealed partial class Tracker
     public string? WhyNotReady =>
         IsReady ? null
         : Stopped.IsCompletedSuccessfully ? $"The node has stopped: {Stopped.Result}."
+        : Withdrawn.IsCompleted ? "The node is stopping, and is waiting for the application's requests and services."
         : IsDraining ? "The node is stopping, and is draining its connections."
         : Ready.IsCompletedSuccessfully ? "Some topics are unavailable because their shard crashed repeatedly. Restart the node."
         : IsTransportFailing ? $"The node is not connected to {Settings.Transport!.Name}. The node's log has the cause."

@@ -60,7 +60,7 @@ public sealed partial class Tracker
     public Task Ready => _runtime.Ready;
 
     /// <summary>
-    /// Whether <see cref="Ready"/> has completed, the node is running and not draining its connections, and all of its shards are
+    /// Whether <see cref="Ready"/> has completed, the node is running and not shutting down, and all of its shards are
     /// available. A shard is the part of a node that handles a subset of the topics.
     /// </summary>
     public bool IsReady => IsInSync && !IsDraining;
@@ -301,8 +301,7 @@ public sealed partial class Tracker
         if (!Interlocked.Exchange(ref _isLeaving, true) && !Stopped.IsCompleted)
         {
             // The handlers go first, because the application can still publish messages while they run.
-            var notified = Task.WhenAll(Leaving?.GetInvocationList().Cast<Func<Task>>().Select(handler => handler()) ?? []);
-            await notified.ConfigureAwait(false);
+            await RaiseAsync(Departing + Leaving).ConfigureAwait(false);
             if (_runtime.Shards.IsCompleted)
             {
                 // A message handler that blocks must not prevent the shutdown.
@@ -325,13 +324,23 @@ public sealed partial class Tracker
     /// first: see <see cref="ShutdownAwareReads"/>.
     /// </summary>
     /// <param name="clock">The host's clock.</param>
-    internal async Task LeaveWithHostAsync(TimeProvider clock)
+    /// <param name="workEnded">If this takes longer, the node withdraws its presences, and leaves only when it completes.</param>
+    internal async Task LeaveWithHostAsync(TimeProvider clock, Task? workEnded = null)
     {
         NotifyStopping();
         if (!Volatile.Read(ref _isLeaving))
             _runtime.HostClock ??= clock;
 
         await (HostShutdown?.CloseServerAsync() ?? Task.CompletedTask).ConfigureAwait(false);
+        if (workEnded is { IsCompleted: false } && !Volatile.Read(ref _isLeaving) && !Stopped.IsCompleted)
+        {
+            await WithdrawAsync().ConfigureAwait(false);
+            await Task.WhenAny(workEnded, Stopped).ConfigureAwait(false);
+        }
+
         await LeaveAsync(CancellationToken.None).ConfigureAwait(false);
     }
+
+    private static Task RaiseAsync(Func<Task>? handlers) =>
+        Task.WhenAll(handlers?.GetInvocationList().Cast<Func<Task>>().Select(handler => handler()) ?? []);
 }

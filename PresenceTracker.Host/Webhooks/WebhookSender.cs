@@ -35,6 +35,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
     private readonly Lock _gate = new();
 
     private bool _isFailing;
+    private long _deliveredCount;
 
     // Retry-After and 410 are about the endpoint, so they apply to the batches of all shards.
     private long _pausedUntilTicks;
@@ -95,6 +96,8 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
     /// <summary>Completes when the receiver has answered 410, which asks for no more requests.</summary>
     public Task Gone => _gone.Task;
 
+    public long DeliveredCount => Volatile.Read(ref _deliveredCount);
+
     private TimeSpan Now => _clock.GetElapsedTime(0);
 
     public void CountDropped(int count) => _dropped.Add(count, _meter.Node);
@@ -138,6 +141,7 @@ internal sealed partial class WebhookSender : IEventReceiver, IDisposable
             if (error is null)
             {
                 _sent.Add(count, _meter.Node);
+                Interlocked.Add(ref _deliveredCount, count);
 
                 // Only a repeated delivery proves a recovery, because a new batch can succeed while the receiver keeps rejecting another.
                 if ((isRetry || !isFirst) && Interlocked.Exchange(ref _isFailing, false))

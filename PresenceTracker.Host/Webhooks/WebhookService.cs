@@ -9,6 +9,7 @@ internal sealed class WebhookService : IHostedLifecycleService, IDisposable
     private readonly Tracker _tracker;
     private readonly WebhookSender _sender;
     private readonly EventReporter _reporter;
+    private bool _hasStopped;
 
     public WebhookService(HostSettings settings, Tracker tracker, ILogger<WebhookSender> logger)
     {
@@ -33,7 +34,12 @@ internal sealed class WebhookService : IHostedLifecycleService, IDisposable
         return Task.CompletedTask;
     }
 
-    public async Task StopAsync(CancellationToken cancellationToken) => _sender.CountDropped(await _reporter.StopAsync(cancellationToken));
+    public async Task StopAsync(CancellationToken cancellationToken)
+    {
+        var undelivered = await _reporter.StopAsync(cancellationToken);
+        if (!Interlocked.Exchange(ref _hasStopped, true))
+            _sender.CountDropped(undelivered);
+    }
 
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 

@@ -52,7 +52,7 @@ internal sealed class BanListing(NodeId self, BanTable table, TableSync<BanKey, 
     /// <summary>Checks the differing keys again, and writes the missing leases for which this node is chosen.</summary>
     public void Repair(long now)
     {
-        NodeId[] nodes = [self, .. sync.LivePeers];
+        NodeId[] nodes = [self, .. sync.StayingPeers];
         foreach (var key in _differing.ToList())
         {
             if (!Reconcile(key, writesMissing: ActingNode.Choose(nodes, key.Key) == self, now))

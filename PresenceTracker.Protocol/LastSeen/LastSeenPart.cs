@@ -47,6 +47,9 @@ public sealed class LastSeenPart
     private bool _awaitsTransfer;
     private bool _hasHandedOver;
 
+    // This node's users were last seen no later than this, although it lists them until it leaves.
+    private long _withdrewAt = long.MaxValue;
+
     // During the handover, the number of shards whose departures are missing.
     private int? _awaitedShards;
 
@@ -139,6 +142,7 @@ public sealed class LastSeenPart
             {
                 var silence = TimeSpan.Zero;
                 var hasTimedOut = silences?.TryGet(presence.Id, out silence) == true;
+                silence = TimeSpan.FromTicks(Math.Max(silence.Ticks, now - _withdrewAt));
                 Replace(key, listedAt: now, Math.Max(since, now - silence.Ticks), hasTimedOut, now);
             }
             else if (_pauses.StartOfRecent(now, within: presence.LeaveGrace.Ticks + _options.SilenceMax.Ticks) is { } pausedAt)
@@ -193,6 +197,9 @@ public sealed class LastSeenPart
                 _awaitsTransfer = true;
                 if (!_sync.HasNeighborsTables)
                     context.Schedule(new TransferOverdue(), _options.TransferTimeout);
+                break;
+            case MembershipInput.WithdrawalRequested:
+                _withdrewAt = _utcNow();
                 break;
             case HandoverBegan(var shards):
                 BeginHandover(shards, context);

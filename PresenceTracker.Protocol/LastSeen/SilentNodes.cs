@@ -3,7 +3,7 @@ using PresenceTracker.Protocol.Replication;
 
 namespace PresenceTracker.Protocol.LastSeen;
 
-/// <summary>Records when each node was suspected or left, in UTC ticks. Its users count as last seen at that time.</summary>
+/// <summary>Records when each node was suspected, withdrew or left, in UTC ticks. Its users count as last seen at that time.</summary>
 internal sealed class SilentNodes
 {
     // Longer than any sensible leave grace (the time for which a presence stays listed after its connection is lost).
@@ -21,6 +21,7 @@ internal sealed class SilentNodes
         {
             MembershipEffect.NodeSuspected(var node) => node,
             MembershipEffect.NodeDown(var node) => node,
+            MembershipEffect.NodeWithdrew(var node) => node,
             MembershipEffect.NodeRemoved(var node, _) => node,
             _ => null,
         };

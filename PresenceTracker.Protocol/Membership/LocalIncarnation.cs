@@ -30,6 +30,8 @@ internal sealed class LocalIncarnation(NodeId self)
 
     public void RefuteAbove(ulong refutation) => Record = Record with { Refutation = refutation + 1 };
 
+    public void Withdraw() => Record = Record with { HasWithdrawn = true };
+
     public bool RaiseEpoch(ShardEpoch epoch)
     {
         if (Record.With(epoch) is not { } raised)

@@ -100,6 +100,7 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
     public void Admit(NodeRecord record, Precedence precedence, MembershipStep step)
     {
         var address = record.Node.Address;
+        var isNewWithdrawal = record.HasWithdrawn && Find(record.Node) is not { Record.HasWithdrawn: true };
         switch (precedence)
         {
             case Precedence.SameIncarnation:
@@ -117,6 +118,12 @@ internal sealed class MemberTable(MembershipOptions options, UpdateQueue updates
                 break;
             default:
                 throw new InvariantViolationException($"Cannot admit {record.Node} with the precedence {precedence}.");
+        }
+
+        if (isNewWithdrawal)
+        {
+            _members[address].Record = _members[address].Record with { HasWithdrawn = true };
+            step.Emit(new MembershipEffect.NodeWithdrew(record.Node));
         }
     }
 

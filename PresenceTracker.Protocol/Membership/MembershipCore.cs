@@ -155,6 +155,10 @@ public sealed class MembershipCore
             case MembershipInput.ShardEpochCompleted completed:
                 OnShardEpoch(completed.Epoch, step);
                 break;
+            case MembershipInput.WithdrawalRequested:
+                _state.Self.Withdraw();
+                _dissemination.AnnounceToAll(step);
+                break;
             case MembershipInput.LeaveRequested:
                 Leave(step);
                 break;

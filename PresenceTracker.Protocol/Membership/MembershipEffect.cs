@@ -41,6 +41,9 @@ public abstract record MembershipEffect : IPartMessage
     /// </summary>
     public sealed record NodeReturned(NodeRecord Node) : NodeLive(Node);
 
+    /// <summary>The node is stopping, but is still a member. Its presences must leave, and never be shown again.</summary>
+    public sealed record NodeWithdrew(NodeId Node) : MembershipEffect;
+
     /// <summary>The node is removed. Its presences must be purged, and leave with the given reason.</summary>
     /// <param name="Node">The incarnation that was removed.</param>
     /// <param name="Reason"><see cref="LeaveReason.NodeLeft"/> or <see cref="LeaveReason.NodeDown"/>.</param>

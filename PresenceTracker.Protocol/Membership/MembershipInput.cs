@@ -54,6 +54,12 @@ public abstract record MembershipInput : IPartMessage
     /// <summary>A shard of this node has crashed, and has restored all local presences in its next run (epoch).</summary>
     public sealed record ShardEpochCompleted(ShardEpoch Epoch) : MembershipInput;
 
+    /// <summary>
+    /// The node will leave when its application's work has ended. Peers unlist its presences now, as if it had left. It stays a member, so
+    /// that it can still read, ban and send messages.
+    /// </summary>
+    public sealed record WithdrawalRequested : MembershipInput;
+
     /// <summary>The node stops gracefully. Afterwards the core emits nothing and ignores all inputs.</summary>
     public sealed record LeaveRequested : MembershipInput;
 

@@ -15,6 +15,9 @@ public sealed class NodeDirectory(NodeId self)
     /// <summary>Every other node that is known and not removed, with its latest record.</summary>
     public IEnumerable<(NodeRecord Record, MemberState State)> Nodes => _nodes.Values.Select(entry => (entry.Record, entry.State));
 
+    /// <summary>The <see cref="Nodes"/> that have not withdrawn. Only they can take over clients or duties.</summary>
+    public IEnumerable<(NodeRecord Record, MemberState State)> Staying => Nodes.Where(node => !node.Record.HasWithdrawn);
+
     /// <summary>
     /// The effects that introduce the known nodes to a shard that starts or restarts: one for each node that is up or suspect.
     /// </summary>
@@ -61,6 +64,9 @@ public sealed class NodeDirectory(NodeId self)
                 break;
             case MembershipEffect.EpochRaised(var node, var epoch) when _nodes.TryGetValue(node, out var entry):
                 Put(entry.Record.With(epoch) ?? entry.Record, entry.State);
+                break;
+            case MembershipEffect.NodeWithdrew(var node) when _nodes.TryGetValue(node, out var entry):
+                Put(entry.Record with { HasWithdrawn = true }, entry.State);
                 break;
             case MembershipEffect.IdentityConfirmed(var node):
                 _self = node;

@@ -13,6 +13,9 @@ public sealed record NodeRecord(NodeId Node, ulong Refutation, ImmutableArray<Sh
     /// <summary>The node's <see cref="ReleaseNumber"/>.</summary>
     public uint Release { get; init; } = ReleaseNumber.Own;
 
+    /// <summary>Whether the node has withdrawn its presences: see <see cref="MembershipInput.WithdrawalRequested"/>. Never reset.</summary>
+    public bool HasWithdrawn { get; init; }
+
     /// <summary>Returns the id under which the node's shard replicates its presences in its current epoch.</summary>
     public ReplicaId ReplicaOf(int shard) => new(Node, shard, EpochOf(shard).Epoch);
 

@@ -53,6 +53,10 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
             case CoordinatorMessage.HandoverRequested:
                 context.Tell(Part.LastSeen, new HandoverBegan(_shards.Length));
                 break;
+            case MembershipInput.WithdrawalRequested:
+                context.Tell(Part.LastSeen, message);
+                context.Tell(Part.Monitor, message);
+                break;
             case MembershipInput.LeaveRequested:
                 context.Tell(Part.Monitor, message);
                 break;
@@ -154,19 +158,23 @@ public sealed class CoordinatorPart(NodeDirectory directory, int shardCount)
     }
 
     /// <summary>Keeps one object per departing node, which all shards share to decide how long its users stay listed.</summary>
-    /// <returns>Null unless the effect reports a node as suspected, down or removed.</returns>
+    /// <returns>Null unless the effect is about a node that is suspected, down, withdrawn or removed.</returns>
     private DepartureHold? UpdateHolds(MembershipEffect effect, MonotonicTime now)
     {
-        if (DepartureHold.EndedBy(effect) is { } responding)
+        if (DepartureHold.EndedBy(effect) is { } responding && !HasWithdrawn(responding))
             _holds.Remove(responding);
 
         return effect switch
         {
             MembershipEffect.NodeSuspected({ Incarnation.ProcessId: var id }) => _holds.GetOrAddRef(id) ??= new(id, now),
             MembershipEffect.NodeDown({ Incarnation.ProcessId: var id }) => _holds.GetOrAddRef(id) ??= new(id, now),
+            MembershipEffect.NodeWithdrew({ Incarnation.ProcessId: var id }) => _holds.GetOrAddRef(id) ??= new(id, now),
             MembershipEffect.NodeRemoved({ Incarnation.ProcessId: var id }, _) => _holds.Remove(id, out var hold) ? hold : new(id, now),
-            _ => null,
+            _ => DepartureHold.EndedBy(effect) is { } id && _holds.TryGet(id, out var continued) ? continued : null,
         };
+
+        bool HasWithdrawn(ulong id) =>
+            directory.Nodes.Any(node => node.Record.HasWithdrawn && node.Record.Node.Incarnation.ProcessId == id);
     }
 
     /// <summary>Restarts every shard in a new epoch, because this node has a new id: it has raised the id's incarnation number.</summary>

@@ -83,6 +83,15 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
 
     public void NodeRemoved(NodeId node, LeaveReason reason, MonotonicTime now) => Hide(node, reason, isPurge: true, now);
 
+    public void NodeWithdrew(NodeId node, MonotonicTime now)
+    {
+        foreach (var replica in AtAddress(node.Address).Where(replica => replica.Id.Node.IsSameProcess(node)))
+        {
+            replica.Visibility.IsWithdrawn = true;
+            Hide(replica, LeaveReason.NodeLeft, isPurge: false, now);
+        }
+    }
+
     public void NodeReturned(NodeRecord node) => Reactivate(node, wasDown: true);
 
     /// <summary>The node is no longer suspect. Relists its presences that were hidden because their users joined elsewhere.</summary>
@@ -133,6 +142,9 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
     public void ContextMoved(ReplicaState replica)
     {
         var visibility = replica.Visibility;
+        if (visibility.IsWithdrawn)
+            return;
+
         var hasReachedTarget = replica.Context >= visibility.ShowAt;
         if (PredecessorOf(replica) is { } old)
         {
@@ -317,6 +329,7 @@ internal sealed class ReplicaTable(ReplicaState self, Listing listing, LogBudget
         replica.Visibility.CompleteAt = id.Epoch > latest.Id.Epoch ? node.EpochOf(id.Shard).CompleteAt : null;
         replica.Visibility.Replaces = latest.Id;
         replica.Visibility.IsStale = latest.Visibility.IsStale;
+        replica.Visibility.IsWithdrawn = latest.Visibility.IsWithdrawn;
         if (PredecessorOf(latest) is { } stillShown)
         {
             // The replica in between was never complete, so it was never shown.

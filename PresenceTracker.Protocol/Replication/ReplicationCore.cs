@@ -345,7 +345,14 @@ public sealed class ReplicationCore
             case MembershipEffect.EpochRaised(var node, var epoch):
                 Set.Replicas.EpochRaised(node, epoch);
                 break;
+            case MembershipEffect.NodeWithdrew(var node):
+                Set.Replicas.NodeWithdrew(node, now);
+                break;
         }
+
+        // A restarted shard learns of a withdrawal only from the record, and a return must not undo one.
+        if (effect is MembershipEffect.NodeLive({ HasWithdrawn: true } record))
+            Set.Replicas.NodeWithdrew(record.Node, now);
     }
 
     private void OnTimer(ReplicationTimer timer, MonotonicTime now, List<ReplicationEffect> effects)

@@ -53,7 +53,7 @@ public abstract record ReplicationInput : IPartMessage
     public sealed record FromMembership(MembershipEffect Effect) : ReplicationInput
     {
         /// <summary>
-        /// Set if the node is suspect, down or removed. It keeps the node's users listed while they are still reconnecting to other nodes.
+        /// Set if the node is suspect, down, withdrawn or removed. It keeps the node's users listed while they reconnect to other nodes.
         /// Without it, they stay listed only for their leave grace.
         /// </summary>
         public DepartureHold? Hold { get; init; }

@@ -30,6 +30,9 @@ internal sealed class Visibility(bool isShown)
 
     public bool IsStale { get; set; }
 
+    /// <summary>Whether the node has withdrawn. The replica then stays hidden, but is replicated until the node leaves.</summary>
+    public bool IsWithdrawn { get; set; }
+
     public ulong? ShowAt { get; set; }
 
     /// <summary>It stays set after the swap, when that replica has been dropped.</summary>
@@ -77,9 +80,9 @@ internal sealed class Visibility(bool isShown)
     public void StartHiding(LeaveReason reason, bool isPurge, ulong highestDot)
     {
         _isAway = true;
-        IsStale = true;
+        IsStale = !IsWithdrawn;
         ShowAt = null;
-        Reason = reason;
+        Reason = IsWithdrawn ? LeaveReason.NodeLeft : reason;
         IsPurge |= isPurge;
         ShownThrough = Math.Min(ShownThrough, highestDot);
         Direction = VisibilityDirection.Hiding;

@@ -13,6 +13,10 @@ internal static class VisibilityChanges
     // replica is shown, because a user who reloaded the page meanwhile has a new connection that is not listed yet.
     public static void Leave(ReplicaState replica, Listing listing, Presence presence, LeaveReason reason, string? text = null)
     {
+        // A withdrawn node may see a user's arrival before this node does, so only a moderator's removal ends the hold of its presences.
+        if (replica.Visibility.IsWithdrawn && reason != LeaveReason.Removed && listing.IsInLeaveGrace(presence))
+            return;
+
         if (replica.Visibility.IsToBeShown && listing.IsInLeaveGrace(presence))
         {
             replica.Leaving.Add((presence, reason, text));

@@ -64,6 +64,24 @@ internal sealed class EventRouter(
         }
     }
 
+    /// <summary>Queues a leave for every presence, because the cluster's last node stops.</summary>
+    public void RouteLastLeaves(IEnumerable<TopicView> topics, long at)
+    {
+        // The other reporters are stopping too, and may not have seen the leaves that were assigned to them.
+        foreach (var copy in reporters.Listed.SelectMany(other => standby.Take(other, out _)).Where(copy => copy.Event.IsLeave))
+            dispatch.BacklogOf(copy.Event.Presence.Topic).Add(copy.Event, clock.Now);
+
+        foreach (var topic in topics)
+        {
+            var backlog = dispatch.BacklogOf(topic.Topic);
+            var leaves = topic.Keys.SelectMany(key => KeyEvent.LeavesWithNode(topic.GetByKey(key), at)).ToList();
+            if (dispatch.Accepts(leaves))
+                leaves.ForEach(left => backlog.Add(NeedsUniqueId(left) ? dispatch.WithUniqueId(left) : left, clock.Now));
+            else
+                backlog.Coalesce(TopicDiff.Between(topic, TopicView.Empty(topic.Topic)), [], at, clock.Now);
+        }
+    }
+
     /// <summary>Routes the standby copies of a stopped or failed node again, each to the next in rank, which may be this node.</summary>
     /// <param name="isHandedOver">Whether it stopped gracefully with an empty backlog: it has sent what was stable before the stop.</param>
     /// <returns>False if events may be lost: this node has no room for the copies, or has dropped some that may be undelivered.</returns>

@@ -19,7 +19,7 @@ public static class FirstReporter
     /// <summary>Whether no reporter has registered under this name, and an older member may be about to.</summary>
     public static bool IsExpected(string name, TopicView registry, NodeDirectory directory) =>
         !registry.Contains(name)
-        && directory.Nodes.Any(other =>
+        && directory.Staying.Any(other =>
             other.State != MemberState.Down && other.Record.Node.Incarnation.CompareTo(directory.Self.Incarnation) < 0
         );
 }

@@ -54,4 +54,8 @@ public readonly record struct KeyEvent(PresenceEvent Change, bool ChangesKey, lo
         let came = presences.All(isSelected)
         from joined in presences.Where(isSelected).Select((presence, n) => new KeyEvent(PresenceEvent.Joined(presence), came && n == 0, at))
         select joined;
+
+    /// <summary>Returns the leaves of a key whose presences all end with their nodes.</summary>
+    internal static IEnumerable<KeyEvent> LeavesWithNode(KeyPresences presences, long at) =>
+        presences.Select((presence, n) => new KeyEvent(PresenceEvent.Left(presence, LeaveReason.NodeLeft), n == presences.Count - 1, at));
 }

@@ -32,7 +32,7 @@ internal sealed class MemberHistory(NodeDirectory directory)
         var failures = directory.RecentFailures;
         List<Member> alive = [];
         List<NodeId> failed = [];
-        foreach (var (record, state) in directory.Nodes)
+        foreach (var (record, state) in directory.Staying)
         {
             if (state == MemberState.Down)
             {
@@ -75,6 +75,8 @@ internal sealed class MemberHistory(NodeDirectory directory)
     /// <summary>Whether the member is or was a reporter, and its last status did not announce a graceful stop.</summary>
     public bool OwesStopNotice(NodeId node) => Find(node) is { OwesStopNotice: true };
 
+    public bool HasSentStopNotice(NodeId node) => Find(node) is { OwesStopNotice: false };
+
     public void Agreed(MonotonicTime now) => _alive.ForEach(member => member.AgreedAt = now);
 
     /// <summary>Whether all reporters saw this member alive at some point since that time. True for this node and unknown ones.</summary>
@@ -115,6 +117,7 @@ internal sealed class MemberHistory(NodeDirectory directory)
         /// <summary>Whether it may be a reporter whose registration has not arrived yet.</summary>
         public bool MayBeUnregistered { get; set; } = true;
 
-        public bool OwesStopNotice { get; set; }
+        /// <summary>Null if it has never registered.</summary>
+        public bool? OwesStopNotice { get; set; }
     }
 }

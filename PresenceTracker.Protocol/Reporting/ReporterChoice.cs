@@ -65,8 +65,8 @@ internal sealed class ReporterChoice(
             from key in topic.Keys
             let presences = topic.GetByKey(key)
             where !presences.Any(presence => Lists(oldest, presence))
-            from left in presences.Index()
-            select new KeyEvent(PresenceEvent.Left(left.Item, LeaveReason.NodeLeft), ChangesKey: left.Index == presences.Count - 1, at);
+            from left in KeyEvent.LeavesWithNode(presences, at)
+            select left;
     }
 
     private bool IsSureToSee(Reporter reporter, KeyEvent seen, MonotonicTime seenAt) =>

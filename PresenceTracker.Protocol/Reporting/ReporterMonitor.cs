@@ -37,6 +37,12 @@ internal sealed class ReporterMonitor(
     /// <summary>Whether any reporter has appeared or returned since this node started.</summary>
     public bool HasMetReporter { get; private set; }
 
+    /// <summary>Whether all other nodes are stopping or have exited. One that is only unreachable may still have users.</summary>
+    public bool IsLastNode =>
+        directory.Staying.All(other =>
+            members.HasSentStopNotice(other.Record.Node) || reporters.Find(other.Record.Node) is { State: ReporterState.Ended }
+        );
+
     private MonotonicTime Now => clock.Now;
 
     /// <summary>Adds the older reporters: those that started before this node.</summary>

@@ -45,6 +45,9 @@ public sealed class ReportingCore
     // Set when the caller has stopped passing changes. _topics is then out of date, so no correction or join may be built from it.
     private bool _hasReadingEnded;
 
+    // No event so far has a later time, in Unix milliseconds.
+    private long _lastEventAt;
+
     /// <param name="directory">The current members of the cluster.</param>
     public ReportingCore(ReportingOptions options, NodeDirectory directory)
     {
@@ -94,6 +97,9 @@ public sealed class ReportingCore
     /// <summary>Whether the other reporters know that this node is stopping. If it leaves before that, they may send a reset.</summary>
     public bool IsStopAcknowledged => _stability.IsAcknowledged;
 
+    /// <summary>Whether this node has stopped as the last of its cluster, so that no other can send its undelivered events.</summary>
+    public bool WasLastNode { get; private set; }
+
     /// <summary>Whether the node has an event, a reset, a correction or the retry of a failed batch to deliver.</summary>
     internal bool OwesReports => !IsDrained || _reset.PendingSince is not null || _keys.HasCorrections || _dispatch.HasDroppedKeys;
 
@@ -141,9 +147,16 @@ public sealed class ReportingCore
             case ReportingInput.ReadingEnded:
                 _hasReadingEnded = true;
                 break;
+            case ReportingInput.NodeLeft(var stoppingFor) when _monitor.IsLastNode:
+                // Dated at the start of the shutdown, because the users may since have joined a new process that is not in this cluster.
+                _router.RouteLastLeaves(_topics.Values, Math.Max(_lastEventAt + 1, _clock.UnixNow - (long)stoppingFor.TotalMilliseconds));
+                WasLastNode = true;
+                break;
         }
 
         SendWhatIsDue(effects);
+        if (input is ReportingInput.TopicChanged || !IsDrained || _dispatch.HasDroppedKeys)
+            _lastEventAt = _clock.UnixNow;
 
         // Acknowledgements are exchanged only after a topic or a reported key has changed, so that an idle cluster causes no traffic.
         if (input is ReportingInput.TopicChanged || _keys.LastChangedAt == _clock.Now)

@@ -39,4 +39,8 @@ public abstract record ReportingInput
 
     /// <summary>No more changes or ticks will come. The core's view is out of date from now on, so it only delivers its backlog.</summary>
     public sealed record ReadingEnded : ReportingInput;
+
+    /// <summary>Follows <see cref="ReadingEnded"/> in a graceful shutdown. If no other node remains, every presence leaves.</summary>
+    /// <param name="StoppingFor">The time since the shutdown began.</param>
+    public sealed record NodeLeft(TimeSpan StoppingFor) : ReportingInput;
 }

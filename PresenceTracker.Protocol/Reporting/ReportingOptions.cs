@@ -17,7 +17,7 @@ public sealed record ReportingOptions(string Name, string Owner, int ShardCount,
     /// <summary>How often the core must receive <see cref="ReportingInput.Tick"/>.</summary>
     public static readonly TimeSpan TickInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a stopping node keeps delivering its queued events.</summary>
+    /// <summary>How long a stopping node keeps delivering its queued events. The last node continues while it makes progress.</summary>
     public static readonly TimeSpan DrainTime = TimeSpan.FromSeconds(5);
 
     /// <summary>How long a stopping node waits for the other reporters to acknowledge its stop before it leaves the cluster.</summary>

@@ -37,6 +37,9 @@ internal sealed class TableSync<TKey, TValue>(
     /// <summary>The other nodes that are not down.</summary>
     public IEnumerable<NodeId> LivePeers => _peers.Values.Where(peer => peer.IsLive).Select(peer => peer.Node);
 
+    /// <summary>The <see cref="LivePeers"/> that have not withdrawn their presences.</summary>
+    public IEnumerable<NodeId> StayingPeers => _peers.Values.Where(peer => peer.IsLive && !peer.HasWithdrawn).Select(peer => peer.Node);
+
     /// <summary>Whether each neighbor has sent this node its whole table.</summary>
     public bool HasNeighborsTables => Array.TrueForAll(_neighbors, peer => peer.HasSentLastPage);
 
@@ -181,6 +184,9 @@ internal sealed class TableSync<TKey, TValue>(
             case MembershipEffect.NodeRenamed(var old, var record) when Find(old) is { } peer:
                 peer.Node = record.Node;
                 return false;
+            case MembershipEffect.NodeWithdrew(var node) when Find(node) is { } peer:
+                peer.HasWithdrawn = true;
+                return false;
             case MembershipEffect.NodeDown(var node) when Find(node) is { } peer:
                 peer.IsLive = false;
                 return true;
@@ -211,6 +217,8 @@ internal sealed class TableSync<TKey, TValue>(
         public NodeId Node { get; set; } = node;
 
         public bool IsLive { get; set; } = true;
+
+        public bool HasWithdrawn { get; set; }
 
         /// <summary>The version of this node's table up to which the peer has every change.</summary>
         public ulong Acknowledged { get; set; }

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using PresenceTracker.Protocol.Identity;
+using PresenceTracker.Protocol.Membership;
 
 namespace PresenceTracker.SignalR.Connections;
 
@@ -44,7 +45,7 @@ internal sealed partial class Drain(
     private TimeSpan Elapsed => time.GetElapsedTime(_began);
 
     public static IEnumerable<NodeId> PeersOf(Tracker tracker) =>
-        tracker.Nodes.Where(node => !node.IsSelf && node.State != NodeState.Down).Select(node => node.Node);
+        tracker.Directory.Staying.Where(node => node.State != MemberState.Down).Select(node => node.Record.Node);
 
     /// <param name="interrupted">Ends the drain early, without an exception.</param>
     public async Task RunAsync(CancellationToken interrupted)

@@ -15,7 +15,7 @@ internal sealed class DepartureChecker(IReadOnlyList<DepartedUser> crowd, Comeba
 
     public override string Rule => "users who return stay listed, and the others do not";
 
-    /// <summary>Whether a node has the departed node as down or removed.</summary>
+    /// <summary>Whether a node has the departed node as down, withdrawn or removed.</summary>
     public bool IsHiddenOn(SimulatedNode node) => _hiddenAt.ContainsKey(node.ProcessId);
 
     public void Departed(SimulatedNode node) => _departed = node;
@@ -27,6 +27,9 @@ internal sealed class DepartureChecker(IReadOnlyList<DepartedUser> crowd, Comeba
         switch (effect)
         {
             case MembershipEffect.NodeDown(var other) when IsDeparted(other):
+                _hiddenAt.TryAdd(node.ProcessId, node.Cluster.Events.Now);
+                break;
+            case MembershipEffect.NodeWithdrew(var other) when IsDeparted(other):
                 _hiddenAt.TryAdd(node.ProcessId, node.Cluster.Events.Now);
                 break;
             case MembershipEffect.NodeRemoved(var other, _) when IsDeparted(other):

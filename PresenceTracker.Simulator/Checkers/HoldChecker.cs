@@ -42,6 +42,7 @@ internal sealed class HoldChecker : Checker
             MembershipEffect.NodeTrusted(var trusted) => (trusted, false),
             MembershipEffect.NodeSuspected(var suspect) => (suspect, true),
             MembershipEffect.NodeDown(var down) => (down, true),
+            MembershipEffect.NodeWithdrew(var withdrawn) => (withdrawn, true),
             MembershipEffect.NodeRemoved(var removed, _) => (removed, true),
             _ => ((NodeId?)null, false),
         };

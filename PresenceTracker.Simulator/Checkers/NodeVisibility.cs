@@ -32,6 +32,9 @@ internal sealed class NodeVisibility
             case MembershipEffect.NodeDown(var other):
                 Hide(node, shard, other, now);
                 break;
+            case MembershipEffect.NodeWithdrew(var other):
+                Hide(node, shard, other, now);
+                break;
             case MembershipEffect.NodeRemoved(var other, _):
                 Hide(node, shard, other, now);
                 break;

@@ -47,7 +47,7 @@ internal sealed class SimulatedReporter(SimulatedNode node, ReportingOptions opt
     public void OnDiff(TopicDiff diff)
     {
         _topics[diff.Topic] = diff.After;
-        if (Core is null)
+        if (Core is null || HasLeft)
             return;
 
         if (diff.Topic == RegistryTopic)
@@ -67,16 +67,17 @@ internal sealed class SimulatedReporter(SimulatedNode node, ReportingOptions opt
             node.Schedule(after ?? LeavesAfter, () => AwaitStopAcknowledgement(then, waited: TimeSpan.Zero));
         });
 
-    /// <summary>The node has left its cluster. Its process lives on to deliver the backlog, from a view that no longer changes.</summary>
+    /// <summary>The node has left or withdrawn. Its process lives on to deliver the backlog, from a view that no longer changes.</summary>
     public void Drain()
     {
-        if (Core is null)
+        if (Core is null || HasLeft)
             return;
 
         _drainsUntil = node.Cluster.Events.Now + ReportingOptions.DrainTime;
         if (!Core.IsDrained)
             node.Cluster.Coverage.Add("backlog drained after a graceful leave");
         Handle(new ReportingInput.ReadingEnded());
+        Handle(new ReportingInput.NodeLeft(LeavesAfter));
     }
 
     /// <summary>Runs the action after the delay if the node is running or draining by then.</summary>
@@ -117,6 +118,9 @@ internal sealed class SimulatedReporter(SimulatedNode node, ReportingOptions opt
 
     private void ScheduleTick() => node.Schedule(node.Clock.RealTime(ReportingOptions.TickInterval), () =>
         {
+            if (HasLeft)
+                return;
+
             Handle(new ReportingInput.Tick());
             ScheduleTick();
         });

@@ -67,7 +67,7 @@ internal sealed class NewsPublisher(Tracker tracker) : UntypedActor
     private bool IsPublisher()
     {
         var self = tracker.Self;
-        var others = tracker.Directory.Nodes.Where(node => node.State != MemberState.Down).Select(node => node.Record.Node);
-        return ActingNode.Choose(others.Append(self)) == self;
+        var others = tracker.Directory.Staying.Where(node => node.State != MemberState.Down).Select(node => node.Record.Node);
+        return !tracker.Withdrawn.IsCompleted && ActingNode.Choose(others.Append(self)) == self;
     }
 }

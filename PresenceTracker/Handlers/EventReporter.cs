@@ -17,7 +17,10 @@ internal sealed class EventReporter : IDisposable
     private readonly Func<int, ReporterRun> _createRun;
     private readonly Lock _gate = new();
     private readonly TaskCompletionSource _stopping = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly CancellationTokenSource _stopTimeout = new(); // Not disposed, because it has no timer.
     private volatile ReporterRun _run;
+    private Task<int>? _stopped;
+    private long? _shutdownBegan;
 
     /// <param name="name">The same on all nodes that report to the receiver.</param>
     public EventReporter(Tracker tracker, string name, IEventReceiver receiver, ILogger logger)
@@ -33,9 +36,11 @@ internal sealed class EventReporter : IDisposable
     /// <inheritdoc cref="ReporterRun.StartAsync"/>
     public Task StartAsync()
     {
-        _tracker.Leaving += AnnounceStopAsync;
+        _tracker.Departing += AnnounceStopAsync;
+        _tracker.Stopping.Register(() => _shutdownBegan = _tracker.Clock.GetTimestamp());
         var started = _run.StartAsync();
         _tracker.Background.Observe("event-reporting", RestartAfterFailuresAsync());
+        _tracker.Background.Observe("event-reporting", StopWithNodeAsync());
         return started;
     }
 
@@ -43,11 +48,20 @@ internal sealed class EventReporter : IDisposable
     public void AnnounceStop() => _ = AnnounceStopAsync();
 
     /// <inheritdoc cref="ReporterRun.StopAsync"/>
-    public Task<int> StopAsync(CancellationToken cancellationToken) => PreventRestarts().StopAsync(cancellationToken);
+    /// <remarks>Later calls wait for the first. Any caller's token ends the deliveries.</remarks>
+    public async Task<int> StopAsync(CancellationToken cancellationToken)
+    {
+        using var timeout = cancellationToken.Register(_stopTimeout.Cancel);
+        lock (_gate)
+            _stopped ??= PreventRestarts().StopAsync(_tracker.HasFailed ? null : _shutdownBegan, _stopTimeout.Token);
+        return await _stopped.ConfigureAwait(false);
+    }
 
     public void Dispose()
     {
-        _tracker.Leaving -= AnnounceStopAsync;
+        _tracker.Departing -= AnnounceStopAsync;
+        lock (_gate)
+            _stopped ??= Task.FromResult(0);
         PreventRestarts().Dispose();
         _metrics.Dispose();
     }
@@ -60,6 +74,14 @@ internal sealed class EventReporter : IDisposable
         lock (_gate)
             _stopping.TrySetResult();
         return _run;
+    }
+
+    // The other reporters take over now. The last node must not wait for its host either, whose requests may use up the shutdown timeout.
+    private async Task StopWithNodeAsync()
+    {
+        await Task.WhenAny(_tracker.Withdrawn, _tracker.Stopped).ConfigureAwait(false);
+        if (!_tracker.HasFailed)
+            await StopAsync(CancellationToken.None).ConfigureAwait(false);
     }
 
     private async Task RestartAfterFailuresAsync()

@@ -8,6 +8,9 @@ namespace PresenceTracker.Handlers;
 internal sealed class HandlerCalls(IPresenceHandler handler, TimeProvider time, ILogger logger) : IEventReceiver
 {
     private readonly LogThrottle _traces = new(time);
+    private long _deliveredCount;
+
+    public long DeliveredCount => Volatile.Read(ref _deliveredCount);
 
     public string Name { get; } = ScopedHandler.TypeOf(handler).Name;
 
@@ -32,6 +35,7 @@ internal sealed class HandlerCalls(IPresenceHandler handler, TimeProvider time, 
         {
             cancellationToken.ThrowIfCancellationRequested();
             await HandleAsync(next, cancellationToken).ConfigureAwait(false);
+            Interlocked.Increment(ref _deliveredCount);
         }
 
         return true;

@@ -5,6 +5,9 @@ namespace PresenceTracker.Handlers;
 /// <summary>Where an <see cref="EventReporter"/> delivers events. Calls for different shards run concurrently.</summary>
 internal interface IEventReceiver
 {
+    /// <summary>The number of events delivered so far, including those of unfinished calls.</summary>
+    long DeliveredCount { get; }
+
     /// <param name="isRetry">Whether the events replace ones whose delivery failed, so that one attempt is enough.</param>
     /// <returns>False if the events could not be delivered.</returns>
     Task<bool> SendAsync(IReadOnlyList<HandlerEvent> events, bool isRetry, CancellationToken cancellationToken);

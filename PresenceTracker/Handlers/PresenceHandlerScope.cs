@@ -26,6 +26,7 @@ public enum PresenceHandlerScope
     /// latest <see cref="PresenceEvent.At"/> is correct, even if the nodes' clocks are up to a minute apart.</para>
     /// <para>During a network partition, each side reports that the users on the other side have left. They are reported again when the
     /// partition heals. If the affected keys are unknown, as after a crash, a node calls <see cref="IPresenceHandler.ResetAsync"/>.</para>
+    /// <para>When the last node of a cluster stops gracefully, it reports a leave for every presence.</para>
     /// <para>Nodes without the handler take no part, so you can add it in a rolling deployment. Handlers on different nodes share the
     /// events if their types have the same full name.</para>
     /// </remarks>

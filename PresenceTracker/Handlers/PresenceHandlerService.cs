@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using PresenceTracker.Protocol.Reporting;
 using PresenceTracker.Subscriptions;
 
 namespace PresenceTracker.Handlers;
@@ -51,7 +52,11 @@ internal sealed class PresenceHandlerService(
     public async Task StopAsync(CancellationToken cancellationToken)
     {
         await _end.CancelAsync().ConfigureAwait(false);
-        await Task.WhenAll(_reporters.Select(reporter => reporter.StopAsync(cancellationToken))).ConfigureAwait(false);
+
+        // The last node's leaves can take long. They continue until StoppedAsync, so that they do not use up other services' time.
+        await StopReportersAsync(cancellationToken)
+            .WaitAsync(ReportingOptions.DrainTime, tracker.SystemClock, CancellationToken.None)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         try
         {
             await _handling.WaitAsync(cancellationToken).ConfigureAwait(false);
@@ -62,13 +67,16 @@ internal sealed class PresenceHandlerService(
         }
     }
 
-    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    public Task StoppedAsync(CancellationToken cancellationToken) => StopReportersAsync(cancellationToken);
 
     public void Dispose()
     {
         foreach (var reporter in _reporters)
             reporter.Dispose();
     }
+
+    private async Task StopReportersAsync(CancellationToken cancellationToken) =>
+        await Task.WhenAll(_reporters.Select(reporter => reporter.StopAsync(cancellationToken))).ConfigureAwait(false);
 
     private EventReporter ReporterFor(IPresenceHandler handler) =>
         new(tracker, ScopedHandler.TypeOf(handler).ToString(), new HandlerCalls(handler, tracker.SystemClock, logger), logger);

@@ -87,9 +87,10 @@ internal sealed class ReporterRun(
         }
     }
 
-    /// <summary>Leaves later changes to the other reporters, and delivers the queued events for at most <c>DrainTime</c>.</summary>
+    /// <summary>Leaves later changes to the other reporters, and delivers the queued events. The last node adds its leaves.</summary>
+    /// <param name="shutdownBegan">A timestamp of the tracker's clock; null unless the node is shutting down gracefully.</param>
     /// <returns>The number of events that were not delivered; 0 for a run that has failed, which <see cref="AbortAsync"/> ends.</returns>
-    public async Task<int> StopAsync(CancellationToken cancellationToken)
+    public async Task<int> StopAsync(long? shutdownBegan, CancellationToken cancellationToken)
     {
         await AnnounceStopAsync().WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _reading.CancelAsync().ConfigureAwait(false);
@@ -100,14 +101,15 @@ internal sealed class ReporterRun(
             if (_stage != Stage.Running)
                 return 0;
 
-            // The core ignores a repeated Stopping. The input only checks whether the backlog is empty already.
             _stage = Stage.Draining;
+            if (shutdownBegan is { } began)
+                Handle(new ReportingInput.NodeLeft(tracker.Clock.GetElapsedTime(began)));
+
+            // The core ignores a repeated Stopping. The input only checks whether the backlog is empty already.
             Handle(new ReportingInput.Stopping());
         }
 
-        await _drained
-            .Task.WaitAsync(ReportingOptions.DrainTime, tracker.SystemClock, cancellationToken)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await DrainAsync(cancellationToken).ConfigureAwait(false);
         int abandoned;
         lock (_gate)
             (_stage, abandoned) = (Stage.Stopped, Failed.IsCompleted ? 0 : _core.CountUndelivered());
@@ -141,6 +143,19 @@ internal sealed class ReporterRun(
     {
         _reading.Cancel();
         _sending.Cancel();
+    }
+
+    // No other node can repeat the last node's events, so it waits for as long as the receiver makes progress.
+    private async Task DrainAsync(CancellationToken cancellationToken)
+    {
+        long delivered;
+        do
+        {
+            delivered = receiver.DeliveredCount;
+            await _drained
+                .Task.WaitAsync(ReportingOptions.DrainTime, tracker.SystemClock, cancellationToken)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        } while (_core.WasLastNode && receiver.DeliveredCount > delivered && !cancellationToken.IsCancellationRequested);
     }
 
     private async Task SubscribeAsync()

@@ -107,6 +107,8 @@ internal sealed partial class ApplicationNode(IServiceCollection registered)
             InMemoryNodeHasStore(logger, store.GetType().Name);
 
         var configuration = options.Read();
+        if (services.GetService<IHostApplicationLifetime>() is not null)
+            configuration = configuration with { Config = configuration.Config.WithFallback(ShutdownSignals.LeftToHost) };
         PresenceNode node;
         try
         {

@@ -8,7 +8,7 @@ namespace PresenceTracker.Hosting;
 
 /// <summary>
 /// Ties the node to the host's lifetime, and logs its start and stop. The node starts before the application serves requests. It leaves
-/// after the web server has closed its connections, because clients exchange messages across nodes until then. If the tracker fails,
+/// after the web server and all hosted services have stopped, because they may use the tracker until then. If the tracker fails,
 /// the application is stopped, because its reads would stay stale forever. An application that owns the actor system keeps running.
 /// </summary>
 internal sealed class PresenceTrackerService(
@@ -20,7 +20,11 @@ internal sealed class PresenceTrackerService(
     // A long request can delay the web server's shutdown for 30 s. Other nodes must not list this node's users for that long.
     private static readonly TimeSpan ServerCloseTimeout = TimeSpan.FromSeconds(1);
 
-    private readonly TaskCompletionSource _serverStopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    // The default shutdown timeout. It applies to a program that waits for the tracker to stop, and so never calls the host's StopAsync.
+    private static readonly TimeSpan StopCallTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly TaskCompletionSource _stopCalled = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _workEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     // If the application has an actor system, resolve the node later: that system may get its tracker only when it starts.
     private PresenceNode? _node = HasSystem(services) ? null : services.GetRequiredService<PresenceNode>();
@@ -39,8 +43,10 @@ internal sealed class PresenceTrackerService(
         _monitoring = MonitorAsync(node);
         node.Tracker.HostShutdown = new HostShutdown(lifetime.ApplicationStopping, CloseServerAsync);
         lifetime.ApplicationStopping.Register(() =>
-            _leaving = node.Tracker.LeaveWithHostAsync(services.GetService<TimeProvider>() ?? node.Tracker.SystemClock)
-        );
+        {
+            _leaving = node.Tracker.LeaveWithHostAsync(services.GetService<TimeProvider>() ?? node.Tracker.SystemClock, _workEnded.Task);
+            _ = LeaveUnlessStopIsCalledAsync();
+        });
     }
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -51,24 +57,40 @@ internal sealed class PresenceTrackerService(
         return Task.CompletedTask;
     }
 
-    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    public Task StoppingAsync(CancellationToken cancellationToken)
+    {
+        // The token is the shutdown timeout, which a service may ignore.
+        cancellationToken.Register(() => _workEnded.TrySetResult());
+        _stopCalled.TrySetResult();
+        return Task.CompletedTask;
+    }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     // Runs after the web server and all hosted services have stopped, so they can send messages whatever the order of registration.
     public async Task StoppedAsync(CancellationToken cancellationToken)
     {
-        _serverStopped.TrySetResult();
-        await _leaving.WaitAsync(cancellationToken).ConfigureAwait(false);
+        // A request may have used up the shutdown timeout, and that must not fail the host. The leave has timeouts of its own.
+        _workEnded.TrySetResult();
+        await _leaving.ConfigureAwait(false);
         await (_node?.DisposeAsync() ?? ValueTask.CompletedTask).ConfigureAwait(false);
-        await _monitoring.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await _monitoring.ConfigureAwait(false);
     }
 
     public void Dispose() => _signals?.Dispose();
 
+    private async Task LeaveUnlessStopIsCalledAsync()
+    {
+        await _stopCalled
+            .Task.WaitAsync(StopCallTimeout, _node!.Tracker.SystemClock)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!_stopCalled.Task.IsCompleted)
+            _workEnded.TrySetResult();
+    }
+
     private Task CloseServerAsync()
     {
-        // Akka.NET also handles the shutdown signal, and may call this first. The host would see the signal only after the actor system
+        // The application's actor system also handles signals, and may call this first. The host would see one only after that system
         // has terminated, so stop it here. Use another thread, because StopApplication closes connections synchronously.
         if (!lifetime.ApplicationStopping.IsCancellationRequested)
         {
@@ -77,7 +99,7 @@ internal sealed class PresenceTrackerService(
             _ = Task.Run(lifetime.StopApplication);
         }
 
-        return Task.WhenAny(_serverStopped.Task, _node!.Tracker.Stopped, Task.Delay(ServerCloseTimeout, _node.Tracker.SystemClock));
+        return Task.WhenAny(_workEnded.Task, _node!.Tracker.Stopped, Task.Delay(ServerCloseTimeout, _node.Tracker.SystemClock));
     }
 
     private static bool HasSystem(IServiceProvider services) =>

@@ -1,22 +1,31 @@
 using System.Runtime.InteropServices;
+using Akka.Configuration;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace PresenceTracker.Hosting;
 
 /// <summary>
-/// Logs SIGTERM and Ctrl+C, and stops the application, which first drains its connections, before Akka.NET's handler stops the actor
-/// system. .NET calls signal handlers one by one, newest first, so create this after the actor system.
+/// Logs SIGTERM and Ctrl+C. If Akka.NET handles them too, as in an application's own actor system, this stops the application first, so
+/// that it drains its connections. .NET calls signal handlers one by one, newest first, so create this after the actor system.
 /// </summary>
 internal sealed partial class ShutdownSignals : IDisposable
 {
+    private const string AkkaHook = "akka.coordinated-shutdown.run-by-clr-shutdown-hook";
+
+    private static readonly TimeSpan ExitTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly Tracker _tracker;
     private readonly PosixSignalRegistration[] _registrations;
     private bool _hasLogged;
 
     public ShutdownSignals(PresenceNode node, IHostApplicationLifetime lifetime, ILogger<ShutdownSignals> logger)
     {
         // Without Akka.NET's handler, the application decides what a signal means.
-        var stopsOnSignal = node.System.Settings.Config.GetBoolean("akka.coordinated-shutdown.run-by-clr-shutdown-hook");
+        var stopsOnSignal = node.System.Settings.Config.GetBoolean(AkkaHook);
+        _tracker = node.Tracker;
+        if (node.HasOwnSystem && !stopsOnSignal)
+            AppDomain.CurrentDomain.ProcessExit += OnProcessExit;
         _registrations =
         [
             PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnSignal),
@@ -40,7 +49,19 @@ internal sealed partial class ShutdownSignals : IDisposable
         }
     }
 
-    public void Dispose() => Array.ForEach(_registrations, registration => registration.Dispose());
+    /// <summary>Turns off Akka.NET's handler, which would stop the tracker while the host's requests still use it.</summary>
+    public static Config LeftToHost => ConfigurationFactory.ParseString($"{AkkaHook} = off");
+
+    public void Dispose()
+    {
+        AppDomain.CurrentDomain.ProcessExit -= OnProcessExit;
+        Array.ForEach(_registrations, registration => registration.Dispose());
+    }
+
+    // Environment.Exit does not stop the host, and peers would take the exit for a crash.
+#pragma warning disable RS0030 // Real time, because a blocked exit cannot advance a fake clock.
+    private void OnProcessExit(object? sender, EventArgs e) => _tracker.LeaveAsync().Wait(ExitTimeout);
+#pragma warning restore RS0030
 
     [LoggerMessage(3295, LogLevel.Information, "Node {Address} received {Signal}, the signal to shut down")]
     private static partial void LogSignal(ILogger logger, string address, PosixSignal signal);

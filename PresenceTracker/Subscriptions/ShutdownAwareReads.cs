@@ -4,7 +4,7 @@ using System.Threading.Channels;
 namespace PresenceTracker.Subscriptions;
 
 /// <summary>
-/// Delays a reader's <see cref="TrackerStoppedException"/> during host shutdown. The node stops shortly before the host cancels its
+/// Delays a reader's <see cref="TrackerStoppedException"/> during host shutdown. Akka.NET may stop the node before the host cancels its
 /// services' tokens. The delay lets a service end through normal cancellation instead of logging a failure.
 /// </summary>
 internal static class ShutdownAwareReads

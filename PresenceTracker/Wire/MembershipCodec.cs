@@ -49,6 +49,7 @@ internal static class MembershipCodec
             Node = NamesCodec.Encode(record.Node),
             Refutation = record.Refutation,
             Release = record.Release,
+            HasWithdrawn = record.HasWithdrawn,
             Epochs =
             {
                 record.Epochs.Select(epoch => new Schema.ShardEpoch
@@ -81,6 +82,7 @@ internal static class MembershipCodec
         )
         {
             Release = (uint)record.Number(Schema.NodeRecord.ReleaseFieldNumber, 0, int.MaxValue, "a release"),
+            HasWithdrawn = record.Flag(Schema.NodeRecord.HasWithdrawnFieldNumber),
         };
     }
 

@@ -42,6 +42,19 @@ public sealed class WebhookTests
     }
 
     [Fact]
+    public async Task The_last_node_reports_its_leaves_when_it_stops()
+    {
+        await using var backend = await WebhookBackend.StartAsync();
+        await using var node = await HostNode.StartAsync(backend.Arguments);
+        await node.PutAsync("room:1", "ann");
+        await Expect.UntilAsync(() => !backend.Events.IsEmpty, "ann's join");
+
+        await node.StopAsync().InTime();
+
+        Assert.Equal(["came", "went"], backend.Events.Select(change => (string?)change["keyChange"]));
+    }
+
+    [Fact]
     public async Task Metrics_and_node_status_do_not_count_the_registration_of_a_reporter()
     {
         await using var backend = await WebhookBackend.StartAsync();

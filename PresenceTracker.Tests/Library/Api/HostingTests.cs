@@ -12,7 +12,7 @@ public sealed class HostingTests
     private const string Room = "room:1";
 
     [Fact]
-    public async Task A_node_starts_with_its_host_and_leaves_before_anything_else_stops()
+    public async Task A_node_starts_with_its_host_and_its_presences_leave_before_anything_else_stops()
     {
         await using var observer = PresenceNode.Start(new PresenceTrackerOptions { NodePort = 0 });
         await using var subscription = await observer.Tracker.SubscribeAsync(Room);
@@ -32,12 +32,10 @@ public sealed class HostingTests
 
         Assert.Equal(LeaveReason.NodeLeft, drain.ReasonSeenWhileStopping);
         Assert.True(tracker.Stopped.IsCompletedSuccessfully);
-        Assert.Single(observer.Tracker.Nodes);
+        await Expect.UntilAsync(() => observer.Tracker.Nodes.Count == 1, "the node to be removed");
     }
 
-    /// <summary>
-    /// The node leaves after a second, but a slow service such as a web server can delay the reader's cancellation for longer.
-    /// </summary>
+    /// <summary>The node can leave before the host cancels the reader, as when Akka.Hosting stops first.</summary>
     [Fact]
     public async Task A_reading_service_is_cancelled_instead_of_failing_during_host_shutdown()
     {
@@ -48,7 +46,7 @@ public sealed class HostingTests
                     .AddSingleton<TimeProvider>(new FakeTimeProvider())
                     .AddSingleton<Reader>()
                     .AddHostedService(provider => provider.GetRequiredService<Reader>())
-                    .AddHostedService<SlowStoppingService>()
+                    .AddHostedService<TrackerStopper>()
         );
         await host.StartAsync().InTime();
         var reader = host.Services.GetRequiredService<Reader>();
@@ -285,12 +283,12 @@ public sealed class HostingTests
         }
     }
 
-    /// <summary>Delays the shutdown of the services registered before it, until the tracker has stopped.</summary>
-    private sealed class SlowStoppingService(Tracker tracker) : IHostedService
+    /// <summary>Stops the tracker before the services that were registered earlier.</summary>
+    private sealed class TrackerStopper(Tracker tracker) : IHostedService
     {
         public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-        public Task StopAsync(CancellationToken cancellationToken) => tracker.Stopped;
+        public Task StopAsync(CancellationToken cancellationToken) => tracker.LeaveAsync(cancellationToken);
     }
 
     /// <summary>Simulates a server that drains its connections. It is registered last, so it is stopped first.</summary>

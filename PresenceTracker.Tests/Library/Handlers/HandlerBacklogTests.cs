@@ -66,6 +66,8 @@ public sealed class HandlerBacklogTests : IAsyncLifetime, IDisposable
         }
 
         await _host.StopAsync().InTime();
+        Assert.True(Handler.Changes.TryRead(out var left));
+        Assert.Equal(("last", LeaveReason.NodeLeft), (left.Presence.Key, left.Reason));
         Assert.False(Handler.Changes.TryRead(out _));
         Assert.Single(Handler.Resets);
     }

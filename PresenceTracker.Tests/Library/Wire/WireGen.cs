@@ -43,6 +43,7 @@ internal static class WireGen
         from shards in Gen.Int[0, WireLimits.ShardsMax - 1].Array[0, 20]
         from completeAt in Number
         from release in Gen.UInt[1, int.MaxValue]
+        from hasWithdrawn in Gen.Bool
         select new NodeRecord(
             node,
             refutation,
@@ -50,6 +51,7 @@ internal static class WireGen
         )
         {
             Release = release,
+            HasWithdrawn = hasWithdrawn,
         };
 
     private static readonly Gen<MemberUpdate> Update =

@@ -33,6 +33,22 @@ public sealed class StoppingServerTests : WebServerTest
     }
 
     [Fact]
+    public async Task A_stopping_server_sends_messages_after_its_users_have_left()
+    {
+        var first = DisposeAfterTest(await HubServer.StartAsync(null, signalR => signalR.AddPresenceBackplane()));
+        var second = DisposeAfterTest(await HubServer.StartAsync(first, signalR => signalR.AddPresenceBackplane()));
+        var ann = DisposeAfterTest(await EchoClient.ConnectAsync(first));
+        await second.Tracker.TrackAsync("room:1", "bot", Owner.Lease(TimeSpan.FromHours(1)));
+        await Expect.UntilAsync(() => first.Tracker.IsOnline("bot"), "the join");
+
+        second.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
+        await Expect.UntilAsync(() => !first.Tracker.IsOnline("bot"), "the leave");
+        await second.Context.Clients.All.SendAsync("Echo", "saved").InTime();
+
+        await ann.ReceivesAsync("saved");
+    }
+
+    [Fact]
     public async Task A_message_that_is_sent_after_the_node_has_left_is_counted()
     {
         var first = DisposeAfterTest(await HubServer.StartAsync(null, signalR => signalR.AddPresenceBackplane()));
@@ -40,8 +56,7 @@ public sealed class StoppingServerTests : WebServerTest
         using var metrics = new MeterProbe(second.Tracker.Self.Address);
         await second.Context.Clients.All.SendAsync("Echo", "in time").InTime();
 
-        second.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
-        await second.Tracker.Stopped.InTime();
+        await second.StopAsync().InTime();
         await second.Context.Clients.All.SendAsync("Echo", "too late").InTime();
 
         Assert.Equal(1, metrics.Read("presence.backplane.unsent"));
