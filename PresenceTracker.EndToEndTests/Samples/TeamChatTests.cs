@@ -56,6 +56,7 @@ public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITe
             await CheckPhoneLayoutAsync(bob);
             await CheckTokenRenewalAsync(ada);
             await CheckFailoverAsync(launcher, ada, adaSecondTab, bob, cat);
+            await CheckSlowNetworkAsync();
             Assert.Empty(new[] { ada, adaSecondTab, bob, cat }.SelectMany(tab => tab.ScriptErrors));
         }
         finally
@@ -67,6 +68,26 @@ public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITe
         }
 
         await launcher.AssertCleanExitAsync();
+    }
+
+    private async Task CheckSlowNetworkAsync()
+    {
+        await using var link = new Balancer(new Uri(Url)) { Latency = RemoteBrowser.Latency };
+        var dan = await TeamChatTab.OpenAsync(chromium, $"{link.Url}#random", "Dan");
+        await dan.MessageInput.FocusAsync();
+        await RemoteBrowser.TypeAsync(dan.Page, "good day\n\nhow are you\n");
+        foreach (var line in (string[])["how are you", "good day"])
+            await Expect(dan.Messages.Filter(new() { HasText = line })).ToHaveTextAsync([line]);
+
+        var post = new TaskCompletionSource<IRoute>(TaskCreationOptions.RunContinuationsAsynchronously);
+        await dan.Page.RouteAsync("**/messages", route =>
+            route.Request.Method == "POST" && post.TrySetResult(route) ? Task.CompletedTask : route.ContinueAsync()
+        );
+        await RemoteBrowser.TypeAsync(dan.Page, "one\ntwo");
+        await (await post.Task.InTime()).AbortAsync();
+        await Expect(dan.Page.Locator(".composer").GetByRole(AriaRole.Alert)).ToBeVisibleAsync();
+        await Expect(dan.MessageInput).ToHaveValueAsync("one two");
+        Assert.Empty(dan.ScriptErrors);
     }
 
     private static async Task CheckMessagesAsync(TeamChatTab ada, TeamChatTab bob, TeamChatTab cat)

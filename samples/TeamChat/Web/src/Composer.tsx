@@ -30,7 +30,7 @@ export function Composer({ channel }: { channel: Channel }) {
     try {
       await callApi("POST", `channels/${channel.name}/messages`, { text });
     } catch (failure) {
-      setText(typedSince => text + typedSince);
+      setText(typedSince => (typedSince ? `${text} ${typedSince}` : text));
       throw failure;
     }
   }
