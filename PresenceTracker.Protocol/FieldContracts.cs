@@ -49,8 +49,10 @@ internal static class FieldContracts
         var others = type
             .Properties.Where(member => member.Get is not null && !fields.Exists(field => field.Equals(member.AttributeProvider)))
             .Select(member => member.Name)
-            .ToHashSet(StringComparer.OrdinalIgnoreCase);
-        return others.Count == 0 ? [] : fields.FindAll(field => !others.Contains(NameOf(field, type.Options)));
+            .ToList();
+        return others.Count == 0
+            ? []
+            : fields.FindAll(field => !others.Contains(NameOf(field, type.Options), StringComparer.OrdinalIgnoreCase));
     }
 
     private static bool HasSettableProperty(Type type) =>

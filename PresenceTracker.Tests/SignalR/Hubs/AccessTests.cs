@@ -1,5 +1,4 @@
 using System.Security.Claims;
-using Microsoft.AspNetCore.Builder;
 using PresenceTracker.SignalR.Access;
 
 namespace PresenceTracker.Tests.SignalR.Hubs;
