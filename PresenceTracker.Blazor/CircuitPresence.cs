@@ -79,7 +79,7 @@ public sealed partial class CircuitPresence
             ? _guestKey
             : caller.UserId
                 ?? throw new InvalidOperationException(
-                    $"The authenticated user has no id. Add the claim {nameof(ClaimTypes.NameIdentifier)}, or pass a key."
+                    $"The authenticated user has no id. Add the claim {nameof(ClaimTypes.NameIdentifier)}, call UseUserId, or pass a key."
                 );
     }
 

@@ -70,12 +70,13 @@ internal sealed class MemberHistory(NodeDirectory directory)
         var member = MemberOf(node, now);
         member.MayBeUnregistered = false;
         member.OwesStopNotice = !status.IsStopping;
+        member.StopNoticeAt = status.IsStopping ? member.StopNoticeAt ?? now : null;
     }
 
     /// <summary>Whether the member is or was a reporter, and its last status did not announce a graceful stop.</summary>
     public bool OwesStopNotice(NodeId node) => Find(node) is { OwesStopNotice: true };
 
-    public bool HasSentStopNotice(NodeId node) => Find(node) is { OwesStopNotice: false };
+    public MonotonicTime? StopNoticeOf(NodeId node) => Find(node)?.StopNoticeAt;
 
     public void Agreed(MonotonicTime now) => _alive.ForEach(member => member.AgreedAt = now);
 
@@ -117,7 +118,8 @@ internal sealed class MemberHistory(NodeDirectory directory)
         /// <summary>Whether it may be a reporter whose registration has not arrived yet.</summary>
         public bool MayBeUnregistered { get; set; } = true;
 
-        /// <summary>Null if it has never registered.</summary>
-        public bool? OwesStopNotice { get; set; }
+        public bool OwesStopNotice { get; set; }
+
+        public MonotonicTime? StopNoticeAt { get; set; }
     }
 }

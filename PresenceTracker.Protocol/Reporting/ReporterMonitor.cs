@@ -34,13 +34,17 @@ internal sealed class ReporterMonitor(
     // Smaller jumps of the clock are within the usual difference between the times at which two nodes see a change.
     private const long HarmlessJumpMilliseconds = 50;
 
+    // A node that stays for longer after its stop notice has stopped only its reporter, as after a webhook's 410.
+    private static readonly TimeSpan ShutdownTimeMax = TimeSpan.FromSeconds(30);
+
     /// <summary>Whether any reporter has appeared or returned since this node started.</summary>
     public bool HasMetReporter { get; private set; }
 
     /// <summary>Whether all other nodes are stopping or have exited. One that is only unreachable may still have users.</summary>
     public bool IsLastNode =>
         directory.Staying.All(other =>
-            members.HasSentStopNotice(other.Record.Node) || reporters.Find(other.Record.Node) is { State: ReporterState.Ended }
+            Now - members.StopNoticeOf(other.Record.Node) < ShutdownTimeMax
+            || reporters.Find(other.Record.Node) is { State: ReporterState.Ended }
         );
 
     private MonotonicTime Now => clock.Now;

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Hosting;
+using Moq;
 
 namespace PresenceTracker.Tests.Timeouts;
 
@@ -97,6 +98,41 @@ public sealed class SlowShutdownTests : VirtualHostsTest
 
         Assert.Empty(_peer.List(Room));
         Assert.Empty(joined.List(Room));
+    }
+
+    [Fact]
+    public async Task A_last_seen_time_that_is_erased_during_the_job_stays_erased()
+    {
+        await StartAsync();
+        _host.BeginStop();
+        await Time.AdvanceAsync(Seconds(10));
+        await Time.RunAsync(_peer.ForgetLastSeenAsync("ann"));
+        await Time.AdvanceAsync(Seconds(10));
+
+        await Time.RunAsync(_host.StopAsync());
+        await Time.AdvanceAsync(Seconds(5));
+
+        Assert.Null(_peer.LastSeen("ann"));
+    }
+
+    [Fact]
+    public async Task The_store_does_not_count_users_as_online_during_the_job()
+    {
+        var store = new Mock<ITrackerStore>();
+        store.SetReturnsDefault(Task.FromResult<IReadOnlyList<StoredBan>>([]));
+        store.SetReturnsDefault(Task.FromResult<IReadOnlyList<StoredLastSeen>>([]));
+        var host = await StartHostAsync(seed: null, services =>
+            services.Configure<PresenceTrackerOptions>(node => node.Store = store.Object)
+        );
+        await host.Tracker.TrackAsync(Room, "bot", LongLease);
+        var began = Time.GetUtcNow();
+
+        host.BeginStop();
+        await Time.AdvanceAsync(Seconds(20));
+        await Time.RunAsync(host.StopAsync());
+
+        var heartbeat = (long)store.Invocations.Last(call => call.Method.Name == nameof(ITrackerStore.MergeLastSeenAsync)).Arguments[1];
+        Assert.InRange(TimeSpan.FromTicks(heartbeat - began.UtcTicks), Seconds(0), Seconds(1.1));
     }
 
     [Fact]

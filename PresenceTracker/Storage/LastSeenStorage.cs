@@ -19,6 +19,10 @@ internal sealed class LastSeenStorage(ITrackerStore store, INodeContext node, La
     private readonly long _nodeId = (long)node.StartedAs.Incarnation.ProcessId | 1;
     private DateTimeOffset _heartbeat = node.Clock.GetUtcNow();
     private int _largeBatchesInARow;
+    private long _withdrewAt = long.MaxValue;
+
+    /// <summary>This node's users are offline from now on, although it still lists them. Can be called from any thread.</summary>
+    public void OnWithdrawn() => Volatile.Write(ref _withdrewAt, node.Clock.GetUtcNow().UtcTicks);
 
     public Task<List<StoredLastSeen>> ReadRecentAsync() =>
         StoreCall.RunAsync(node.SystemClock, async token =>
@@ -42,11 +46,12 @@ internal sealed class LastSeenStorage(ITrackerStore store, INodeContext node, La
         // A full batch may leave rows queued. Keep the old heartbeat then, or a user whose leave is queued would count as online until now.
         var isLast = rows.Count < _batchSize;
         var heartbeat = isLast ? now : _heartbeat;
+        var onlineUntil = Math.Min(heartbeat.UtcTicks, Volatile.Read(ref _withdrewAt));
         var isStored = false;
         try
         {
             await StoreCall
-                .RunAsync(node.SystemClock, token => store.MergeLastSeenAsync(_nodeId, heartbeat.UtcTicks, rows, token))
+                .RunAsync(node.SystemClock, token => store.MergeLastSeenAsync(_nodeId, onlineUntil, rows, token))
                 .ConfigureAwait(false);
             (isStored, _heartbeat) = (true, heartbeat);
             return isLast;

@@ -55,6 +55,9 @@ internal sealed class NodeStore(ITrackerStore store, INodeContext node, BanView 
     /// <returns>Null once the store has every last-seen row that was queued before the call; otherwise the failure.</returns>
     public Task<Exception?> FlushLastSeenAsync(CancellationToken cancellationToken) => FlushAsync(_lastSeenFlushes, cancellationToken);
 
+    /// <inheritdoc cref="LastSeenStorage.OnWithdrawn"/>
+    public void OnWithdrawn() => _lastSeen.OnWithdrawn();
+
     /// <summary>Runs the last round, which also records until when this node's users were online, and closes the store.</summary>
     public async Task StopAsync()
     {

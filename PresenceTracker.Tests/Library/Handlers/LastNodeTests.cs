@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Hosting;
 using PresenceTracker.Handlers;
 using PresenceTracker.Tests.Timeouts;
 
@@ -84,6 +85,21 @@ public sealed class LastNodeTests : VirtualHostsTest
         await Time.AdvanceAsync(Seconds(2.5));
 
         Assert.Equal(["ann", .. Enumerable.Repeat("bob", 20)], Gone);
+    }
+
+    [Fact]
+    public async Task A_node_is_not_the_last_while_another_runs_on_without_its_reporter()
+    {
+        var running = await StartAsync(seed: null, "ann");
+        var stopping = await StartAsync(running.Tracker);
+        await Time.RunAsync(
+            running.Host.Services.GetServices<IHostedService>().OfType<PresenceHandlerService>().Single().StopAsync(default)
+        );
+        await Time.AdvanceAsync(Seconds(40));
+
+        await Time.RunAsync(stopping.StopAsync());
+
+        Assert.Empty(Gone);
     }
 
     [Fact]
