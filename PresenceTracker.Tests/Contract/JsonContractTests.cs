@@ -6,7 +6,7 @@ using static PresenceTracker.Tests.Contract.OrdinaryTypes;
 
 namespace PresenceTracker.Tests.Contract;
 
-/// <summary>A member that appears in the approved file reaches every client of a released program, and one that disappears breaks them.</summary>
+/// <summary>A new member in the approved file reaches every client of a released program, and a missing one breaks them.</summary>
 public sealed class JsonContractTests
 {
     private static readonly Account Ann = new("ann", "secret");

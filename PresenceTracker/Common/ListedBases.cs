@@ -5,8 +5,8 @@ using System.Text.Json.Serialization.Metadata;
 namespace PresenceTracker;
 
 /// <summary>
-/// If a generated context lists only a base of an <c>object</c> value's type, System.Text.Json writes the members of that base. Our fallback
-/// to reflection must not publish the others. The client for .NET compiles this file too.
+/// If a generated context lists only a base of an <c>object</c> value's type, System.Text.Json writes the members of that base. Our
+/// fallback to reflection must not publish the others. The client for .NET compiles this file too.
 /// </summary>
 /// <remarks>A node's own options do not use this. They have always had the fallback, so their readers expect all members.</remarks>
 internal sealed class ListedBases(IJsonTypeInfoResolver listed, IJsonTypeInfoResolver fallback) : IJsonTypeInfoResolver

@@ -50,7 +50,7 @@ internal sealed class TimeProviderScheduler : SchedulerBase, IDateTimeOffsetNowT
         }
     }
 
-    /// <summary>Whether this scheduler has the timestamps of the given clock. A test's clock does not; one that only shifts the date does.</summary>
+    /// <summary>Whether this scheduler has the clock's timestamps. A test's clock does not; one that shifts the date does.</summary>
     public bool Follows(TimeProvider clock)
     {
         var (before, own) = (clock.GetTimestamp(), _clock.GetTimestamp());

@@ -3,8 +3,8 @@ using PresenceTracker.Protocol.Time;
 namespace PresenceTracker.Load;
 
 /// <summary>
-/// Decides whether live data has nearly filled the heap, and our clients are a real part of it. Only a full garbage collection can tell live
-/// data from garbage, and a node that rejects its clients may never cause one. So this class requests one. Only one thread may sample.
+/// Decides whether live data has nearly filled the heap, and our clients are a real part of it. Only a full garbage collection can tell
+/// live data from garbage, and a node that rejects its clients may never cause one. So this class requests one. Only one thread may sample.
 /// </summary>
 internal sealed class HeapPressure(IRuntimeSensor sensor)
 {
