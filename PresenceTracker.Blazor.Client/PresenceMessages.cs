@@ -49,7 +49,7 @@ public sealed class PresenceMessages : ComponentBase, IDisposable
 
     /// <summary>
     /// Why the last send failed or, if it did not, why the component receives no messages; otherwise null. Use
-    /// <see cref="HubExceptionExtensions.GetErrorCode"/> for the code. A rejected subscription is retried.
+    /// <see cref="HubExceptionExtensions.GetErrorCode(HubException)"/> for the code. A rejected subscription is retried.
     /// </summary>
     public HubException? Error => _channel?.Error;
 

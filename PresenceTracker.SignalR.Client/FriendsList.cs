@@ -79,7 +79,7 @@ public sealed class FriendsList
     /// Returns the time at which each key was last present in any topic, by this computer's clock. The value is the current time if the key
     /// is online, and null if the server does not know. The keys do not have to be on the friends list.
     /// </summary>
-    /// <exception cref="HubException">The server rejected the call. See <see cref="HubExceptionExtensions.GetErrorCode"/>.</exception>
+    /// <exception cref="HubException">The server rejected the call. See <c>GetErrorCode</c>.</exception>
     /// <exception cref="InvalidOperationException">The client is not connected, or the connection was lost during the call.</exception>
     public async Task<IReadOnlyDictionary<string, DateTimeOffset?>> LastSeenAsync(params IEnumerable<string> keys)
     {

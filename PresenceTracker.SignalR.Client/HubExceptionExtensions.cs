@@ -20,7 +20,13 @@ public static class HubExceptionExtensions
     public static string? GetErrorCode(this HubException exception) =>
         exception.HasExplicitCode() ? exception.Data[CodeKey] as string : Parse(exception.Message).Code;
 
-    internal static HubException WithCode(this HubException exception, string? code)
+    /// <summary>Returns the code of an error that this client has reported. HTTP 401 has the code <c>Unauthenticated</c>.</summary>
+    /// <returns>Null for an error without a code, such as a network failure.</returns>
+    public static string? GetErrorCode(this Exception exception) =>
+        exception is HubException rejection ? rejection.GetErrorCode() : exception.Data[CodeKey] as string;
+
+    internal static TException WithCode<TException>(this TException exception, string? code)
+        where TException : Exception
     {
         exception.Data[CodeKey] = code;
         return exception;

@@ -1,6 +1,6 @@
 namespace PresenceTracker.SignalR.Client;
 
-/// <summary>The values that <see cref="HubExceptionExtensions.GetErrorCode"/> returns. A newer server can send other codes.</summary>
+/// <summary>The values that <c>GetErrorCode</c> returns. A newer server can send other codes.</summary>
 public static class PresenceErrorCodes
 {
     /// <summary>The request is malformed or an argument is invalid.</summary>

@@ -84,7 +84,7 @@ public sealed class PresenceHubClient : IAsyncDisposable
     /// <summary>
     /// Raised when the connection is lost or a connection attempt fails, with the cause if there is one. If the server closed the
     /// connection for a reason such as an expired token or a ban, the cause is a <c>HubException</c> with an error code. HTTP 401 has the
-    /// code <see cref="PresenceErrorCodes.Unauthenticated"/>, and the original error is the inner exception. After
+    /// code <see cref="PresenceErrorCodes.Unauthenticated"/>, which <c>GetErrorCode</c> returns too. After
     /// <see cref="PresenceErrorCodes.Replaced"/>, the client is stopped and its rooms have ended; call <see cref="Start"/> to log in again.
     /// </summary>
     public event Action<Exception?>? Disconnected;

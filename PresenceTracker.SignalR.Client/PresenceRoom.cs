@@ -48,7 +48,7 @@ public sealed class PresenceRoom
 
     /// <summary>
     /// Raised when the server ends this subscription, or rejects the rejoin after a reconnect.
-    /// <see cref="HubExceptionExtensions.GetErrorCode"/> returns the reason, and <see cref="Status"/> shows whether the client keeps
+    /// <c>GetErrorCode</c> returns the reason, and <see cref="Status"/> shows whether the client keeps
     /// trying to rejoin. <see cref="Keys"/> is not updated until a rejoin succeeds.
     /// </summary>
     public event Action<HubException>? Refused;
@@ -134,7 +134,7 @@ public sealed class PresenceRoom
     /// once per second. It requires permission to list the topic. Prefer <c>TrackAsync</c> with <c>PresenceHubClient.WatchCounts</c>.
     /// </param>
     /// <param name="cancellationToken">Stops waiting and leaves the topic.</param>
-    /// <exception cref="HubException">The server rejected the call. See <see cref="HubExceptionExtensions.GetErrorCode"/>.</exception>
+    /// <exception cref="HubException">The server rejected the call. See <c>GetErrorCode</c>.</exception>
     /// <exception cref="InvalidOperationException">This room is already joined or watched, or a second room tries to join.</exception>
     /// <exception cref="OperationCanceledException">
     /// The call was cancelled, the room was left or the client was disposed before the server responded.
@@ -184,7 +184,7 @@ public sealed class PresenceRoom
     /// </summary>
     /// <param name="name">The kind of message, such as <c>typing</c>.</param>
     /// <param name="payload">Serialized to JSON.</param>
-    /// <exception cref="HubException">The server rejected the call. See <see cref="HubExceptionExtensions.GetErrorCode"/>.</exception>
+    /// <exception cref="HubException">The server rejected the call. See <c>GetErrorCode</c>.</exception>
     /// <exception cref="InvalidOperationException">The client is not connected, or the connection was lost during the call.</exception>
     public Task SendAsync(string name, object? payload = null) => SendAsync(name, payload, waitsForFirstConnection: false);
 

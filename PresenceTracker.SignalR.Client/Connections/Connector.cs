@@ -9,6 +9,8 @@ namespace PresenceTracker.SignalR.Client.Connections;
 /// </summary>
 internal sealed class Connector
 {
+    private const string CredentialsRejected = "The server rejected the connection with HTTP 401. Sign in, or send a valid token.";
+
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
 
@@ -267,10 +269,7 @@ internal sealed class Connector
         _loop.When(check, failure =>
         {
             if (failure is null && check.Result)
-                error = new HttpRequestException(
-                    "The server rejected the connection with HTTP 401. Sign in, or send a valid token.",
-                    error
-                );
+                error = new HubException(CredentialsRejected, error).WithCode(PresenceErrorCodes.Unauthenticated);
             else
                 _nextCredentialsCheck = _loop.Now + CredentialsCheckPause;
             if (!run.IsCancellationRequested)
@@ -339,8 +338,11 @@ internal sealed class Connector
 
     private void ScheduleReconnect(Exception? cause, TimeSpan delay)
     {
-        if ((_signedOut is not null || ErrorPolicy.IsUnauthorized(cause)) && (cause as HubException)?.GetErrorCode() is null)
-            cause = new HubException((_signedOut ?? cause)!.Message, cause).WithCode(PresenceErrorCodes.Unauthenticated);
+        // An HTTP error keeps its type, because applications check its status.
+        if (_signedOut is not null && (cause as HubException)?.GetErrorCode() is null)
+            cause = new HubException(_signedOut.Message, cause).WithCode(PresenceErrorCodes.Unauthenticated);
+        else if (cause is not HubException && ErrorPolicy.IsUnauthorized(cause))
+            cause!.WithCode(PresenceErrorCodes.Unauthenticated);
 
         Error = cause;
         Disconnected?.Invoke(cause);

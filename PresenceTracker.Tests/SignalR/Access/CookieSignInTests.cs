@@ -181,11 +181,7 @@ public sealed class CookieSignInTests : WebServerTest
 
         _app.Advance(17);
 
-        await Expect.UntilAsync(
-            () => (client.Error as HubException)?.GetErrorCode() == "Unauthenticated",
-            "the code",
-            () => $"{client.Error}"
-        );
+        await Expect.UntilAsync(() => client.Error?.GetErrorCode() == "Unauthenticated", "the code", () => $"{client.Error}");
         await SignInAsync();
         await Expect.UntilAsync(() => client.Status == PresenceConnectionStatus.Connected, "the client to reconnect");
     }
