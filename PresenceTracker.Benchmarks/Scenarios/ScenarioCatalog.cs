@@ -40,7 +40,7 @@ internal static class ScenarioCatalog
     /// <param name="configured">The benchmarks that are configured from the command line.</param>
     public static ImmutableArray<Scenario> All(bool isLong, bool isBrief, bool withPeers, int presences, Scenario[] configured) =>
         [
-            new TrackScenario(withPeers),
+            new TrackScenario(withPeers, isBrief),
             new ListScenario(),
             new LookUpScenario(),
             new MemoryScenario(),

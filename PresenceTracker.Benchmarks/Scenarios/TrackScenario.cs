@@ -1,9 +1,8 @@
 namespace PresenceTracker.Benchmarks.Scenarios;
 
 /// <summary>Measures the throughput of awaited track and untrack calls.</summary>
-internal sealed class TrackScenario(bool withPeers) : Scenario
+internal sealed class TrackScenario(bool withPeers, bool isBrief) : Scenario
 {
-    private const int Operations = 200_000;
     private const int ManyTopics = 10_000;
     private const int ManyCallers = 64;
     private const int BatchSize = 100;
@@ -25,6 +24,8 @@ internal sealed class TrackScenario(bool withPeers) : Scenario
     public override string Method =>
         $"Callers track {Operations:n0} presences and then untrack them, awaiting each call. Slower alternatives track fewer. Each run "
         + $"uses a new store, and the result is the median of {Runs} runs after one warm-up run.";
+
+    private int Operations => isBrief ? 50_000 : 200_000;
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)
     {
@@ -77,7 +78,7 @@ internal sealed class TrackScenario(bool withPeers) : Scenario
         ];
     }
 
-    private static async Task<ScenarioLine> MeasureBatchesAsync(Action<string> progress)
+    private async Task<ScenarioLine> MeasureBatchesAsync(Action<string> progress)
     {
         var presences = Presences.Make(Operations, ManyTopics);
         progress($"batches of {BatchSize}");
