@@ -43,7 +43,7 @@ public sealed partial class Tracker
     {
         await RaiseAsync(Departing).ConfigureAwait(false);
         _runtime.TellUnlessStopped(Part.Coordinator, new MembershipInput.WithdrawalRequested());
-        _runtime.Store?.OnWithdrawn();
+        _runtime.OnWithdrawn();
         _withdrawn.TrySetResult();
     }
 

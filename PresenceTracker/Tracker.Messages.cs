@@ -168,7 +168,14 @@ public sealed partial class Tracker
         Settings.CheckTopic(topic);
         await _runtime.Shards.WaitAsync(cancellationToken).ConfigureAwait(false);
         _runtime.ThrowIfStopped();
-        var subscription = new MessageSubscription(topic, _runtime, _runtime.Messages, Settings.MessageSubscriberQueueBytesMax, handle);
+        var subscription = new MessageSubscription(
+            topic,
+            _runtime,
+            _runtime.Messages,
+            _runtime.RequestReads,
+            Settings.MessageSubscriberQueueBytesMax,
+            handle
+        );
         try
         {
             await subscription.Acknowledged.WaitAsync(cancellationToken).ConfigureAwait(false);

@@ -38,7 +38,7 @@ public sealed partial class Tracker
         query = query.Resolve(defaults: default);
         await Ready.WaitAsync(cancellationToken).ConfigureAwait(false);
         _runtime.ThrowIfStopped();
-        var subscription = new ViewSubscription(Views, query);
+        var subscription = new ViewSubscription(Views, query, _runtime.RequestReads);
         await subscription.BeginAsync(cancellationToken).ConfigureAwait(false);
         return subscription;
     }

@@ -34,6 +34,7 @@ internal static class OrdersProgram
         await using var app = builder.Build();
         app.MapHub<PresenceHub>("/hubs/presence");
         app.MapPost("/orders/{id}", SaveAsync);
+        app.MapGet("/orders", StreamAsync);
         app.MapPost("/exit", () => Environment.Exit(0));
         await app.StartAsync();
         var tracker = app.Services.GetRequiredService<Tracker>();
@@ -41,6 +42,21 @@ internal static class OrdersProgram
         Console.WriteLine($"node {tracker.Self.Address}");
         await app.WaitForShutdownAsync();
         return 0;
+    }
+
+    private static async Task StreamAsync(Tracker tracker, HttpResponse response, CancellationToken aborted)
+    {
+        await using var orders = await tracker.SubscribeMessagesAsync(Topic, aborted);
+        await response.Body.FlushAsync(aborted);
+        try
+        {
+            await foreach (var order in orders.Messages(aborted))
+                await response.WriteAsync(order.Name, aborted);
+        }
+        catch (TrackerStoppedException)
+        {
+            await response.WriteAsync("stopped", aborted);
+        }
     }
 
     private static async Task SaveAsync(string id, Tracker tracker, HttpResponse response)

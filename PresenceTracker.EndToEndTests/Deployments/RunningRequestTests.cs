@@ -74,6 +74,19 @@ public sealed class RunningRequestTests(ITestOutputHelper output) : IAsyncLifeti
     }
 
     [Fact]
+    public async Task An_endless_request_that_reads_a_subscription_does_not_hold_up_the_shutdown()
+    {
+        var (process, _) = await StartAsync(_urls[0], seed: null, "--shutdownTimeoutSeconds=3600");
+        using var http = new HttpClient { BaseAddress = _urls[0] };
+        using var stream = await http.GetAsync("orders", HttpCompletionOption.ResponseHeadersRead);
+
+        process.Terminate();
+
+        Assert.Equal("stopped", await stream.Content.ReadAsStringAsync().InTime());
+        await process.AssertCleanExitAsync();
+    }
+
+    [Fact]
     public async Task A_process_that_exits_without_stopping_its_host_leaves_the_cluster()
     {
         await using var peer = await PresenceNode.StartAsync(new PresenceTrackerOptions { NodePort = 0 });

@@ -24,6 +24,7 @@ internal sealed class NodeRuntime : INodeContext
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<string> _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _stopping = new();
+    private readonly CancellationTokenSource _withdrawn = new();
     private readonly DateTimeOffset _createdAt;
     private readonly LogThrottle _rejectionLog;
 
@@ -44,6 +45,7 @@ internal sealed class NodeRuntime : INodeContext
     {
         (Settings, StartedAs, SystemClock, Clock) = (settings, startedAs, systemClock, clock ?? systemClock);
         _createdAt = systemClock.GetUtcNow();
+        RequestReads = new RequestReads(systemClock, _withdrawn.Token);
         Ports = new PeerPorts(systemClock);
         _reportStop = callback => ((Action<Exception>)callback!)(_createException!());
         LastSeen = new LastSeenTimes(this, settings.LastSeenRetention, store);
@@ -75,7 +77,10 @@ internal sealed class NodeRuntime : INodeContext
     }
 
     /// <summary>What a new subscription needs to attach to this node.</summary>
-    public SubscriptionSource Subscriptions => new(this[Part.Publisher], Settings.SubscriberQueue, WhenStopped, () => Stopped.IsCompleted);
+    public SubscriptionSource Subscriptions =>
+        new(this[Part.Publisher], Settings.SubscriberQueue, WhenStopped, () => Stopped.IsCompleted, RequestReads);
+
+    public RequestReads RequestReads { get; }
 
     /// <summary>The node's id at startup. <c>Directory.Self</c> has the current id, which can differ.</summary>
     public NodeId StartedAs { get; }
@@ -237,6 +242,12 @@ internal sealed class NodeRuntime : INodeContext
             this[part].Tell(message, ActorRefs.NoSender);
     }
 
+    public void OnWithdrawn()
+    {
+        Store?.OnWithdrawn();
+        _withdrawn.Cancel();
+    }
+
     public CancellationTokenRegistration WhenStopped(Action<Exception> callback) => _stopping.Token.UnsafeRegister(_reportStop, callback);
 
     /// <exception cref="TrackerStoppedException">The node has stopped.</exception>
@@ -259,8 +270,7 @@ internal sealed class NodeRuntime : INodeContext
             return;
 
         HasFailed = createException is not null;
-        // Tracker.Stopped returns this reason, so programs may compare it. Do not reword it.
-        _createException = createException ?? (() => new TrackerStoppedException("it was asked to") { HostClock = HostClock });
+        _createException = createException ?? (() => new(TrackerStoppedException.RequestedReason) { HostClock = HostClock });
         var exception = _createException();
         _started.TrySetException(exception);
         _synced.TrySetException(exception);

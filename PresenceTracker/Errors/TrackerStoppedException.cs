@@ -6,6 +6,9 @@ namespace PresenceTracker.Errors;
 /// </summary>
 public class TrackerStoppedException(string reason) : PresenceException($"the presence tracker has stopped: {reason}")
 {
+    // Tracker.Stopped returns this reason, so programs may compare it. Do not reword it.
+    internal const string RequestedReason = "it was asked to";
+
     /// <summary>Why the tracker stopped.</summary>
     public string Reason { get; } = reason;
 

@@ -22,6 +22,7 @@ public sealed class MessageSubscription : IAsyncDisposable
         new UnboundedChannelOptions { SingleReader = true }
     );
     private readonly MessageExchange _exchange;
+    private readonly RequestReads _requestReads;
     private readonly int _queueBytesMax;
     private readonly CancellationTokenRegistration _stopRegistration;
     private readonly Action<TopicMessage, ulong>? _handle;
@@ -34,16 +35,17 @@ public sealed class MessageSubscription : IAsyncDisposable
         string topic,
         INodeContext node,
         MessageExchange exchange,
+        RequestReads requestReads,
         int queueBytesMax,
         Action<TopicMessage, ulong>? handle = null
     )
     {
         (Topic, _handle) = (topic, handle);
-        _exchange = exchange;
+        (_exchange, _requestReads) = (exchange, requestReads);
         _queueBytesMax = queueBytesMax;
         _exchange.Readers.Add(this);
         Acknowledged = _exchange.Groups.JoinAsync(LocalGroups.HashOf("", topic));
-        _stopRegistration = node.WhenStopped(cause => _messages.Writer.TryComplete(cause));
+        _stopRegistration = node.WhenStopped(Fail);
     }
 
     public string Topic { get; }
@@ -57,10 +59,12 @@ public sealed class MessageSubscription : IAsyncDisposable
     /// </summary>
     /// <exception cref="TrackerStoppedException">
     /// The tracker stopped. During host shutdown, a reader that passed a cancellation token first gets 2 seconds to be canceled by that
-    /// token instead.
+    /// token instead. An HTTP request that keeps reading gets this exception about 4 seconds after <c>ApplicationStopping</c>.
     /// </exception>
     public async IAsyncEnumerable<TopicMessage> Messages([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
+        using var request = _requestReads.Register(Fail);
+
         // Do not drain the queue after disposal. The client may have subscribed again, and would get messages out of order.
         while (!Volatile.Read(ref _isDisposed) && await _messages.Reader.WaitForMoreAsync(cancellationToken).ConfigureAwait(false))
         {
@@ -118,4 +122,6 @@ public sealed class MessageSubscription : IAsyncDisposable
     }
 
     private static int CostOf(TopicMessage message) => message.Payload.Length + MessageOverheadBytes;
+
+    private void Fail(Exception cause) => _messages.Writer.TryComplete(cause);
 }

@@ -120,7 +120,9 @@ public sealed class NodeChannel : IAsyncDisposable
     /// <summary>
     /// Returns the messages received since the channel was opened, and notifications when a node becomes reachable or unreachable.
     /// </summary>
-    /// <inheritdoc cref="MessageSubscription.Messages" path="/exception"/>
+    /// <exception cref="TrackerStoppedException">
+    /// The tracker stopped. During host shutdown, a reader that passed a cancellation token first gets 2 seconds to be canceled by it.
+    /// </exception>
     public async IAsyncEnumerable<NodeMessage> Messages([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         while (await _messages.Reader.WaitForMoreAsync(cancellationToken).ConfigureAwait(false))

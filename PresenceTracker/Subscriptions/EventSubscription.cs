@@ -48,7 +48,7 @@ public sealed class EventSubscription : IAsyncDisposable
     /// leave in the topic, counting all devices and nodes. The sequence can be enumerated only once, and ends when the subscription is
     /// disposed.
     /// </summary>
-    /// <exception cref="TrackerStoppedException">The tracker stopped.</exception>
+    /// <exception cref="TrackerStoppedException">The tracker stopped, or an HTTP request kept reading during host shutdown.</exception>
     /// <exception cref="ShardUnavailableException">A shard is permanently down after repeated crashes.</exception>
     public IAsyncEnumerable<(PresenceEvent Change, KeyChange Key)> Events(CancellationToken cancellationToken = default) =>
         ReadAsync((_, diff) => EventsOf(diff).Select(item => (item.Change, item.Key)), cancellationToken);

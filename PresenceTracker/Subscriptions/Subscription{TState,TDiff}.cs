@@ -70,13 +70,14 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
     /// </summary>
     /// <exception cref="TrackerStoppedException">
     /// The tracker stopped. During host shutdown, a reader that passed a cancellation token first gets 2 seconds to be canceled by that
-    /// token instead.
+    /// token instead. An HTTP request that keeps reading gets this exception about 4 seconds after <c>ApplicationStopping</c>.
     /// </exception>
     /// <exception cref="ShardUnavailableException">
     /// A shard is permanently down after repeated crashes. The subscription survives a crash that the shard recovers from.
     /// </exception>
     public async IAsyncEnumerable<TDiff> Diffs([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
+        using var request = Source.RequestReads?.Register(Fail);
         while (await _items.Reader.WaitForMoreAsync(cancellationToken).ConfigureAwait(false))
         {
             while (_items.Reader.TryRead(out var item))
@@ -224,9 +225,11 @@ internal interface ISubscription
 /// <param name="QueueDiffsMax">How many diffs may wait for one reader.</param>
 /// <param name="WhenStopped">Registers a callback for when the source stops. Dispose the result to unregister.</param>
 /// <param name="HasStopped">Whether the source has stopped, so that nothing is left to receive messages.</param>
+/// <param name="RequestReads">Null outside the cluster.</param>
 internal sealed record SubscriptionSource(
     IActorRef Publisher,
     int QueueDiffsMax,
     Func<Action<Exception>, CancellationTokenRegistration> WhenStopped,
-    Func<bool> HasStopped
+    Func<bool> HasStopped,
+    RequestReads? RequestReads = null
 );

@@ -12,10 +12,12 @@ namespace PresenceTracker;
 public sealed class ViewSubscription : IAsyncDisposable
 {
     private readonly SignalingViewer _viewer;
+    private readonly RequestReads? _requestReads;
     private ViewSnapshot _current;
 
-    internal ViewSubscription(ViewEngine engine, ViewQuery query)
+    internal ViewSubscription(ViewEngine engine, ViewQuery query, RequestReads? requestReads = null)
     {
+        _requestReads = requestReads;
         var hidden = new HiddenKeysSource();
         hidden.Set(HiddenKeys.None);
         _current = new() { Offset = query.Offset };
@@ -29,10 +31,11 @@ public sealed class ViewSubscription : IAsyncDisposable
     /// Returns the changes after <see cref="Snapshot"/>. The sequence ends when the subscription is disposed. If you stop enumerating, a
     /// later call continues where you stopped.
     /// </summary>
-    /// <exception cref="TrackerStoppedException">The tracker stopped.</exception>
+    /// <exception cref="TrackerStoppedException">The tracker stopped, or an HTTP request kept reading during host shutdown.</exception>
     /// <exception cref="ShardUnavailableException">A topic's shard is permanently down after repeated crashes.</exception>
     public async IAsyncEnumerable<ViewDiff> Diffs([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
+        using var request = _requestReads?.Register(_viewer.OnFailed);
         while (await NextAsync(cancellationToken).ConfigureAwait(false) is { } diff)
             yield return diff;
     }
