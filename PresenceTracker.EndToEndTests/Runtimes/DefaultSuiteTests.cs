@@ -7,13 +7,15 @@ public sealed class DefaultSuiteTests(NewestRuntime runtime, ITestOutputHelper o
 {
     [Fact]
     [Trait(Suite.Name, Suite.Gate)]
-    public async Task The_private_members_of_SignalR_and_a_token_renewal_work_on_the_newest_runtime()
+    public async Task The_private_members_that_we_use_and_a_token_renewal_work_on_the_newest_runtime()
     {
         string[] classes =
         [
             nameof(Tests.SignalR.Hubs.SignalRInternalsTests),
             nameof(Tests.SignalR.Hubs.ContextUserTests),
             nameof(Tests.Clients.Compatibility.SignalRContractTests),
+            nameof(Tests.SignalR.Access.CookieSignInTests),
+            nameof(Tests.AkkaHosting.OneTrackerTests),
         ];
 
         var passed = await RunAsync("--filter", string.Join('|', classes));
