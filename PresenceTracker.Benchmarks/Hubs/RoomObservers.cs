@@ -17,12 +17,20 @@ internal sealed class RoomObservers(bool listens) : IAsyncDisposable
 
     public int ShownOffline => _offline.Count;
 
+    /// <summary>The error of each observer that has lost its connection. It does not reconnect.</summary>
+    public ConcurrentQueue<string> Disconnects { get; } = new();
+
     public async Task AddAsync(HubProcess server, params IEnumerable<string> topics)
     {
         var member = new HubConnectionBuilder().WithUrl(new Uri(server.Url, PresenceHubProgram.RoomsPath)).Build();
         _members.Add(member);
         member.On<string, JsonElement>("presence_diff", (_, diff) => Record(diff.GetProperty("joins"), diff.GetProperty("leaves")));
         member.On<string, JsonElement>("presence_message", (_, message) => RecordLatency(message.GetProperty("payload")));
+        member.Closed += error =>
+        {
+            Disconnects.Enqueue(error?.Message ?? "The connection was closed.");
+            return Task.CompletedTask;
+        };
         await member.StartAsync();
         foreach (var topic in topics)
         {
@@ -32,8 +40,11 @@ internal sealed class RoomObservers(bool listens) : IAsyncDisposable
         }
     }
 
-    public Task UpdateNextAsync(string topic) =>
-        _members[_updates++ % _members.Count].SendAsync("Update", topic, new { at = Stopwatch.GetTimestamp() });
+    /// <summary>A lost connection is reported by <see cref="Disconnects"/> instead of an exception.</summary>
+    public async Task UpdateNextAsync(string topic) =>
+        await _members[_updates++ % _members.Count]
+            .SendAsync("Update", topic, new { at = Stopwatch.GetTimestamp() })
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     public async ValueTask DisposeAsync() => await Task.WhenAll(_members.Select(member => member.DisposeAsync().AsTask()));
 

@@ -21,7 +21,7 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
 
     // Not a multiple of a step, so that the samples fall at all times between two steps.
     private static readonly TimeSpan AgeInterval = TimeSpan.FromMilliseconds(730);
-    private static readonly HttpClient Http = new();
+    private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(PeakSeconds) };
 
     private string? _precompiled;
 
@@ -53,7 +53,12 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
         _precompiled = isPrecompiled ? await PublishedPrograms.BenchmarksAsync() : null;
         List<ScenarioLine> lines = [];
         foreach (var senders in variants)
-            lines.AddRange(await CompareAsync(senders, progress));
+        {
+            var ofSenders = await CompareAsync(senders, progress);
+            Array.ForEach(ofSenders, line => progress(LineText.Of(line)));
+            lines.AddRange(ofSenders);
+        }
+
         return lines;
     }
 
@@ -84,18 +89,24 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
     private static async Task<double> TimePageAsync(HubProcess server)
     {
         var watch = Stopwatch.StartNew();
-        await Http.GetStringAsync(new Uri(server.Url, PresenceHubProgram.PagePath));
-        return watch.Elapsed.TotalMilliseconds;
+        Task request = Http.GetStringAsync(new Uri(server.Url, PresenceHubProgram.PagePath));
+        await request.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        // A failed request counts as a timeout, so that it cannot improve the median.
+        return (request.IsCompletedSuccessfully ? watch.Elapsed : Http.Timeout).TotalMilliseconds;
     }
 
     private async Task<ScenarioLine[]> CompareAsync(Senders senders, Action<string> progress)
     {
         progress($"{Describe(senders)}, the tracker");
         var ours = await MeasureAsync(senders, seed => seed is null ? [HubProgram.Ours] : [HubProgram.Ours, seed]);
+        foreach (var error in ours.Disconnects.Distinct())
+            progress($"an observer was disconnected: {error}");
         var redis = withPeers ? await MeasureRedisAsync(senders, progress) : null;
         var ratioMax = isPrecompiled ? 0.7 : 4;
         return
         [
+            Failures("dropped observers", result => result.Disconnects.Length),
             Failures("shown offline", result => result.Offline),
             Failures("stale clients", result => result.Stale),
             Line("quiet room", " ms", result => result.QuietMs).WithRatioTarget(ratioMax),
@@ -177,6 +188,7 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
         await Task.Delay(TimeSpan.FromSeconds(10));
         var (stale, arrived) = (crowd.Stale, busy.Latencies.ToArray());
         return new(
+            [.. quiet.Disconnects, .. busy.Disconnects],
             quiet.ShownOffline + busy.ShownOffline,
             stale,
             Median(quiet.Latencies.ToArray()),
@@ -203,5 +215,14 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
         }
     }
 
-    private sealed record Result(int Offline, int Stale, double QuietMs, double PageMs, double BusyMs, double AgeMs, double BusyPercent);
+    private sealed record Result(
+        string[] Disconnects,
+        int Offline,
+        int Stale,
+        double QuietMs,
+        double PageMs,
+        double BusyMs,
+        double AgeMs,
+        double BusyPercent
+    );
 }
