@@ -83,10 +83,13 @@ public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITe
         await dan.Page.RouteAsync("**/messages", route =>
             route.Request.Method == "POST" && post.TrySetResult(route) ? Task.CompletedTask : route.ContinueAsync()
         );
-        await RemoteBrowser.TypeAsync(dan.Page, "one\ntwo");
+        await RemoteBrowser.TypeAsync(dan.Page, "one\ntwo\nthree");
+        await dan.Page.EvaluateAsync("location.hash = ''");
+        await Expect(dan.MessageInput).ToBeEmptyAsync();
         await (await post.Task.InTime()).AbortAsync();
         await Expect(dan.Page.Locator(".composer").GetByRole(AriaRole.Alert)).ToBeVisibleAsync();
-        await Expect(dan.MessageInput).ToHaveValueAsync("one two");
+        await dan.Page.EvaluateAsync("location.hash = 'random'");
+        await Expect(dan.MessageInput).ToHaveValueAsync("one two three");
         Assert.Empty(dan.ScriptErrors);
     }
 
@@ -110,7 +113,7 @@ public sealed class TeamChatTests(PackageFolder packages, Chromium chromium, ITe
         var tooLong = new string('x', 2_001);
         await ada.MessageInput.FillAsync(tooLong);
         await ada.MessageInput.PressAsync("Enter");
-        await Expect(ada.Page.GetByRole(AriaRole.Alert)).ToHaveTextAsync("A message must have 1 to 2000 characters.");
+        await Expect(ada.Page.GetByRole(AriaRole.Alert)).ToHaveTextAsync("Not sent to #general: A message must have 1 to 2000 characters.");
         await Expect(ada.MessageInput).ToHaveValueAsync(tooLong);
         await ada.SendAsync("Welcome");
     }

@@ -1,5 +1,5 @@
 import { usePresenceKeys, useTyping } from "presence-tracker-client/react";
-import { useState } from "react";
+import { useRef, useState } from "react";
 import { callApi } from "./api";
 import { useAction } from "./hooks";
 import { MentionInput } from "./MentionInput";
@@ -12,7 +12,9 @@ const IS_TOUCH_SCREEN = matchMedia("(pointer: coarse)").matches;
 
 export function Composer({ channel }: { channel: Channel }) {
   const { user } = useProfile();
-  const [text, setText] = useState("");
+  const [drafts, setDrafts] = useState<Record<string, string>>({});
+  const text = drafts[channel.name] ?? "";
+  const unsent = useRef<{ to: string; text: string }[]>([]);
   const { run, error } = useAction();
   const { typingKeys, notifyTyping, stopTyping } = useTyping(channel.topic);
 
@@ -20,18 +22,28 @@ export function Composer({ channel }: { channel: Channel }) {
   const typing = usePresenceKeys<MemberMeta>(channel.topic, typingKeys.filter(key => key !== user.id));
 
   function edit(value: string): void {
-    setText(value);
+    setDrafts(all => ({ ...all, [channel.name]: value }));
     if (value && user.status !== "invisible") notifyTyping();
     else stopTyping();
   }
 
   async function send(): Promise<void> {
     edit("");
+
+    // One request at a time, so that no line overtakes another. The running loop also sends the lines that are added meanwhile.
+    const lines = unsent.current;
+    if (lines.push({ to: channel.name, text }) > 1) return;
     try {
-      await callApi("POST", `channels/${channel.name}/messages`, { text });
+      while (lines[0]) {
+        await callApi("POST", `channels/${lines[0].to}/messages`, { text: lines[0].text });
+        lines.shift();
+      }
     } catch (failure) {
-      setText(typedSince => (typedSince ? `${text} ${typedSince}` : text));
-      throw failure;
+      const failedChannel = lines[0]!.to;
+      for (const line of lines.splice(0).reverse()) {
+        setDrafts(all => ({ ...all, [line.to]: all[line.to] ? `${line.text} ${all[line.to]}` : line.text }));
+      }
+      throw new Error(`Not sent to #${failedChannel}: ${(failure as Error).message}`, { cause: failure });
     }
   }
 
@@ -40,6 +52,7 @@ export function Composer({ channel }: { channel: Channel }) {
       <ErrorText error={error} />
       <div className="field">
         <MentionInput
+          key={channel.name}
           topic={channel.topic}
           aria-label="Message"
           placeholder={`Message #${channel.name}`}

@@ -24,7 +24,7 @@ export function Workspace() {
   return (
     <div className="workspace">
       <Sidebar current={channel} onSelect={setSelected} />
-      <main key={`chat ${channel.name}`}>
+      <main>
         <header>
           <IconButton icon="menu" label="Show channels" popoverTarget="sidebar" />
           <h1><span className="hash">#</span>{channel.name}</h1>
@@ -32,7 +32,7 @@ export function Workspace() {
           <IconButton icon="members" label="Show members" popoverTarget="members" />
         </header>
         <ErrorText error={inTeam.error ?? inChannel.error} />
-        <MessageList channel={channel} onSelect={setSelected} />
+        <MessageList key={channel.name} channel={channel} onSelect={setSelected} />
         <Composer channel={channel} />
       </main>
       <MemberList key={`members ${channel.name}`} channel={channel} onSelect={setSelected} />
