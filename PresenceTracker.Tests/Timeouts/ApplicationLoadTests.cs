@@ -43,7 +43,7 @@ public sealed class ApplicationLoadTests : VirtualNodesTest
     }
 
     [Fact]
-    public async Task A_node_without_clients_forces_no_collection_but_reports_the_result_of_another()
+    public async Task A_node_without_clients_forces_no_collection_but_reports_the_result_of_another_for_a_minute()
     {
         var tracker = (await StartAsync()).Tracker;
         await Time.RunAsync(tracker.TrackAsync(Room, "ann", LongLease));
@@ -54,6 +54,11 @@ public sealed class ApplicationLoadTests : VirtualNodesTest
         Assert.Equal(0, Runtime.LastFullCollection);
         Runtime.StartFullCollection();
         await Time.UntilAsync(() => tracker.Nodes[0].IsOverloaded);
+
+        (Runtime.LiveBytes, Runtime.GarbageBytes) = (0, Runtime.HeapLimit);
+        await Time.AdvanceAsync(Seconds(60));
+        await Time.UntilAsync(() => !tracker.Nodes[0].IsOverloaded);
+        Assert.Equal(1, Runtime.LastFullCollection);
     }
 
     [Theory]
