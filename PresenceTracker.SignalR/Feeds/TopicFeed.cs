@@ -194,6 +194,7 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
 
     private async Task DeliverBatchAsync(List<TopicDiff> diffs)
     {
+        CountRemoteUpdates(diffs);
         var batch = new FeedBatch(View, diffs, _snapshotsAhead, Metrics);
         _snapshotsAhead.RemoveAll(snapshot => snapshot.Version <= batch.After.Version);
         if (Array.Exists(_subscribers.All, subscriber => subscriber.NeedsPayloads))
@@ -203,6 +204,22 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
         Metrics.Published();
         ForEach(_subscribers.All, subscriber => subscriber.OnBatch(batch));
         _viewBeforeBatch = null;
+    }
+
+    // Delivering them can take so much of a small node's CPU that its own clients, which wait for replies, never reach a high rate.
+    private void CountRemoteUpdates(List<TopicDiff> diffs)
+    {
+        var (self, updates) = (feeds.Tracker.Self, 0);
+        foreach (var diff in diffs)
+        {
+            foreach (var change in diff.Events)
+            {
+                if (change.Kind == PresenceEventKind.Updated && change.Presence.Node != self)
+                    updates++;
+            }
+        }
+
+        feeds.Tracker.Protection.Updates.Count(updates);
     }
 
     private async Task DeliverSnapshotsAsync()

@@ -88,6 +88,34 @@ public sealed class ApplicationLoadTests : VirtualNodesTest
         Assert.Equal(sheds, wasStale);
     }
 
+    [Theory]
+    [InlineData(Room, true)]
+    [InlineData("unwatched", false)]
+    public async Task Updates_from_other_nodes_count_toward_shedding_if_a_client_receives_them(string topic, bool sheds)
+    {
+        var app = await Runtime.UseAsync(() =>
+            StartAppAsync(services => services.Configure<PresenceTrackerOptions>(options => options.NodePort = 0))
+        );
+        var other = StartNode(options => options.Seeds.Add(app.Tracker.Self.Address)).Tracker;
+        var (owner, keys) = (Owner.Connection("crowd"), Enumerable.Range(0, 200).Select(number => $"u{number}").ToList());
+        await Time.RunAsync(Task.WhenAll(keys.Select(key => other.TrackAsync(topic, key, owner))));
+        await Time.UntilAsync(() => app.Tracker.List(topic).KeyCount == keys.Count);
+        var ann = DisposeAfterTest(await SignalRClient.ConnectAsync(app));
+        await Time.RunAsync(ann.JoinAsync(Room, "ann"));
+
+        Runtime.ReadDelay = Seconds(0.7);
+        var wasStale = false;
+        for (var round = 0; round < 12; round++)
+        {
+            await Time.RunAsync(Task.WhenAll(keys.Select(key => other.UpdateAsync(topic, key, owner, new { round }))));
+            await Time.RunAsync(ann.CallAsync("Update", Room, new { round }));
+            await Time.AdvanceAsync(Seconds(0.5));
+            wasStale |= $"{app.Tracker.List(Room).GetByKey("ann").Single().Meta}" != $$"""{"round":{{round}}}""";
+        }
+
+        Assert.Equal(sheds, wasStale);
+    }
+
     [Fact]
     public async Task Without_protection_a_full_node_reports_overload_but_admits_clients()
     {

@@ -92,7 +92,7 @@ internal sealed class ProcessLoad
     /// <summary>For the reads of a connection whose updates are shed, and for the diffs of a full node.</summary>
     public LowPriorityQueue LowPriority { get; }
 
-    /// <summary>Counts the updates that could be shed.</summary>
+    /// <summary>Counts the updates that this node's clients send, and those that they receive from other nodes.</summary>
     public UpdateRate Updates { get; } = new();
 
     /// <inheritdoc cref="IRuntimeSensor.UsesDynamicPgo"/>

@@ -3,7 +3,7 @@ using PresenceTracker.Protocol.Time;
 namespace PresenceTracker.Load;
 
 /// <summary>
-/// Decides whether clients send so many updates that shedding them saves CPU time. It is a leaky bucket. Any thread can count, but only
+/// Decides whether a node receives so many updates that shedding saves CPU time. It is a leaky bucket. Any thread can count, but only
 /// one may sample.
 /// </summary>
 internal sealed class UpdateRate
