@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using PresenceTracker.EndToEndTests.Packages;
 
 namespace PresenceTracker.EndToEndTests.Redis;
@@ -7,6 +8,12 @@ namespace PresenceTracker.EndToEndTests.Redis;
 public sealed class RedisPackageTests(PackageFolder packages) : WebServerTest
 {
     private const string NewestLibrary = "3.4.35";
+    private const string SetFeatureFlag = """ConnectionMultiplexer.SetFeatureFlag("DedicatedThreads", true)""";
+
+    private const string BorrowConnection = """
+        var connection = ConnectionMultiplexer.Connect(new Uri(builder.Configuration.GetConnectionString("redis")!).Authority);
+        builder.Services.Configure<PresenceTrackerOptions>(options => options.Transport = new RedisTransport(connection));
+        """;
 
     [Fact]
     public async Task The_line_from_the_manual_forms_a_cluster_with_the_client_library_that_the_backplane_of_SignalR_brings()
@@ -56,11 +63,26 @@ public sealed class RedisPackageTests(PackageFolder packages) : WebServerTest
     }
 
     [Fact]
-    public async Task No_user_leaves_while_a_thread_pool_is_blocked_with_the_newest_client_library()
+    public async Task A_node_warns_if_the_connection_of_the_application_sends_on_the_thread_pool()
+    {
+        const string Name = "NewestLibraryBorrowed";
+        using var folder = new TestFolder();
+        var programs = await BuildAsync(folder, Name, NewestLibrary, BorrowConnection);
+        var redis = DisposeAfterTest(await RedisServer.StartAsync());
+
+        await using var node = programs.Start(Name, ArgumentsFor(redis.Url));
+
+        await node.PrintsAsync(Regex.Escape(SetFeatureFlag));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task No_user_leaves_while_a_thread_pool_is_blocked_with_the_newest_client_library(bool isBorrowed)
     {
         const string Name = "NewestLibraryBlocked";
         using var folder = new TestFolder();
-        var programs = await BuildAsync(folder, Name, NewestLibrary);
+        var programs = await BuildAsync(folder, Name, NewestLibrary, isBorrowed ? $"{SetFeatureFlag};\n{BorrowConnection}" : null);
         var redis = DisposeAfterTest(await RedisServer.StartAsync());
         List<ConsoleProcess> nodes = [Start(), Start()];
         await AssertAllListedAsync(nodes);
@@ -94,9 +116,9 @@ public sealed class RedisPackageTests(PackageFolder packages) : WebServerTest
         await AssertAllListedAsync([first, second]);
     }
 
-    private async Task<UserPrograms> BuildAsync(TestFolder folder, string name, string libraryVersion)
+    private async Task<UserPrograms> BuildAsync(TestFolder folder, string name, string libraryVersion, string? setup = null)
     {
-        var line = Repository
+        setup ??= Repository
             .Read("docs", "operations", "redis.md")
             .Split('\n')
             .First(text => text.StartsWith("builder.Services.AddPresenceRedis("));
@@ -105,10 +127,11 @@ public sealed class RedisPackageTests(PackageFolder packages) : WebServerTest
             name,
             $$"""
             using PresenceTracker;
+            using StackExchange.Redis;
 
             var builder = WebApplication.CreateBuilder(args);
             builder.Services.AddSignalR().AddPresence();
-            {{line}}
+            {{setup}}
             var app = builder.Build();
             await app.StartAsync();
             new Thread(() =>
