@@ -1,4 +1,3 @@
-using Microsoft.Playwright;
 using PresenceTracker.EndToEndTests.Browser;
 using PresenceTracker.Tests.Docs;
 using static Microsoft.Playwright.Assertions;
@@ -22,7 +21,8 @@ public sealed class AutoModeTests(PackageFolder packages, Chromium chromium) : I
 
     private const string SignIn = """
         app.MapGet("/login/{name}", (string name) => Results.SignIn(
-            new(new System.Security.Claims.ClaimsIdentity([new(System.Security.Claims.ClaimTypes.NameIdentifier, name)], "test"))));
+            new(new System.Security.Claims.ClaimsIdentity([new(System.Security.Claims.ClaimTypes.NameIdentifier, name)], "test")),
+            new() { RedirectUri = "/" }));
         """;
 
     [Fact]
@@ -33,12 +33,13 @@ public sealed class AutoModeTests(PackageFolder packages, Chromium chromium) : I
         await programs.AddAutoAsync(FollowManual);
         var (server, url, _) = await programs.ServeAsync("Online/Online");
         await using var serverCleanup = server;
+        await using var browser = new RemoteBrowser(chromium);
 
         // The first visit uses the server while the runtime downloads.
-        var ann = await OpenAsync(url, "ann");
+        var ann = await browser.OpenAsync($"{url}/login/ann");
         await Expect(ann.Locator("#mode")).ToHaveTextAsync("Server");
         await Expect(ann.Locator("li")).ToHaveTextAsync(["ann is here"]);
-        var bob = await OpenAsync(url, "bob");
+        var bob = await browser.OpenAsync($"{url}/login/bob");
         await Expect(bob.Locator("#mode")).ToHaveTextAsync("Server");
         await Expect(bob.Locator("li")).ToHaveTextAsync(["ann is here", "bob is here"]);
 
@@ -59,15 +60,17 @@ public sealed class AutoModeTests(PackageFolder packages, Chromium chromium) : I
             await Expect(page.Locator("li")).ToHaveTextAsync(["ann is busy", "bob is busy"]);
             await Expect(page.Locator("aside p"))
                 .ToHaveTextAsync(["bob is available", "2 online: ann, bob", "lobby (2)", "support (0)", "bob: online", "carol: offline"]);
-            await page.GetByLabel("Message").FillAsync("hello");
+            await page.GetByLabel("Message").ClickAsync();
+            await RemoteBrowser.TypeAsync(page, "hello");
             await Expect((page == ann ? bob : ann).Locator("#typing")).ToContainTextAsync("is typing");
-            await page.GetByLabel("Message").PressAsync("Enter");
+            await RemoteBrowser.TypeAsync(page, "\nhow are you\n");
             await Expect(page.GetByLabel("Message")).ToBeEmptyAsync();
+            await Expect(page.Locator("#log")).ToContainTextAsync($"{(page == ann ? "ann" : "bob")}: how are you");
         }
 
         foreach (var page in new[] { ann, bob })
         {
-            await Expect(page.Locator("#log")).ToHaveTextAsync("ann: hello bob: hello");
+            await Expect(page.Locator("#log")).ToHaveTextAsync("ann: hello ann: how are you bob: hello bob: how are you");
             await Expect(page.Locator("#blazor-error-ui")).ToBeHiddenAsync();
         }
 
@@ -101,13 +104,5 @@ public sealed class AutoModeTests(PackageFolder packages, Chromium chromium) : I
                 Path.Combine(folder, file),
                 File.ReadAllText(Path.Combine(folder, file)).Replace(before, after, StringComparison.Ordinal)
             );
-    }
-
-    private async Task<IPage> OpenAsync(string url, string user)
-    {
-        var page = await chromium.NewPageAsync();
-        await Expect(await page.APIRequest.GetAsync($"{url}/login/{user}")).ToBeOKAsync();
-        await page.GotoAsync(url);
-        return page;
     }
 }
