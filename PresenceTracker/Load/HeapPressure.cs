@@ -58,7 +58,7 @@ internal sealed class HeapPressure(IRuntimeSensor sensor)
         };
         if (!_hasEndpoints)
         {
-            // There is no client to reject, so the runtime's own next collection is soon enough. It can be hours away, so a verdict expires.
+            // There is no client to reject, so the runtime's own next collection is soon enough. It can take hours, so a verdict expires.
             _collectionBefore ??= sensor.LastFullCollection;
             if (_state == HeapState.WasFull && now - _confirmedAt >= IdleCollectionInterval * gigabytes)
                 _state = HeapState.Checking;
