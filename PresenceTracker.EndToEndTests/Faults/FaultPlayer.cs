@@ -20,8 +20,13 @@ internal sealed class FaultPlayer(HostCluster cluster, ILinkFaults links, Histor
         await Pace.DelayAsync(WarmUp);
         do
         {
-            await Task.WhenAll(schedule.Next().Select(PlayAsync));
-            await Pace.DelayAsync(schedule.NextQuietPeriod());
+            var (faults, began) = (schedule.Next(), clock.Elapsed);
+            await Task.WhenAll(faults.Select(PlayAsync));
+
+            // A restart is not checked, and takes longer on a slow machine. Checked time is added for it, without displacing a fault.
+            var overrun = clock.Elapsed - began - faults.Max(fault => fault.Duration);
+            end += overrun;
+            await Pace.DelayAsync(schedule.NextQuietPeriod() + overrun);
         } while (clock.Elapsed < end);
     }
 
