@@ -8,7 +8,7 @@ using static Microsoft.Playwright.Assertions;
 namespace PresenceTracker.EndToEndTests.Packages;
 
 /// <summary>
-/// "Keep a chat history" in Blazor Server, WebAssembly and React, on two servers, with a round trip of 150 ms and 20 lines per second in
+/// "Keep a chat history" in Blazor Server, WebAssembly and React, on two servers, with a round trip of 300 ms and 20 lines per second in
 /// each room. A load repairs every earlier loss, so the pages are compared with the database after each step.
 /// </summary>
 [Collection(UserProgramCollection.Name)]
@@ -29,10 +29,12 @@ public sealed class ChatHistoryTests(PackageFolder packages, Chromium chromium, 
     private readonly List<Balancer> _links = [];
     private readonly List<PresenceRoom> _senders = [];
     private readonly Dictionary<string, IPage> _pages = [];
+    private readonly ConcurrentQueue<string> _pageErrors = new();
     private ChatHistoryDatabase _database = null!;
     private Func<int, string[]> _argumentsOf = null!;
     private UserPrograms _programs = null!;
     private int _sent;
+    private int _typed;
 
     [Fact]
     public async Task Every_page_ends_with_each_saved_line_once_and_in_order()
@@ -74,12 +76,14 @@ public sealed class ChatHistoryTests(PackageFolder packages, Chromium chromium, 
             await StepAsync($"the deployment of server {server}", () => DeployAsync(server));
         await StepAsync("typing", () => EachPageAsync(SayAsync));
         await chromium.ClosePagesAsync();
+        Assert.True(_pageErrors.IsEmpty, $"Uncaught errors:\n{string.Join('\n', _pageErrors)}");
     }
 
-    private static async Task SayAsync(IPage page)
+    private async Task SayAsync(IPage page)
     {
-        var text = $"typed {Guid.NewGuid()}";
-        await page.GetByLabel("Message").FillAsync(text);
+        var text = $"hi {Interlocked.Increment(ref _typed)}.";
+        await page.GetByLabel("Message").ClearAsync();
+        await RemoteBrowser.TypeAsync(page, text);
         await page.Keyboard.TypeAsync("\n\n");
         await Eventually.HoldsAsync($"{page.Url} to show {text} once", Timeout, async () =>
             await page.Locator("body").TextContentAsync() is var shown && shown!.Split($"Ann: {text}").Length == 2 ? null : shown
@@ -202,7 +206,7 @@ public sealed class ChatHistoryTests(PackageFolder packages, Chromium chromium, 
         await Expect(page.GetByLabel("Message")).ToBeEmptyAsync();
         await Expect(page.Locator("q")).ToHaveCountAsync(0);
 
-        await page.ReloadAsync();
+        await page.ReloadAsync(new() { Timeout = (float)Timeout.TotalMilliseconds });
         await page.Locator(".presence-unsent").GetByText("Retry").ClickAsync(new() { Timeout = (float)Timeout.TotalMilliseconds });
         await Expect(page.Locator("q")).ToHaveCountAsync(0);
         await Expect(page.GetByLabel("Message")).ToHaveValueAsync("draft");
@@ -248,7 +252,7 @@ public sealed class ChatHistoryTests(PackageFolder packages, Chromium chromium, 
 
     private Uri NewLink(int server)
     {
-        var link = new Balancer(UrlOf(server)) { Latency = TimeSpan.FromMilliseconds(75) };
+        var link = new Balancer(UrlOf(server)) { Latency = RemoteBrowser.Latency };
         _links.Add(DisposeAfterTest(link));
         return link.Url;
     }
@@ -273,6 +277,7 @@ public sealed class ChatHistoryTests(PackageFolder packages, Chromium chromium, 
     private async Task<IPage> NewPageAsync(Uri url, string user = "Ann")
     {
         var page = await chromium.NewPageAsync(new() { TimezoneId = "Asia/Tokyo" });
+        page.PageError += (_, error) => _pageErrors.Enqueue($"{page.Url}: {error}");
         await page.Context.AddCookiesAsync([
             new()
             {
