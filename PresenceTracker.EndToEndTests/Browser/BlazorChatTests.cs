@@ -22,14 +22,14 @@ public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFi
 
     private static readonly string Sample = SampleProcess.AssemblyPathOf("BlazorServer");
 
+    private RemoteBrowser Browser => field ??= DisposeAfterTest(new RemoteBrowser(chromium));
+
     [BrowserFact]
     public async Task A_Blazor_page_and_a_JavaScript_page_chat_across_two_nodes_under_the_access_rules()
     {
         var first = await StartAsync(seed: null);
         var second = await StartAsync(first);
-        var ann = await NewPageAsync(first, "ann");
-        var outage = await NetworkOutage.InterceptAsync(ann);
-        await ann.GotoAsync($"{first.Url}?name=ann");
+        var ann = await OpenBlazorPageAsync(first);
         var bob = await OpenJavaScriptPageAsync(second, "bob");
         var blocked = await OpenJavaScriptPageAsync(second, "blocked");
         await Assertions.Expect(bob.Locator("#people")).ToContainTextAsync("ann");
@@ -52,11 +52,11 @@ public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFi
         await bob.WaitForFunctionAsync("() => ['ann', 'blocked'].every(name => window.typingHistory.includes(`${name} is typing`))");
         Assert.DoesNotContain("blocked", await ann.EvaluateAsync<string>("window.typingHistory"), StringComparison.Ordinal);
 
-        await outage.BeginAsync();
+        Browser.LinkOf(ann).Partition();
         await Assertions.Expect(bob.Locator("#people")).Not.ToContainTextAsync("ann");
         await SayAsync(bob, "anyone?");
         await LogShowsAsync(bob, "ann: <b>hello blocked: psst bob: hi bob: anyone?");
-        outage.End();
+        Browser.LinkOf(ann).Heal();
         await Assertions.Expect(bob.Locator("#people")).ToContainTextAsync("ann");
         await LogShowsAsync(ann, "ann: <b>hello blocked: psst bob: hi bob: anyone?");
         await SayAsync(ann, "back");
@@ -69,7 +69,6 @@ public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFi
         await Assertions.Expect(ann.GetByRole(AriaRole.Button, new() { Name = "Retry" })).ToBeVisibleAsync();
         await first.Tracker.PublishAsync("lobby", "new_msg", new { text = "the end" }, sender: "server");
         await Assertions.Expect(bob.Locator("#log")).ToContainTextAsync("ann: back server: the end");
-        await chromium.ClosePagesAsync();
     }
 
     [BrowserFact]
@@ -77,28 +76,23 @@ public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFi
     {
         var server = await StartAsync(seed: null, new SlowAuthorizer());
         await server.Tracker.TrackAsync("lobby", "bob", Owner.Connection("bob"), new { status = "here" });
-        var ann = await NewPageAsync(server, "ann");
-        await ann.AddInitScriptAsync(
-            """
+        const string RecordBlank = """
             new MutationObserver(() => {
               const isListed = [...document.querySelectorAll("li")].some(row => row.textContent.includes("bob"));
               window.wasBlank ||= window.wasListed && !isListed;
               window.wasListed ||= isListed;
             }).observe(document, { subtree: true, childList: true });
-            """
-        );
-        await ann.GotoAsync($"{server.Url}?name=ann");
+            """;
+        var ann = await OpenBlazorPageAsync(server, page => page.AddInitScriptAsync(RecordBlank));
         await Assertions.Expect(ann.Locator("li")).ToContainTextAsync(["ann"]);
         Assert.False(await ann.EvaluateAsync<bool>("() => !!window.wasBlank"));
-        await chromium.ClosePagesAsync();
     }
 
     [BrowserFact]
     public async Task On_a_slow_link_the_form_neither_repeats_a_message_nor_loses_a_letter()
     {
         var server = await StartAsync(seed: null);
-        await using var browser = new RemoteBrowser(chromium);
-        var ann = await browser.OpenAsync($"{server.Url}?name=ann", "ann");
+        var ann = await OpenBlazorPageAsync(server);
         await Assertions.Expect(ann.Locator("input")).ToBeEnabledAsync();
         await ann.Locator("input").FocusAsync();
         await ann.Keyboard.TypeAsync("one\n\none\n");
@@ -111,8 +105,7 @@ public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFi
     public async Task The_form_shows_a_notice_when_pasted_or_typed_text_does_not_fit()
     {
         var server = await StartAsync(seed: null);
-        await using var browser = new RemoteBrowser(chromium);
-        var ann = await browser.OpenAsync($"{server.Url}?name=ann", "ann");
+        var ann = await OpenBlazorPageAsync(server);
         await ann.Context.GrantPermissionsAsync(["clipboard-read", "clipboard-write"]);
         await ann.Locator("input").ClickAsync();
         var notice = Assertions.Expect(ann.GetByRole(AriaRole.Alert));
@@ -155,7 +148,6 @@ public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFi
         await ann.Keyboard.TypeAsync("ur\n");
         await LogShowsAsync(ann, "ann: hi ann: one ann: two ann: three ann: four");
         await Assertions.Expect(ann.Locator(UnsentLines)).ToHaveCountAsync(0);
-        await chromium.ClosePagesAsync();
     }
 
     [BrowserFact]
@@ -169,7 +161,6 @@ public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFi
         link.Heal();
 
         await LogShowsAsync(ann, "ann: hi ann: one");
-        await chromium.ClosePagesAsync();
     }
 
     [BrowserFact]
@@ -193,7 +184,6 @@ public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFi
         await ann.Locator("input").PressAsync("Enter");
         await LogShowsAsync(ann, "ann: <b>one ann: draft");
         await Assertions.Expect(ann.Locator(UnsentLines)).ToHaveCountAsync(0);
-        await chromium.ClosePagesAsync();
 
         async Task ReloadAsAsync(string user)
         {
@@ -217,7 +207,6 @@ public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFi
         await ann.Keyboard.TypeAsync("o\n");
         await ann.Locator(UnsentLines).GetByText("Retry").First.ClickAsync();
         await LogShowsAsync(ann, "ann: two ann: one");
-        await chromium.ClosePagesAsync();
     }
 
     [BrowserFact]
@@ -234,7 +223,6 @@ public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFi
         // More lines than the component has receipts.
         await ann.Keyboard.TypeAsync(Repeat("\nc", 20) + "\n");
         await LogShowsAsync(ann, $"ann: hi{Repeat(" ann: a", 50)} ann: b{Repeat(" ann: c", 20)}");
-        await chromium.ClosePagesAsync();
 
         static string Repeat(string text, int count) => string.Concat(Enumerable.Repeat(text, count));
     }
@@ -258,7 +246,6 @@ public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFi
 
         Assert.Equal(first, await NextClientIdAsync());
         Assert.NotEqual(first, await NextClientIdAsync());
-        await chromium.ClosePagesAsync();
 
         async Task<string?> NextClientIdAsync()
         {
@@ -295,13 +282,12 @@ public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFi
         await ann.Keyboard.TypeAsync("!\n");
 
         await LogShowsAsync(ann, "ann: hi ann: 日本!");
-        await chromium.ClosePagesAsync();
     }
 
     private static async Task SayAsync(IPage page, string text)
     {
-        await page.Locator("input").FillAsync(text);
-        await page.Locator("input").PressAsync("Enter");
+        await page.Locator("input").ClickAsync();
+        await RemoteBrowser.TypeAsync(page, $"{text}\n");
     }
 
     private static Task LogShowsAsync(IPage page, string text) => Assertions.Expect(page.Locator("#log")).ToHaveTextAsync(text);
@@ -365,35 +351,18 @@ public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFi
     private async Task<(HubApp Server, Balancer Link, IPage Page)> OpenChatAsync()
     {
         var server = await StartAsync(seed: null);
-        var link = DisposeAfterTest(new Balancer(server.Url));
-        var ann = await NewPageAsync(server, "ann");
-        await ann.GotoAsync($"{link.Url}?name=ann");
+        var ann = await OpenBlazorPageAsync(server);
         await SayAsync(ann, "hi");
         await LogShowsAsync(ann, "ann: hi");
         await Assertions.Expect(ann.Locator(UnsentLines)).ToHaveCountAsync(0);
-        return (server, link, ann);
+        return (server, Browser.LinkOf(ann), ann);
     }
 
-    private async Task<IPage> NewPageAsync(HubApp server, string user)
-    {
-        var page = await chromium.NewPageAsync();
-        await page.Context.AddCookiesAsync([
-            new()
-            {
-                Name = "user",
-                Value = user,
-                Url = $"{server.Url}",
-            },
-        ]);
-        return page;
-    }
+    private Task<IPage> OpenBlazorPageAsync(HubApp server, Func<IPage, Task>? prepare = null) =>
+        Browser.OpenAsync($"{server.Url}?name=ann", "ann", prepare);
 
-    private async Task<IPage> OpenJavaScriptPageAsync(HubApp server, string user)
-    {
-        var page = await NewPageAsync(server, user);
-        await page.GotoAsync($"{server.Url}javascript?name={user}");
-        return page;
-    }
+    private Task<IPage> OpenJavaScriptPageAsync(HubApp server, string user) =>
+        Browser.OpenAsync($"{server.Url}javascript?name={user}", user);
 
     private sealed class SlowAuthorizer : OpenAuthorizer
     {

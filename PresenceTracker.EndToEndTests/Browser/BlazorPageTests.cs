@@ -16,9 +16,11 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
     // This preset detects a failed node sooner.
     private static readonly string[] LocalPreset = ["--Presence:Hocon", "presence.membership.preset = local"];
 
+    private readonly RemoteBrowser _browser = new(chromium);
+
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public Task DisposeAsync() => chromium.ClosePagesAsync();
+    public Task DisposeAsync() => _browser.DisposeAsync().AsTask();
 
     [BrowserFact]
     public async Task Users_on_two_servers_stay_listed_during_a_reload_and_leave_when_the_tab_closes()
@@ -38,8 +40,7 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
         await Screenshots.TakeAsync(bob, "blazor");
 
         // A page without a circuit lists the users, but not its own visitor.
-        var visitor = await chromium.NewPageAsync();
-        await visitor.GotoAsync(serverOfAnn);
+        var visitor = await _browser.OpenAsync(serverOfAnn);
         await Expect(visitor.Locator("li")).ToHaveTextAsync(["ann", "bob"]);
 
         await bob.EvaluateAsync(
@@ -73,15 +74,13 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
         await using var server = Start(leaveGrace: "00:00:00.5");
         var (address, _) = await StartedAsync(server);
         var bob = await OpenAsync(address, "bob");
-        var ann = await chromium.NewPageAsync();
-        var outage = await NetworkOutage.InterceptAsync(ann);
-        await ann.GotoAsync($"{address}?name=ann");
+        var ann = await OpenAsync(address, "ann");
         await Expect(Row(bob, "ann")).ToBeVisibleAsync();
 
-        await outage.BeginAsync();
+        _browser.LinkOf(ann).Partition();
         await Expect(Row(bob, "ann")).ToHaveCountAsync(0);
         await ann.EvaluateAsync("() => window.isTheSamePage = true");
-        outage.End();
+        _browser.LinkOf(ann).Heal();
         await Expect(Row(bob, "ann")).ToBeVisibleAsync();
         Assert.True(await ann.EvaluateAsync<bool>("() => window.isTheSamePage"));
 
@@ -141,8 +140,7 @@ public sealed class BlazorPageTests(Chromium chromium) : IClassFixture<Chromium>
 
     private async Task<IPage> OpenAsync(string server, string name)
     {
-        var page = await chromium.NewPageAsync();
-        await page.GotoAsync($"{server}?name={name}");
+        var page = await _browser.OpenAsync($"{server}?name={name}");
         await Expect(Row(page, name)).ToBeVisibleAsync();
         return page;
     }

@@ -16,12 +16,12 @@ internal sealed class RemoteBrowser(Chromium chromium) : IAsyncDisposable
 
     /// <param name="user">The value of the cookie <c>user</c>; null for no cookie.</param>
     /// <param name="prepare">Runs before the page loads.</param>
-    public async Task<IPage> OpenAsync(string address, string? user = null, Action<IPage>? prepare = null)
+    public async Task<IPage> OpenAsync(string address, string? user = null, Func<IPage, Task>? prepare = null)
     {
         var (page, url) = (await chromium.NewPageAsync(), new Uri(address));
         var link = _links[page] = new Balancer(url) { Latency = Latency };
         page.PageError += (_, error) => _errors.Enqueue(error);
-        prepare?.Invoke(page);
+        await (prepare?.Invoke(page) ?? Task.CompletedTask);
         if (user is not null)
             await page.Context.AddCookiesAsync([
                 new()

@@ -169,8 +169,11 @@ public sealed class BrowserRecipeTests(Chromium chromium) : IClassFixture<Chromi
         });
     }
 
-    private Task<IPage> OpenAsync(RemoteBrowser browser, HubApp server, string user) =>
-        browser.OpenAsync($"{server.Url}", user, page => page.Console += RecordProblem);
+    private Task<IPage> OpenAsync(RemoteBrowser browser, HubApp server, string user) => browser.OpenAsync($"{server.Url}", user, page =>
+        {
+            page.Console += RecordProblem;
+            return Task.CompletedTask;
+        });
 
     private void RecordProblem(object? page, IConsoleMessage message)
     {
