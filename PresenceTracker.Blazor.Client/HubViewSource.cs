@@ -31,7 +31,7 @@ internal sealed class HubViewSource(PageConnection connection, RoomHandover hand
             if (_room is not null)
                 _ = connection.CloseRoomAsync(_room);
             if (!View.WatchOnly)
-                handover.Complete();
+                handover.Complete(View.Topic);
             (_room, _users) = (connection.OpenRoom(View.Topic), null);
             _room.Changed += _ => InvokeAsync(StateHasChanged);
             _room.StatusChanged += _ => InvokeAsync(StateHasChanged);

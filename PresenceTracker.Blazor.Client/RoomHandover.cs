@@ -13,15 +13,16 @@ internal sealed class RoomHandover(PageConnection connection, TimeProvider? time
     public async Task CloseLaterAsync(PresenceRoom room)
     {
         _rooms.Add(room);
+        room.Linger();
         await Task.Delay(PresenceViewSource.HandoverTime, time ?? PresenceHubClient.SystemClock);
         if (_rooms.Remove(room))
             await connection.CloseRoomAsync(room);
     }
 
-    /// <summary>The next page is joining. Open rooms would override its meta, and count against the hub's limits.</summary>
-    public void Complete()
+    /// <summary>The next page is joining the topic, whose open rooms would override its meta.</summary>
+    public void Complete(string topic)
     {
-        _rooms.ForEach(room => _ = connection.CloseRoomAsync(room));
-        _rooms.Clear();
+        _rooms.FindAll(room => room.Topic == topic).ForEach(room => _ = connection.CloseRoomAsync(room));
+        _rooms.RemoveAll(room => room.Topic == topic);
     }
 }

@@ -219,6 +219,9 @@ public sealed class PresenceRoom
         });
     }
 
+    /// <summary>Adds the room to <see cref="Reconciler.LingeringRooms"/>. The caller must still leave it.</summary>
+    internal void Linger() => Loop.Run(() => _request is not null && _reconciler.LingeringRooms.Add(this));
+
     // The room's request calls this method and the following ones under the client's lock.
     internal void SetStatus(PresenceSubscriptionStatus status, HubException? error) => _status.Set(status, error);
 
@@ -250,6 +253,7 @@ public sealed class PresenceRoom
     internal void OnEnded(HubException? error)
     {
         _request = null;
+        _reconciler.LingeringRooms.Remove(this);
         _state = _reported = RoomState.Empty;
         _isChangedQueued = _isMissedQueued = false;
         SetStatus(error is null ? PresenceSubscriptionStatus.Ended : PresenceSubscriptionStatus.Failed, error);

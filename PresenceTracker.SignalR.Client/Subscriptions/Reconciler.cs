@@ -58,6 +58,9 @@ internal sealed class Reconciler
 
     public IReadOnlyDictionary<string, TopicSubscription> Topics => _topics;
 
+    /// <summary>Rooms that stay open only in case they are needed again. They are left when a required addition is rejected.</summary>
+    public HashSet<PresenceRoom> LingeringRooms { get; } = [];
+
     // In a move, the client leaves a stopping node: it pauses new calls (Pausing), then subscribes again on another node (Restoring). A
     // subscription that awaits its data there asks this to keep its active status. The call also makes the move wait for that data.
     public bool KeepActive() => _isAnyKeptActive = Mover.Stage == MoveStage.Restoring;
@@ -155,10 +158,13 @@ internal sealed class Reconciler
         void OnRejected(HubException error)
         {
             LogRejection(step.Method, subscription.Subject, error);
+            var isRequired = step is { Kind: StepKind.Addition, IsOptional: false };
+            if (isRequired)
+                LingeringRooms.ToList().ForEach(room => _ = room.LeaveAsync());
 
             // A limit or an authorizer may allow the new room only after the old one is left. So retry if a removal is due or overlapped.
             subscription.WaitsForRemovals =
-                step is { Kind: StepKind.Addition, IsOptional: false }
+                isRequired
                 && (_removalsAccepted != removalsBefore || _subscriptions.Exists(other => NextStepOf(other)?.Kind == StepKind.Removal));
             subscription.InFlight = null;
             if (!subscription.WaitsForRemovals)

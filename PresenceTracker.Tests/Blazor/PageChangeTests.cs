@@ -51,6 +51,28 @@ public sealed class PageChangeTests : WebServerTest
         await NextEventsAreAsync("Left room:1");
     }
 
+    [Theory]
+    [MemberData(nameof(InBothModes))]
+    public async Task The_user_stays_in_a_topic_that_the_next_page_joins_after_another_one(bool isBrowser)
+    {
+        await OpenAsync(isBrowser);
+
+        await _pages.ShowAsync<PresenceView>("room:2", meta: null);
+        await NextEventsAreAsync("Joined room:2");
+        await _pages.ShowAsync<TrackPresence>(Room, new { number = 2 });
+        await NextEventsAreAsync("Updated room:1");
+    }
+
+    [Fact]
+    public async Task The_previous_page_does_not_keep_the_next_one_waiting_at_the_limit_of_topics()
+    {
+        await OpenAsync(isBrowser: true, topicsPerKeyMax: 1);
+
+        await _pages.ShowAsync<PresenceView>("room:2", meta: null);
+
+        await NextEventsAreAsync("Left room:1", "Joined room:2");
+    }
+
     [Fact]
     public async Task The_user_stays_online_until_a_slow_authorizer_has_admitted_the_next_page()
     {
@@ -79,12 +101,13 @@ public sealed class PageChangeTests : WebServerTest
         await NextEventsAreAsync("Left room:1");
     }
 
-    private async Task OpenAsync(bool isBrowser)
+    private async Task OpenAsync(bool isBrowser, int? topicsPerKeyMax = null)
     {
         // With one shard, the events of different topics keep their order.
         var app = DisposeAfterTest(
             await HubApp.StartAsync(
                 "presence.shards = 1, presence.leave-grace = 1 h",
+                configure: options => options.TopicsPerKeyMax = topicsPerKeyMax,
                 map: HubApp.SignInByQuery,
                 authorizer: _authorizer,
                 add: services =>
