@@ -69,6 +69,8 @@ internal sealed partial class RedisLink : INodeLink
 
     public event Action? Changed;
 
+    public event Action? Degraded;
+
     public Address Address { get; }
 
     public AssociationTable Associations { get; }
@@ -189,6 +191,8 @@ internal sealed partial class RedisLink : INodeLink
                 }
 
                 await CheckAsync(session, sentinel).ConfigureAwait(false);
+                if (session.PollForClusterFailure())
+                    Degraded?.Invoke();
             }
 
             // The reply also confirms all earlier frames.

@@ -16,6 +16,7 @@ internal sealed class RedisSession : IDisposable
     private readonly IConnectionMultiplexer _connection;
     private readonly IConnectionMultiplexer[] _owned;
     private readonly ISubscriber _subscriber;
+    private readonly RedisClusterMonitor _cluster;
     private readonly string _prefix;
     private readonly string _self;
     private readonly Action<RedisChannel, RedisValue> _onShared;
@@ -35,6 +36,7 @@ internal sealed class RedisSession : IDisposable
     {
         (_connection, _owned, _self) = (connection, owned, self);
         _subscriber = connection.GetSubscriber();
+        _cluster = new RedisClusterMonitor(connection);
         _onShared = (_, message) => onShared(message);
         _asksForRole = owned.Length == 0;
         connection.ConnectionFailed += OnConnectionFailed;
@@ -45,6 +47,9 @@ internal sealed class RedisSession : IDisposable
 
     /// <summary>Whether the connection has closed. The library may have reopened it since, perhaps to another server.</summary>
     public bool IsBroken => _isBroken;
+
+    /// <inheritdoc cref="RedisClusterMonitor.PollForFailure"/>
+    public bool PollForClusterFailure() => _server is { ServerType: ServerType.Cluster } && _cluster.PollForFailure();
 
     /// <param name="onOwn">Receives the messages of this node's channel, in order.</param>
     public async Task SubscribeAsync(Action<RedisValue> onOwn)
@@ -146,6 +151,7 @@ internal sealed class RedisSession : IDisposable
     {
         if (_server?.EndPoint.Equals(failure.EndPoint) == true)
             _isBroken = true;
+        _cluster.OnConnectionFailed();
     }
 
     private RedisChannel ChannelOf(string node)

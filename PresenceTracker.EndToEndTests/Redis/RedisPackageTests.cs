@@ -30,12 +30,26 @@ public sealed class RedisPackageTests(PackageFolder packages) : WebServerTest
     }
 
     /// <summary>Newer versions choose the server of a Redis Cluster differently, and prefer the protocol RESP3.</summary>
-    [Fact]
-    public async Task The_line_from_the_manual_forms_a_cluster_with_the_newest_client_library_on_a_Redis_Cluster()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task No_user_leaves_when_each_server_of_a_Redis_Cluster_fails_with_the_newest_client_library(bool freezes)
     {
+        const string Name = "NewestLibraryOnCluster";
+        using var folder = new TestFolder();
+        var programs = await BuildAsync(folder, Name, NewestLibrary);
         var servers = await RedisServer.StartClusterAsync(DisposeAfterTest);
         var urls = await Task.WhenAll(servers.Select(server => server.AddUserAsync("presence")));
-        await RunAsync("NewestLibraryOnCluster", NewestLibrary, urls[0]);
+        List<ConsoleProcess> nodes = [.. urls.Select(Start)];
+        await AssertAllListedAsync(nodes);
+
+        foreach (var server in servers)
+            await server.FailAndRecoverAsync(freezes, "presence");
+
+        nodes.Add(Start(urls[0]));
+        await AssertAllListedAsync(nodes);
+
+        ConsoleProcess Start(string url) => DisposeAfterTest(programs.Start(Name, ArgumentsFor(url)));
     }
 
     [Fact]

@@ -56,6 +56,28 @@ internal sealed class RedisServer : IAsyncDisposable
         await Process.PrintsAsync("Ready to accept connections|Sentinel ID is");
     }
 
+    /// <summary>Freezes or kills the server for 12 seconds, and then waits until the nodes would mark silent peers down again.</summary>
+    /// <param name="user">The user to create again after a restart.</param>
+    public async Task FailAndRecoverAsync(bool freezes, string user)
+    {
+        var outage = TimeSpan.FromSeconds(12);
+        if (freezes)
+        {
+            Process.Pause();
+            await Task.Delay(outage);
+            Process.Resume();
+        }
+        else
+        {
+            await Process.KillAsync();
+            await Task.Delay(outage);
+            await LaunchAsync();
+            await AddUserAsync(user);
+        }
+
+        await Task.Delay(TimeSpan.FromSeconds(15));
+    }
+
     /// <summary>Runs a command with <c>redis-cli</c>, and returns the reply.</summary>
     public async Task<string> RunAsync(params string[] command) =>
         (await ConsoleProcess.ExecuteAsync("redis-cli", ["-e", "-h", Host, "-p", $"{Port}", .. Credentials, .. command])).Trim();

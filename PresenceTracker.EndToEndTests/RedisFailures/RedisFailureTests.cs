@@ -154,22 +154,32 @@ public sealed class RedisFailureTests : WebServerTest
         });
     }
 
-    [Fact]
-    public async Task No_user_is_shown_offline_when_each_server_of_a_Redis_Cluster_restarts()
+    /// <summary>The first failure spreads the nodes over the servers, so that the next ones affect only some nodes.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task No_user_is_shown_offline_when_each_server_of_a_Redis_Cluster_restarts_or_freezes(bool freezes)
     {
         var servers = await RedisServer.StartClusterAsync(DisposeAfterTest);
         await StartNodesAsync([.. await Task.WhenAll(servers.Select(server => server.AddUserAsync("presence")))]);
 
+        // The last server has the hash slot of the nodes' channels.
+        servers.Reverse();
         foreach (var server in servers)
-        {
-            await AssertNoLeavesAsync(async () =>
-            {
-                await server.Process.KillAsync();
-                await Task.Delay(TimeSpan.FromSeconds(8));
-                await server.LaunchAsync();
-                await server.AddUserAsync("presence");
-            });
-        }
+            await AssertNoLeavesAsync(() => server.FailAndRecoverAsync(freezes, "presence"));
+    }
+
+    [Fact]
+    public async Task A_healthy_Redis_Cluster_does_not_delay_the_detection_of_a_node_that_is_cut_off()
+    {
+        var servers = await RedisServer.StartClusterAsync(DisposeAfterTest);
+        var urls = await Task.WhenAll(servers.Select(server => server.AddUserAsync("presence")));
+        await StartNodesAsync(urls[0], urls[1], (await Task.WhenAll(servers.Select(server => server.AddUserAsync("cyd"))))[2]);
+
+        await Task.WhenAll(servers.Select(server => server.LockOutAsync("cyd")));
+
+        // A hold would last 30 seconds.
+        await RedisNode.AllListAsync(_nodes[..2], "ann", "bob").WaitAsync(TimeSpan.FromSeconds(20));
     }
 
     private async Task<RedisServer> StartAsync()

@@ -132,6 +132,9 @@ public sealed class MembershipCore
             case MembershipInput.PeerUnreachable unreachable:
                 _detector.OnUnreachable(unreachable.Address, step);
                 break;
+            case MembershipInput.LinkDegraded:
+                _state.Outage.Degrade(step.Now);
+                break;
             case MembershipInput.LinkChanged(var isUp):
                 ChangeLink(isUp, step);
                 break;

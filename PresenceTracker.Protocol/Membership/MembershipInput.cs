@@ -36,6 +36,9 @@ public abstract record MembershipInput : IPartMessage
     /// </summary>
     public sealed record LinkChanged(bool IsUp) : MembershipInput;
 
+    /// <summary>A server that other nodes may depend on is failing, as in a Redis Cluster. Repeated while that lasts.</summary>
+    public sealed record LinkDegraded : MembershipInput;
+
     /// <summary>This node still sends, but reads its connections late or not at all. Repeated several times per second meanwhile.</summary>
     /// <param name="Delay">How long received data waits to be read.</param>
     public sealed record Stalled(TimeSpan Delay) : MembershipInput;

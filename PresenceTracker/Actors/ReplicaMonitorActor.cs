@@ -108,6 +108,7 @@ internal sealed class ReplicaMonitorActor : PartActor
         {
             var monitor = Self;
             link.Changed += () => monitor.Tell(new LinkCheckDue(link), ActorRefs.NoSender);
+            link.Degraded += () => monitor.Tell(new MembershipInput.LinkDegraded(), ActorRefs.NoSender);
             Handle(new MembershipInput.LinkChanged(link.IsConnected));
         }
 

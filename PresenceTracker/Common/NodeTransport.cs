@@ -25,6 +25,9 @@ internal interface INodeLink
     /// <summary>Raised on any thread when <see cref="IsConnected"/> or <see cref="Nodes"/> has changed. Handlers must not block.</summary>
     event Action? Changed;
 
+    /// <summary>Raised every second while a server fails that other nodes may depend on. Handlers must not block.</summary>
+    event Action? Degraded;
+
     bool IsConnected { get; }
 
     /// <summary>Why the link is not connected. Null while it is, and during the first attempt.</summary>

@@ -16,13 +16,17 @@ internal sealed class LinkOutage
     private MonotonicTime _graceEnd;
     private bool? _isUp;
 
+    // Separate, so that a rolling restart of other servers does not use up the hold before it reaches this node's server.
+    private (MonotonicTime Since, MonotonicTime GraceEnd)? _degraded;
+
     /// <summary>Whether such a server carries the traffic, rather than direct connections.</summary>
     public bool UsesServer => _isUp is not null;
 
     public bool IsDown => _isUp == false;
 
     /// <summary>Whether the hold is in effect: during the outage and the reconnect grace, for at most <see cref="HoldMax"/>.</summary>
-    public bool Holds(MonotonicTime now) => _lostAt is { } lostAt && now < lostAt + HoldMax && (IsDown || now < _graceEnd);
+    public bool Holds(MonotonicTime now) =>
+        HoldsForLoss(now) || (_degraded is var (since, graceEnd) && now < since + HoldMax && now < graceEnd);
 
     /// <summary>
     /// Whether to rely on this member's reports of failures during a hold. A member that has joined or returned since the outage began
@@ -34,7 +38,7 @@ internal sealed class LinkOutage
     public void Begin(MonotonicTime now, bool hasMembers)
     {
         // A second loss within a hold does not extend it. Otherwise an unstable link would keep dead members listed forever.
-        var lostAt = Holds(now) ? _lostAt : now;
+        var lostAt = HoldsForLoss(now) ? _lostAt : now;
         _lostAt = hasMembers ? lostAt : null;
         _isUp = false;
     }
@@ -45,4 +49,10 @@ internal sealed class LinkOutage
             _graceEnd = now + ReconnectGrace;
         _isUp = true;
     }
+
+    /// <summary>Starts or continues a hold for the failure of a server that other nodes may depend on.</summary>
+    public void Degrade(MonotonicTime now) =>
+        _degraded = (_degraded is var (since, graceEnd) && now < graceEnd ? since : now, now + ReconnectGrace);
+
+    private bool HoldsForLoss(MonotonicTime now) => _lostAt is { } lostAt && now < lostAt + HoldMax && (IsDown || now < _graceEnd);
 }

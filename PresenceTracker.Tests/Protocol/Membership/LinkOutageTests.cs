@@ -165,6 +165,38 @@ public sealed class LinkOutageTests
         Assert.All(cluster.Nodes, node => Assert.Equal([dead.Address], node.MembersIn(MemberState.Down)));
     }
 
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void No_node_is_marked_down_when_the_server_of_one_node_fails_and_then_that_of_the_others(ulong seed)
+    {
+        var cluster = Start(seed);
+        foreach (var affected in new[] { cluster.Nodes[..1], cluster.Nodes[1..] })
+        {
+            Lose(cluster, affected);
+            RunDegraded(cluster, cluster.Nodes.Except(affected), seconds: 20);
+            cluster.Heal();
+            affected.ForEach(node => node.Feed(new MembershipInput.LinkChanged(IsUp: true)));
+            cluster.Run(5 * Second);
+        }
+
+        cluster.Run(60 * Second);
+        Assert.Empty(cluster.Nodes.SelectMany(node => node.Events).OfType<MembershipEffect.NodeDown>());
+        Assert.True(cluster.AllSeeEachOther());
+    }
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void Another_server_that_keeps_failing_does_not_keep_a_dead_node_listed(ulong seed)
+    {
+        var cluster = Start(seed);
+        var dead = cluster.Nodes[0];
+        cluster.Kill(dead);
+
+        RunDegraded(cluster, cluster.Nodes, seconds: 40);
+
+        Assert.All(cluster.Nodes, node => Assert.Equal([dead.Address], node.MembersIn(MemberState.Down)));
+    }
+
     [Fact]
     public void A_new_node_does_not_start_alone_while_its_link_is_down_or_still_looks_for_nodes()
     {
@@ -199,6 +231,16 @@ public sealed class LinkOutageTests
     {
         node.Feed(new MembershipInput.LinkChanged(IsUp: true));
         node.Feed(new MembershipInput.SeedsChanged([announced.Address]));
+    }
+
+    private static void RunDegraded(VirtualCluster cluster, IEnumerable<VirtualNode> nodes, int seconds)
+    {
+        for (var second = 0; second < seconds; second++)
+        {
+            foreach (var node in nodes)
+                node.Feed(new MembershipInput.LinkDegraded());
+            cluster.Run(Second);
+        }
     }
 
     private static void Lose(VirtualCluster cluster, List<VirtualNode> nodes)
