@@ -66,6 +66,12 @@ internal sealed class FailureDetector(MembershipState state, Dissemination disse
             var updates = dissemination.UpdatesFor(helper);
             step.Send(helper, new MembershipMessage.PingRequest(round.Token, state.Self.Record, round.Target, updates));
         }
+
+        // Deviation from SWIM §3.1, whose periods are fixed: if a short pause of this node has used up most of the time for these
+        // probes, that time starts again. The report of the stall can come too late for that.
+        var answerTime = Swim.ProtocolPeriod - Swim.ProbeTimeout;
+        if (Due - step.Now < answerTime / 2)
+            SchedulePeriod(answerTime, step);
     }
 
     public void OnAck(MembershipMessage.Ack ack)

@@ -142,6 +142,25 @@ public sealed class FailureDetectorTests
         Assert.DoesNotContain(driver.Advance(TimeSpan.FromMilliseconds(400)), effect => effect is MembershipEffect.NodeSuspected);
     }
 
+    [Theory]
+    [InlineData(800, true)]
+    [InlineData(1_000, true)]
+    [InlineData(1_900, true)]
+    [InlineData(1_000, false)]
+    public void Member_has_the_usual_time_to_answer_the_repeated_probe_after_a_short_local_pause(int pauseMilliseconds, bool answers)
+    {
+        var driver = WithMembers(B, C, D);
+        var (target, token) = FirstProbe(driver);
+
+        driver.Pause(TimeSpan.FromMilliseconds(pauseMilliseconds));
+
+        Assert.Empty(driver.Advance(TimeSpan.FromMilliseconds(499)).ExceptMessages());
+        if (answers)
+            driver.Receive(new MembershipMessage.Ack(token, Record(NodeAt(target)), []));
+        driver.Advance(TimeSpan.FromMilliseconds(1));
+        Assert.Equal(answers ? MemberState.Up : MemberState.Suspect, driver.StateOf(target));
+    }
+
     private static NodeId NodeAt(string address) => new[] { B, C, D, E, F }.Single(node => node.Address == address);
 
     /// <summary>Advances time until the first probe is sent, and returns its target and token.</summary>
