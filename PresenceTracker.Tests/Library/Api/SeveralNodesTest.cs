@@ -13,6 +13,8 @@ public abstract class SeveralNodesTest(int count, string hocon = "akka.loglevel 
 
     protected Tracker B => _nodes[1].Tracker;
 
+    protected virtual TimeProvider? Clock => null;
+
     public virtual async Task InitializeAsync()
     {
         for (var i = 0; i < count; i++)
@@ -22,6 +24,7 @@ public abstract class SeveralNodesTest(int count, string hocon = "akka.loglevel 
                 NodePort = 0,
                 Hocon = usesSockets ? hocon : hocon + InMemoryTransport.Hocon,
                 ForwardingTimeout = Expect.WaitTimeout,
+                TimeProvider = Clock,
             };
             if (i > 0)
                 options.Seeds.Add(A.Self.Address);

@@ -2,8 +2,10 @@ using PresenceTracker.Messages;
 
 namespace PresenceTracker.Tests.Library.Messages;
 
-public sealed class ThreeNodeMessageTests() : SeveralNodesTest(count: 3)
+public sealed class ThreeNodeMessageTests(StallFreeClock clock) : SeveralNodesTest(count: 3), IClassFixture<StallFreeClock>
 {
+    protected override TimeProvider Clock => clock;
+
     private Tracker C => Nodes[2].Tracker;
 
     [Fact]

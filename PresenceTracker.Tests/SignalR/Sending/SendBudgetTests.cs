@@ -12,7 +12,7 @@ namespace PresenceTracker.Tests.SignalR.Sending;
 /// Two kinds of data have their own memory limit, at which further writes wait. A copy is a large payload that SignalR buffers for one
 /// connection. A catch-up is a large diff that is encoded for one client. Blockers are those that others are waiting for.
 /// </remarks>
-public sealed class SendBudgetTests : WebServerTest
+public sealed class SendBudgetTests(StallFreeClock clock) : WebServerTest, IClassFixture<StallFreeClock>
 {
     private const int Budget = 256 * 1024;
 
@@ -74,8 +74,10 @@ public sealed class SendBudgetTests : WebServerTest
     [Fact]
     public async Task Healthy_clients_receive_a_burst_of_20_MB_from_another_node_completely()
     {
-        var publisher = DisposeAfterTest(await HubApp.StartAsync());
-        var app = DisposeAfterTest(await HubApp.StartAsync(first: publisher));
+        void UseClock(IServiceCollection services) => services.Configure<PresenceTrackerOptions>(options => options.TimeProvider = clock);
+        var publisher = DisposeAfterTest(await HubApp.StartAsync(add: UseClock));
+        var app = DisposeAfterTest(await HubApp.StartAsync(first: publisher, add: UseClock));
+        using var metrics = new MeterProbe(publisher.Tracker.Self.Address);
         var listeners = await Task.WhenAll(Enum.GetValues<Transport>().Select(transport => Listener.OpenAsync(app.Url, transport, [Room])));
         var reading = listeners
             .Select(async listener =>
@@ -91,6 +93,7 @@ public sealed class SendBudgetTests : WebServerTest
         for (var n = 0; n < 2_000; n++)
             await publisher.Tracker.PublishAsync(Room, "said", $"{Filler}#{n}#");
 
+        Assert.Equal(0, metrics.Read("presence.delivery.dropped"));
         await Task.WhenAll(reading).InTime();
     }
 
