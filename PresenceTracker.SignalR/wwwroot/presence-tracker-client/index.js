@@ -3829,7 +3829,7 @@ var ScrollingList = class extends Unproxied {
 };
 
 // <stdin>
-var VERSION = "0.9.0";
+var VERSION = "0.10.0";
 export {
   ConnectionLostError,
   CountsView,
