@@ -43,7 +43,7 @@ public sealed class ManualContentTests
         Assert.Empty(
             Find(
                 Guides,
-                @"(?i)\b(before|release|version|from|since) 0\.\d\b(?! (s|seconds?|to)\b)|\b0\.\d(\.0)? (node|server|client|or later)"
+                @"(?i)\b(before|release|version|from|since) 0\.\d+\b(?! (s|seconds?|to)\b)|\b0\.\d+(\.0)? (node|server|client|or later)"
             )
         );
 
