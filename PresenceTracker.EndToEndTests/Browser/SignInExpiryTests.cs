@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Playwright;
+using PresenceTracker.Tests.Docs;
 
 namespace PresenceTracker.EndToEndTests.Browser;
 
@@ -30,6 +31,26 @@ public sealed class SignInExpiryTests(Chromium chromium) : IClassFixture<Chromiu
 
     [BrowserFact]
     public Task An_idle_user_of_OpenID_Connect_is_signed_out() => WorkIdleAndSignInAsync(SignInSetup.OpenIdConnect, FromUrl);
+
+    [BrowserFact]
+    public async Task The_script_of_the_guide_keeps_a_user_signed_in_until_she_stops_typing()
+    {
+        await OpenAsync(SignInSetup.AuthenticatesBeforeRouting, FromUrl);
+        var script = Example.InGuide("authentication.md").Single(example => example.Text.Contains("renewedAt"));
+        await _idle.AddScriptTagAsync(new() { Content = $"{{ const Date = {{ now: () => window.time }}; {script.Text} }}" });
+
+        for (var round = 1; round <= 4; round++)
+        {
+            _app.Advance(9);
+            await _idle.EvaluateAsync($"window.time = {round * 61_000}");
+            var response = await _idle.RunAndWaitForResponseAsync(() => _idle.Keyboard.PressAsync("a"), "**/keep-signed-in");
+            Assert.Equal(StatusCodes.Status204NoContent, response.Status);
+            await _idle.WaitForFunctionAsync("room.status === 'active'");
+        }
+
+        _app.Advance(17);
+        await AssertUnauthenticatedUntilSignInAsync();
+    }
 
     [BrowserFact]
     public async Task Retried_negotiations_start_no_sign_in_and_add_no_cookie()
@@ -121,6 +142,7 @@ public sealed class SignInExpiryTests(Chromium chromium) : IClassFixture<Chromiu
         _app = await SignInApp.StartAsync(setup, "http://127.0.0.1:0", map: app =>
         {
             app.MapPresenceHub("/open");
+            app.MapPost("/keep-signed-in", () => Results.NoContent()).RequireAuthorization();
             app.MapGet("/", () => Results.Content(html, "text/html"));
             app.MapGet("/scripts/{*path}", (string path) =>
                 Results.Content(Repository.Read("PresenceTracker.SignalR", "wwwroot", path), "text/javascript")

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Web;
 
 namespace PresenceTracker.SignalR.Client.Connections;
 
@@ -14,6 +15,10 @@ internal static class BrowserCredentialsCheck
 
         using var http = new HttpClient(new HttpClientHandler { AllowAutoRedirect = false }) { Timeout = timeout };
         using var request = new HttpRequestMessage(HttpMethod.Head, url.Uri);
+
+        // Many applications read the token from the URL only for WebSocket requests.
+        if (HttpUtility.ParseQueryString(url.Query)["access_token"] is { Length: > 0 } sent)
+            request.Headers.TryAddWithoutValidation("Authorization", $"Bearer {sent}");
 
 #if NET
         // A WebSocket also sends its cookies to another origin.

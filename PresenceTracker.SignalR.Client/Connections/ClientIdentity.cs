@@ -14,6 +14,7 @@ internal sealed class ClientIdentity
     private readonly string? _chosenId;
     private volatile string _id = "";
     private volatile string? _place;
+    private volatile bool _isStart;
 
     public ClientIdentity(PresenceHubClientOptions? options)
     {
@@ -25,6 +26,13 @@ internal sealed class ClientIdentity
             );
 
         BeginLogin();
+    }
+
+    /// <summary>Whether the application has started the current attempt. Unlike a retry or reconnect, it may renew a cookie.</summary>
+    public bool IsStart
+    {
+        get => _isStart;
+        set => _isStart = value;
     }
 
     // Also called after the server has stopped the client, so that its next connection counts as a new login.

@@ -103,6 +103,7 @@ internal sealed class Connector
 
         (Status, StoppedBy, _run, _failures) = (PresenceConnectionStatus.Connecting, null, new(), 0);
         _startedAt = _loop.Now;
+        _identity.IsStart = true;
         var result = retriesFirstAttempt ? null : new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Connect(result, cancellationToken);
         return result?.Task ?? Task.CompletedTask;
@@ -231,6 +232,7 @@ internal sealed class Connector
 
         void OnOpened(Task<Exception?>? closed, Exception? error)
         {
+            _identity.IsStart = false;
             if (run.IsCancellationRequested)
             {
                 _ = StoppedBy is null ? result?.TrySetCanceled() : result?.TrySetException(StoppedBy);

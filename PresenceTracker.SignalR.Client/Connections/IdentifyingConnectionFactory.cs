@@ -28,6 +28,7 @@ internal sealed class IdentifyingConnectionFactory(IConnectionFactory inner, boo
         if (!url.Query.Contains(Parameter, StringComparison.Ordinal))
         {
             var query = $"{url.Query}&{Parameter}{identity.NextAttempt()}{(canMove ? "&presence_move=true" : "")}";
+            query += identity.IsStart ? "&presence_start=true" : "";
             endpoint = new UriEndPoint(new UriBuilder(url) { Query = query.TrimStart('?', '&') }.Uri);
         }
 

@@ -1,5 +1,5 @@
 namespace PresenceTracker.SignalR.Access;
 
-/// <summary>Marks an endpoint for <see cref="ConnectionAuthentication"/>. SignalR copies a hub's attributes to its endpoints.</summary>
+/// <summary>Marks an endpoint for <c>ConnectionAuthentication</c>. SignalR copies a hub's attributes to its endpoints.</summary>
 [AttributeUsage(AttributeTargets.Class)]
 internal sealed class ConnectionEndpointAttribute : Attribute;

@@ -8,7 +8,7 @@ namespace PresenceTracker.SignalR.Access;
 /// The renewal that a cookie handler has planned for its response. This is the package's only use of that handler's private fields. Its
 /// events cannot decide instead: they belong to the application, and in the Identity template they run before the endpoint is known.
 /// </summary>
-internal static class CookieRenewal
+internal sealed class CookieRenewal(CookieAuthenticationHandler handler, HttpContext context, RecentActivity recent)
 {
     private static readonly FieldInfo? ShouldRefresh = Find<bool>("_shouldRefresh");
     private static readonly FieldInfo? Ticket = Find<AuthenticationTicket>("_refreshTicket");
@@ -16,48 +16,29 @@ internal static class CookieRenewal
     private static readonly FieldInfo? ExpiresUtc = Find<DateTimeOffset?>("_refreshExpiresUtc");
     private static readonly FieldInfo? SessionKey = Find<string>("_sessionKey");
 
+    private readonly CookieId _cookie = CookieId.OfRequest(context, handler.Options);
+    private TicketState? _original;
+
     /// <summary>Whether this version of ASP.NET Core has all the fields. If not, renewals are left alone.</summary>
     public static bool IsSupported { get; } =
         Array.TrueForAll([ShouldRefresh, Ticket, IssuedUtc, ExpiresUtc, SessionKey], found => found is not null);
 
+    // The response to a poll can come minutes after its request was authenticated.
+    private bool MayHaveWaited =>
+        HttpMethods.IsGet(context.Request.Method) && context.Response.StatusCode != StatusCodes.Status101SwitchingProtocols;
+
     public static bool IsPending(CookieAuthenticationHandler handler) => IsSupported && ShouldRefresh!.GetValue(handler) is true;
 
-    /// <summary>
-    /// Cancels a pending renewal. If the application has changed the ticket's properties or tokens, the ticket is saved with its old expiry
-    /// instead, because a rotated refresh token cannot be requested twice.
-    /// </summary>
-    public static async Task KeepExpiryAsync(CookieAuthenticationHandler handler, HttpContext context)
-    {
-        if (!IsPending(handler))
-            return;
+    /// <summary>Call it right after authentication, to tell this request's changes from those that other requests save later.</summary>
+    public async Task ReadOriginalAsync() => _original = await ReadSavedAsync().ConfigureAwait(false);
 
-        var saved = await ReadSavedAsync(handler, context).ConfigureAwait(false);
-        if (saved is null || Ticket!.GetValue(handler) is not AuthenticationTicket next || StateOf(next).SetEquals(StateOf(saved)))
-        {
+    /// <summary>Call it just before the handler renews its cookie.</summary>
+    public async Task DecideAsync(bool isAutomatic)
+    {
+        if (isAutomatic && !await TryLimitAsync().ConfigureAwait(false))
             ShouldRefresh!.SetValue(handler, false);
-            return;
-        }
-
-        IssuedUtc!.SetValue(handler, saved.Properties.IssuedUtc);
-        ExpiresUtc!.SetValue(handler, saved.Properties.ExpiresUtc);
-    }
-
-    // Read again, because the application's events change the handler's copy in place.
-    private static Task<AuthenticationTicket?> ReadSavedAsync(CookieAuthenticationHandler handler, HttpContext context)
-    {
-        var options = handler.Options;
-        return options.SessionStore is { } store && SessionKey!.GetValue(handler) is string key
-            ? store.RetrieveAsync(key, context, context.RequestAborted)
-            : Task.FromResult(options.TicketDataFormat.Unprotect(options.CookieManager.GetRequestCookie(context, options.Cookie.Name!)));
-    }
-
-    // Other claims are left out: the next request rebuilds them, and the late response to a poll could overwrite a newer cookie.
-    private static HashSet<KeyValuePair<string, string?>> StateOf(AuthenticationTicket ticket)
-    {
-        var properties = ticket.Properties.Clone();
-        properties.IssuedUtc = properties.ExpiresUtc = null;
-        var tokens = ticket.Principal.FindAll(claim => claim.Type.Contains("token", StringComparison.OrdinalIgnoreCase));
-        return [.. properties.Items, .. tokens.Select(claim => new KeyValuePair<string, string?>(claim.Type, claim.Value))];
+        else
+            recent.NoteReplaced(_cookie);
     }
 
     private static FieldInfo? Find<T>(string name) =>
@@ -65,4 +46,47 @@ internal static class CookieRenewal
         && field.FieldType == typeof(T)
             ? field
             : null;
+
+    /// <summary>
+    /// Limits the renewal to what must be saved: the application's changes, because a rotated token cannot be requested twice, and the
+    /// time of the user's last send on a WebSocket, which had no response to set a cookie.
+    /// </summary>
+    /// <returns>False if there is nothing to save, or another request has saved something newer.</returns>
+    private async Task<bool> TryLimitAsync()
+    {
+        if (_original is null || Ticket!.GetValue(handler) is not AuthenticationTicket next || _original.Issued > next.Properties.IssuedUtc)
+            return false;
+
+        var isChanged = !_original.HasSameContent(new(next));
+        var sentAt = MayHaveWaited ? null : recent.LastSendOf(_cookie);
+        if (
+            (!isChanged && sentAt is null)
+            || await ReadLatestAsync().ConfigureAwait(false) is not { } latest
+            || !latest.HasSameContent(_original)
+        )
+            return false;
+
+        var lifetime = (DateTimeOffset?)ExpiresUtc!.GetValue(handler) - (DateTimeOffset?)IssuedUtc!.GetValue(handler);
+        var isExtended = sentAt + lifetime > latest.Expires;
+        IssuedUtc.SetValue(handler, isExtended ? sentAt : latest.Issued);
+        ExpiresUtc.SetValue(handler, isExtended ? sentAt + lifetime : latest.Expires);
+        return isChanged || isExtended;
+    }
+
+    /// <returns>Null if the ticket has been removed, or the browser has received another cookie.</returns>
+    private Task<TicketState?> ReadLatestAsync() =>
+        handler.Options.SessionStore is not null
+            ? ReadSavedAsync()
+            : Task.FromResult(MayHaveWaited && recent.IsReplaced(_cookie) ? null : _original);
+
+    // Read again, because the application's events change the handler's copy in place.
+    private async Task<TicketState?> ReadSavedAsync()
+    {
+        var options = handler.Options;
+        var ticket =
+            options.SessionStore is { } store && SessionKey!.GetValue(handler) is string key
+                ? await store.RetrieveAsync(key, context, context.RequestAborted).ConfigureAwait(false)
+                : options.TicketDataFormat.Unprotect(options.CookieManager.GetRequestCookie(context, options.Cookie.Name!));
+        return ticket is null ? null : new(ticket);
+    }
 }

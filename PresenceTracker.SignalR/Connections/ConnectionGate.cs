@@ -25,6 +25,8 @@ internal sealed class ConnectionGate(IServiceProvider services)
     /// <summary>Whether the application is stopping, and any drain is over.</summary>
     public bool IsClosed => _isClosed;
 
+    public bool IsAdmitting => _isAdmitting;
+
     public int Count
     {
         get

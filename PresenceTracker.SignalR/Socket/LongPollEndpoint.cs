@@ -146,12 +146,19 @@ internal sealed partial class LongPollEndpoint(IServiceProvider services)
                 return new(PresenceErrorCode.TooLarge, $"The body exceeds the limit of {FramesMax} frames.");
             if (FrameOf(line.Span) is not var (frame, type))
                 return Refusal.Invalid("Each line of the body must be one frame: JSON text, or Base64 for a binary frame.");
+            if (context.Features.Get<RequestActivity>() is { HasSend: false } activity)
+                activity.HasSend = IsUserSend(frame, type);
             if (!await socket.PostAsync(frame, type, canceled.Token).ConfigureAwait(false))
                 return NoSession;
         }
 
         return null;
     }
+
+    // Only messages are binary.
+    private static bool IsUserSend(byte[] frame, WebSocketMessageType type) =>
+        type == WebSocketMessageType.Binary
+        || SocketFrame.Parse(frame, frame[0] == '[' ? SocketVersion.V2 : SocketVersion.V1) is { IsUserSend: true };
 
     private static (byte[] Frame, WebSocketMessageType Type)? FrameOf(ReadOnlySpan<byte> line)
     {

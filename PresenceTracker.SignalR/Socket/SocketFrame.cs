@@ -45,6 +45,14 @@ internal readonly record struct SocketFrame(string? JoinRef, string? Ref, string
     /// <summary>Whether <see cref="Error"/> names a Supabase feature that this server does not support.</summary>
     public bool IsUnsupported { get; private init; }
 
+    /// <summary>Whether it is a message or an update. Supabase's <c>presence</c> is neither: pages track after each rejoin.</summary>
+    public bool IsUserSend =>
+        !IsUnreadable
+        && (
+            Event == "presence_update"
+            || !(ChannelMessages.IsReserved(Event) || Event.ToLowerInvariant() is "heartbeat" or "access_token" or "presence")
+        );
+
     /// <returns>Null if it is not a frame of this version.</returns>
     public static SocketFrame? Parse(ReadOnlySpan<byte> utf8, SocketVersion version)
     {

@@ -181,6 +181,9 @@ internal sealed partial class SocketSession : IPresenceClient
             return;
         }
 
+        if (_user.Activity is { } activity && frame.IsUserSend)
+            activity.NoteSend();
+
         // Apply Supabase access tokens in order of arrival, before queuing by topic. WhenAny leaves a failure for AnswerAsync to report.
         var signIn =
             _closeReason is null && MayHaveToken(frame) ? (await Task.WhenAny(SignInAsync(frame)).ConfigureAwait(false)).Unwrap() : null;

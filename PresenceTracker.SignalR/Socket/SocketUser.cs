@@ -30,9 +30,12 @@ internal sealed partial class SocketUser
         _signOuts = context.RequestServices.GetRequiredService<SignOuts>();
         _logger = context.RequestServices.GetRequiredService<ILogger<SocketUser>>();
         _time = ApplicationClock.Of(context.RequestServices);
+        Activity = context.Features.Get<SocketActivity>();
         var caller = new PresenceCaller(Guid.NewGuid().ToString("N"), _options.UserIdOf(context.User), context.User);
         _current = _initialIdentity = new Identity(caller, credentials, Token: null);
     }
+
+    public SocketActivity? Activity { get; }
 
     public PresenceCaller Caller => _current.Caller;
 

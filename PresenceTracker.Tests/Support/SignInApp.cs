@@ -164,7 +164,10 @@ internal sealed class SignInApp : WebServer
 
     private sealed class OwnHub : Hub;
 
-    private sealed class DerivedHub(HubPresence presence) : PresenceHub(presence);
+    private sealed class DerivedHub(HubPresence presence) : PresenceHub(presence)
+    {
+        public int Measure(string text) => Context.UserIdentifier is null ? 0 : text.Length;
+    }
 
     private sealed class TicketStore : ITicketStore
     {

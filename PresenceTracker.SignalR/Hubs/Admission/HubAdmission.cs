@@ -10,6 +10,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Primitives;
 using PresenceTracker.SignalR.Connections;
+using PresenceTracker.SignalR.Hubs.Calls;
 using PresenceTracker.SignalR.Hubs.Clients;
 
 namespace PresenceTracker.SignalR.Hubs.Admission;
@@ -117,7 +118,7 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
 
         // A request with an id was admitted when it negotiated, because SignalR accepts only the ids that it has issued.
         Task ServeAsync(HttpContext context) =>
-            isNegotiate || StringValues.IsNullOrEmpty(context.Request.Query["id"]) ? admit(context) : next(context);
+            isNegotiate || StringValues.IsNullOrEmpty(context.Request.Query["id"]) ? admit(context) : UserSends.ServeAsync(context, next);
 
         async Task AdmitAsync(HttpContext context)
         {

@@ -36,6 +36,8 @@ internal sealed class PresenceCallFilter(IServiceProvider services, SignalRInter
     public ValueTask<object?> InvokeMethodAsync(HubInvocationContext invocationContext, HubPipeline next)
     {
         var call = invocationContext;
+        if (call.Context.Features.Get<SocketActivity>() is { } activity && UserSends.IsSend(call.HubMethodName))
+            activity.NoteSend();
         if (call.Hub is not PresenceHub)
             return next(call);
 

@@ -29,6 +29,7 @@ internal sealed class HubConnections(SessionRegistry sessions, TopicFeeds feeds,
         // The backplane (hub messages from any node) finds the connection's send queue here, and writes through it too.
         connection.Features.Set(presences.Session.Outbox);
         connection.Features.Set(new ConnectionCalls(client));
+        connection.Features.Set(connection.GetHttpContext()?.Features.Get<SocketActivity>());
 
         // Start the session even if it joins nothing, so that a moderator can disconnect the user. A Blazor circuit has its own session.
         if (connection.Protocol.Name != "blazorpack")

@@ -307,7 +307,9 @@ var CredentialsCheck = class {
     return cause;
   }
 };
-async function statusOf({ url, headers }, signal) {
+async function statusOf({ url, headers: sent }, signal) {
+  const token = /[?&]access_token=([^&#]+)/.exec(url)?.[1];
+  const headers = { ...token && { Authorization: `Bearer ${decodeURIComponent(token)}` }, ...sent };
   return (await fetch(url.replace(/^ws/, "http"), { method: "HEAD", headers, credentials: "include", redirect: "manual", signal })).status;
 }
 
@@ -941,6 +943,8 @@ var ClientIdentity = class {
   place;
   #chosenId;
   #id = "";
+  // Whether the next attempt is the first after `start()`. Unlike a retry or reconnect, it may renew a cookie.
+  #isStart = false;
   constructor(chosenId) {
     if (chosenId !== void 0 && !(typeof chosenId === "string" && /^[\w-]{16,64}$/.test(chosenId))) {
       throw new TypeError(`Invalid clientId '${chosenId}'. Expected 16 to 64 letters, digits, hyphens or underscores, such as a UUID.`);
@@ -950,15 +954,18 @@ var ClientIdentity = class {
   beginLogin() {
     this.#id = this.#chosenId ?? randomId();
     this.place = void 0;
+    this.#isStart = true;
   }
   nextAttempt() {
+    this.#isStart = false;
     return [this.#id, ++lastAttempt, this.place].filter(Boolean).join(".");
   }
   /** Adds the value to a closed connection's URL, unless that is signed or has an ID. `canMove`: a stopping node may ask it to move. */
   addTo(hub, { canMove }) {
     this.removeFrom(hub);
     if (canChangeUrl(hub) && !hasSignedUrl(hub) && !hub.baseUrl.includes(PARAMETER)) {
-      const query = `${hub.baseUrl.includes("?") ? "&" : "?"}${PARAMETER}${this.nextAttempt()}${canMove ? "&presence_move=true" : ""}`;
+      const flags = `${canMove ? "&presence_move=true" : ""}${this.#isStart ? "&presence_start=true" : ""}`;
+      const query = `${hub.baseUrl.includes("?") ? "&" : "?"}${PARAMETER}${this.nextAttempt()}${flags}`;
       addedQueries.set(hub, query);
       hub.baseUrl += query;
     }

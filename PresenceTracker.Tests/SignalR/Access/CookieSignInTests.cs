@@ -5,21 +5,22 @@ using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Connections;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
 using PresenceTracker.SignalR.Client;
 
 namespace PresenceTracker.Tests.SignalR.Access;
 
-/// <summary>A connection request renews no cookie and starts no sign-in. The application's own requests still do both.</summary>
-public sealed class CookieSignInTests : WebServerTest
+/// <summary>An automatic request renews no cookie and starts no sign-in. The application's own requests still do both.</summary>
+public sealed class CookieSignInTests : CookieTestBase
 {
-    private const string Negotiate = "POST /hubs/presence/negotiate";
-
     private static readonly string[] ConnectionRequests =
     [
         Negotiate,
         "GET /hubs/presence?id=unknown",
+        "GET /hubs/presence?id=unknown&presence_start=true",
         "HEAD /hubs/presence",
+        "HEAD /hubs/presence?presence_start=true",
         "POST /derived/negotiate",
         "POST /own/negotiate?presence_client=0123456789abcdef.1",
         "GET /socket/websocket",
@@ -37,9 +38,6 @@ public sealed class CookieSignInTests : WebServerTest
         "GET /presence/",
     ];
 
-    private readonly CookieContainer _cookies = new();
-    private SignInApp _app = null!;
-
     [Theory]
     [InlineData(SignInSetup.None)]
     [InlineData(SignInSetup.TicketStore | SignInSetup.AuthenticatesBeforeRouting | SignInSetup.PresenceAddedFirst)]
@@ -51,9 +49,9 @@ public sealed class CookieSignInTests : WebServerTest
         foreach (var request in ConnectionRequests.Concat(OtherRequests))
         {
             await SignInAsync();
-            _app.Advance(9);
+            App.Advance(9);
             var response = await SendAsync(request);
-            _app.Advance(9);
+            App.Advance(9);
             var isExtended = await IsSignedInAsync();
             Assert.Equal(isExtended, response.Headers.Contains("Set-Cookie"));
             if (isExtended)
@@ -77,8 +75,8 @@ public sealed class CookieSignInTests : WebServerTest
             Assert.Equal((request, HttpStatusCode.Unauthorized, null), (request, response.StatusCode, response.Headers.Location));
         }
 
-        Assert.Empty(_cookies.GetAllCookies());
-        Assert.Empty(_app.StartedSignIns);
+        Assert.Empty(Cookies.GetAllCookies());
+        Assert.Empty(App.StartedSignIns);
         foreach (var request in OtherRequests)
             Assert.Matches("^/(Account/Login|provider)$", (await SendAsync(request)).Headers.Location?.AbsolutePath);
         Assert.Equal(HttpStatusCode.Redirect, (await SendAsync("GET /presence/")).StatusCode);
@@ -89,11 +87,11 @@ public sealed class CookieSignInTests : WebServerTest
     {
         await StartAsync(map: app => app.MapPresenceSocket("/staff/websocket").RequireAuthorization(policy => policy.RequireRole("staff")));
         await SignInAsync();
-        _app.Advance(9);
+        App.Advance(9);
 
         Assert.Equal(HttpStatusCode.Forbidden, (await SendAsync("GET /staff/longpoll")).StatusCode);
 
-        _app.Advance(9);
+        App.Advance(9);
         Assert.False(await IsSignedInAsync());
     }
 
@@ -102,31 +100,37 @@ public sealed class CookieSignInTests : WebServerTest
     {
         await StartAsync();
         await SignInAsync();
-        _app.Ann.SecurityStamp = "changed";
-        _app.Advance(9);
+        App.Ann.SecurityStamp = "changed";
+        App.Advance(9);
 
         Assert.Equal(HttpStatusCode.Unauthorized, (await SendAsync(Negotiate)).StatusCode);
-        Assert.Empty(_cookies.GetAllCookies());
+        Assert.Empty(Cookies.GetAllCookies());
     }
 
     [Theory]
-    [InlineData(SignInSetup.None, false)]
-    [InlineData(SignInSetup.None, true)]
-    [InlineData(SignInSetup.TicketStore, false)]
-    public async Task A_token_that_a_cookie_event_rotates_is_saved_without_extending_the_sign_in(SignInSetup setup, bool usesClaim)
+    [InlineData(SignInSetup.None, false, "refresh_token")]
+    [InlineData(SignInSetup.None, true, "refresh_token")]
+    [InlineData(SignInSetup.None, true, "jwt")]
+    [InlineData(SignInSetup.TicketStore, false, "refresh_token")]
+    [InlineData(SignInSetup.TicketStore | SignInSetup.AuthenticatesBeforeRouting, true, "jwt")]
+    public async Task A_token_that_a_cookie_event_rotates_is_saved_without_extending_the_sign_in(
+        SignInSetup setup,
+        bool usesClaim,
+        string name
+    )
     {
-        var events = new TokenRotation(usesClaim);
+        var events = new TokenRotation(usesClaim, name);
         await StartAsync(setup, services =>
             services.AddSingleton(events).ConfigureApplicationCookie(cookie => cookie.EventsType = typeof(TokenRotation))
         );
         await SignInAsync();
-        _app.Advance(9);
+        App.Advance(9);
 
         await SendAsync(Negotiate);
         await SendAsync(Negotiate);
 
         Assert.Equal(["sliding True", "token ", "sliding True", "token +"], events.Calls);
-        _app.Advance(9);
+        App.Advance(9);
         Assert.False(await IsSignedInAsync());
     }
 
@@ -165,21 +169,45 @@ public sealed class CookieSignInTests : WebServerTest
         Assert.Null(scope.ServiceProvider.GetService<IAuthenticationService>());
     }
 
+    [Fact]
+    public void Without_the_wrapper_the_application_can_add_its_own_service_later()
+    {
+        var services = new ServiceCollection().AddPresenceApi().DisablePresenceAuthenticationWrapper();
+        services.AddSignalR().AddPresence();
+
+        services.TryAddScoped<IAuthenticationService, OwnService>();
+
+        Assert.Equal(typeof(OwnService), services.Single(each => each.ServiceType == typeof(IAuthenticationService)).ImplementationType);
+    }
+
+    [Theory]
+    [InlineData(SignInSetup.None)]
+    [InlineData(SignInSetup.PresenceAddedFirst)]
+    public async Task Without_the_wrapper_a_connection_is_redirected_and_extends_the_sign_in(SignInSetup setup)
+    {
+        await StartAsync(setup, services => services.DisablePresenceAuthenticationWrapper());
+        Assert.NotNull((await SendAsync(Negotiate)).Headers.Location);
+
+        await SignInAsync();
+
+        Assert.True(await ExtendsSignInAsync(() => SendAsync(Negotiate)));
+    }
+
     [Theory]
     [InlineData(HttpTransportType.WebSockets)]
     [InlineData(HttpTransportType.LongPolling)]
     public async Task The_client_reports_an_expired_cookie_and_recovers_after_a_sign_in(HttpTransportType transport)
     {
-        _app = DisposeAfterTest(await SignInApp.StartAsync(SignInSetup.None, "http://127.0.0.1:0"));
+        App = DisposeAfterTest(await SignInApp.StartAsync(SignInSetup.None, "http://127.0.0.1:0"));
         await SignInAsync();
-        var builder = new HubConnectionBuilder().WithUrl(_app.Hub, transport, http =>
-            (http.Cookies, http.SkipNegotiation) = (_cookies, transport == HttpTransportType.WebSockets)
+        var builder = new HubConnectionBuilder().WithUrl(App.Hub, transport, http =>
+            (http.Cookies, http.SkipNegotiation) = (Cookies, transport == HttpTransportType.WebSockets)
         );
         var client = DisposeAfterTest(new PresenceHubClient(builder.Build()));
         await client.StartAsync().InTime();
         await new PresenceRoom(client, Room).JoinAsync().InTime();
 
-        _app.Advance(17);
+        App.Advance(17);
 
         await Expect.UntilAsync(() => client.Error?.GetErrorCode() == "Unauthenticated", "the code", () => $"{client.Error}");
         await SignInAsync();
@@ -190,7 +218,7 @@ public sealed class CookieSignInTests : WebServerTest
     public async Task StartAsync_throws_the_HTTP_error_of_a_rejected_negotiation()
     {
         await StartAsync();
-        var client = DisposeAfterTest(new PresenceHubClient(InMemoryServers.ConnectionBuilder().WithUrl(_app.Hub).Build()));
+        var client = DisposeAfterTest(new PresenceHubClient(InMemoryServers.ConnectionBuilder().WithUrl(App.Hub).Build()));
 
         var error = await Assert.ThrowsAsync<HttpRequestException>(() => client.StartAsync().InTime());
 
@@ -203,34 +231,8 @@ public sealed class CookieSignInTests : WebServerTest
         app.MapPresencePage().RequireAuthorization();
     }
 
-    private async Task StartAsync(
-        SignInSetup setup = default,
-        Action<IServiceCollection>? add = null,
-        Action<WebApplication>? map = null
-    ) => _app = DisposeAfterTest(await SignInApp.StartAsync(setup, url: null, add, map));
-
-    private async Task SignInAsync() => Assert.Equal(HttpStatusCode.Redirect, (await SendAsync("POST /Account/Login")).StatusCode);
-
-    private async Task<bool> IsSignedInAsync() => (await SendAsync("GET /me")).IsSuccessStatusCode;
-
-    /// <returns>The response, without its body. Redirects are not followed.</returns>
-    private async Task<HttpResponseMessage> SendAsync(string methodAndPath)
+    private sealed class TokenRotation(bool usesClaim, string name) : CookieAuthenticationEvents
     {
-        using var handler = InMemoryServers.HandlerFor(_app.Url);
-        (handler as HttpClientHandler)?.AllowAutoRedirect = false;
-        using var http = new HttpClient(handler);
-        using var request = new HttpRequestMessage(new(methodAndPath.Split(' ')[0]), new Uri(_app.Url, methodAndPath.Split(' ')[1]));
-        request.Headers.TryAddWithoutValidation("Cookie", _cookies.GetCookieHeader(_app.Url));
-        using var response = await http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead).InTime();
-        foreach (var cookie in response.Headers.TryGetValues("Set-Cookie", out var cookies) ? cookies : [])
-            _cookies.SetCookies(_app.Url, cookie);
-        return response;
-    }
-
-    private sealed class TokenRotation(bool usesClaim) : CookieAuthenticationEvents
-    {
-        private const string Name = "refresh_token";
-
         public ConcurrentQueue<string> Calls { get; } = new();
 
         public override Task CheckSlidingExpiration(CookieSlidingExpirationContext context)
@@ -241,12 +243,12 @@ public sealed class CookieSignInTests : WebServerTest
 
         public override Task ValidatePrincipal(CookieValidatePrincipalContext context)
         {
-            var token = context.Properties.GetTokenValue(Name) ?? context.Principal!.FindFirstValue(Name);
+            var token = context.Properties.GetTokenValue(name) ?? context.Principal!.FindFirstValue(name);
             Calls.Enqueue($"token {token}");
             if (usesClaim)
-                context.ReplacePrincipal(new(new ClaimsIdentity([new(ClaimTypes.NameIdentifier, "ann"), new(Name, $"{token}+")], "test")));
+                context.ReplacePrincipal(new(new ClaimsIdentity([new(ClaimTypes.NameIdentifier, "ann"), new(name, $"{token}+")], "test")));
             else
-                context.Properties.StoreTokens([new() { Name = Name, Value = $"{token}+" }]);
+                context.Properties.StoreTokens([new() { Name = name, Value = $"{token}+" }]);
             context.ShouldRenew = true;
             return Task.CompletedTask;
         }

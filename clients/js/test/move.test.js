@@ -155,6 +155,20 @@ test("attempts share an ID and the place of the login, until the client is start
   assert.deepEqual([third[0] === first[0], third.length, network.sockets[0].query.has("presence_move")], [false, 2, false]);
 });
 
+test("only the first attempt after a start is marked as the user's activity", async t => {
+  const { join, wait, done } = setUp(t);
+  const { client, network } = await join("ann", undefined, { isOwned: true });
+  network.drop();
+  await wait(2000);
+  network.askToMove();
+  await wait(5000);
+  await done(client.stop());
+  client.start();
+  await wait(2000);
+
+  assert.deepEqual(network.sockets.map(({ query }) => query.get("presence_start")), ["true", null, null, "true"]);
+});
+
 test("the place is forgotten after a join on a server that reports none", async t => {
   const { join, wait } = setUp(t);
   const { network } = await join("ann");

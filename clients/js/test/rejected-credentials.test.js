@@ -46,6 +46,12 @@ test("a WebSocket that is rejected with 401 reports Unauthenticated", async t =>
   assert.doesNotMatch(message, /sticky/);
 });
 
+test("a token in the URL is also sent as a header, for a server that reads the URL only for WebSockets", async t => {
+  const { checks } = await failAttempts(t, 503, url => new PresenceClient(`${url}?access_token=a%2Bb&other=1`));
+
+  assert.deepEqual(checks, ["Bearer a+b"]);
+});
+
 test("a negotiation that is rejected with 401 reports Unauthenticated, with SignalR's message and no other request", async t => {
   const { codes, message, checks } = await failAttempts(t, 401, negotiating);
 

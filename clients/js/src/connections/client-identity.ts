@@ -15,6 +15,9 @@ export class ClientIdentity {
   readonly #chosenId: string | undefined;
   #id = "";
 
+  // Whether the next attempt is the first after `start()`. Unlike a retry or reconnect, it may renew a cookie.
+  #isStart = false;
+
   constructor(chosenId: string | undefined) {
     if (chosenId !== undefined && !(typeof chosenId === "string" && /^[\w-]{16,64}$/.test(chosenId))) {
       throw new TypeError(`Invalid clientId '${chosenId}'. Expected 16 to 64 letters, digits, hyphens or underscores, such as a UUID.`);
@@ -26,9 +29,11 @@ export class ClientIdentity {
   beginLogin(): void {
     this.#id = this.#chosenId ?? randomId();
     this.place = undefined;
+    this.#isStart = true;
   }
 
   nextAttempt(): string {
+    this.#isStart = false;
     return [this.#id, ++lastAttempt, this.place].filter(Boolean).join(".");
   }
 
@@ -36,7 +41,8 @@ export class ClientIdentity {
   addTo(hub: HubConnection, { canMove }: { canMove: boolean }): void {
     this.removeFrom(hub);
     if (canChangeUrl(hub) && !hasSignedUrl(hub) && !hub.baseUrl.includes(PARAMETER)) {
-      const query = `${hub.baseUrl.includes("?") ? "&" : "?"}${PARAMETER}${this.nextAttempt()}${canMove ? "&presence_move=true" : ""}`;
+      const flags = `${canMove ? "&presence_move=true" : ""}${this.#isStart ? "&presence_start=true" : ""}`;
+      const query = `${hub.baseUrl.includes("?") ? "&" : "?"}${PARAMETER}${this.nextAttempt()}${flags}`;
       addedQueries.set(hub, query);
       hub.baseUrl += query;
     }

@@ -46,6 +46,9 @@ export class CredentialsCheck {
   }
 }
 
-async function statusOf({ url, headers }: SocketRequest, signal: AbortSignal): Promise<number> {
+async function statusOf({ url, headers: sent }: SocketRequest, signal: AbortSignal): Promise<number> {
+  // Many applications read the token from the URL only for WebSocket requests.
+  const token = /[?&]access_token=([^&#]+)/.exec(url)?.[1];
+  const headers = { ...(token && { Authorization: `Bearer ${decodeURIComponent(token)}` }), ...sent };
   return (await fetch(url.replace(/^ws/, "http"), { method: "HEAD", headers, credentials: "include", redirect: "manual", signal })).status;
 }

@@ -4,21 +4,25 @@ using Microsoft.AspNetCore.Authentication.Cookies;
 using Microsoft.AspNetCore.Diagnostics;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
 
-namespace PresenceTracker.SignalR.Access;
+namespace PresenceTracker.SignalR.Connections;
 
 /// <summary>
 /// Decorates the application's authentication. Clients connect, poll and retry without their user, so those requests must neither extend a
-/// sign-in nor start one. All other requests pass through unchanged.
+/// sign-in nor start one. A first connection and a send do extend it. All other requests pass through unchanged.
 /// </summary>
-internal sealed class ConnectionAuthentication(IAuthenticationService inner, IAuthenticationSchemeProvider schemes) : IAuthenticationService
+internal sealed class ConnectionAuthentication(IAuthenticationService inner, IAuthenticationSchemeProvider schemes, RecentActivity recent)
+    : IAuthenticationService
 {
     /// <summary>Can be called repeatedly, and before or after <c>AddAuthentication</c>.</summary>
     public static void AddTo(IServiceCollection services)
     {
         var registered = services.LastOrDefault(IsAuthentication);
-        if (registered?.ImplementationFactory?.Target is Factory)
+        if (registered?.ImplementationFactory?.Target is Factory || services.Any(service => service.ServiceType == typeof(Disabled)))
             return;
+
+        services.TryAddSingleton<RecentActivity>();
 
         // A later AddAuthentication keeps our registration, which must therefore create the default service.
         var original = registered ?? new ServiceCollection().AddAuthenticationCore().Last(IsAuthentication);
@@ -29,15 +33,44 @@ internal sealed class ConnectionAuthentication(IAuthenticationService inner, IAu
             service.ServiceType == typeof(IAuthenticationService) && !service.IsKeyedService;
     }
 
+    /// <summary>Undoes earlier calls of <see cref="AddTo"/>, and disables later ones.</summary>
+    public static void RemoveFrom(IServiceCollection services)
+    {
+        services.TryAddSingleton(new Disabled());
+        var hasAuthentication = services.Any(service => service.ServiceType == typeof(IAuthenticationSchemeProvider));
+        for (var index = services.Count - 1; index >= 0; index--)
+        {
+            if (services[index].ImplementationFactory?.Target is not Factory factory)
+                continue;
+
+            if (factory.WasRegistered || hasAuthentication)
+                services[index] = factory.Original;
+            else
+                services.RemoveAt(index);
+        }
+    }
+
     public async Task<AuthenticateResult> AuthenticateAsync(HttpContext context, string? scheme)
     {
+        var socket = MayBeConnection(context) ? SocketActivity.Attach(context, recent) : null;
         var result = await inner.AuthenticateAsync(context, scheme).ConfigureAwait(false);
-        if (result.None || context.Response.HasStarted)
+        if (
+            result.None
+            || context.Response.HasStarted
+            || await CookieHandlerAsync(context, scheme).ConfigureAwait(false) is not { } handler
+        )
             return result;
 
-        // Routing may not have run yet. Callbacks run newest first, so this one precedes the one in which the handler renews its cookie.
-        if (await CookieHandlerAsync(context, scheme).ConfigureAwait(false) is { } handler && CookieRenewal.IsPending(handler))
-            context.Response.OnStarting(() => IsConnection(context) ? CookieRenewal.KeepExpiryAsync(handler, context) : Task.CompletedTask);
+        socket?.AddScheme(handler.Options);
+        if (!CookieRenewal.IsPending(handler) || !RequestActivity.TryAddRenewal(context, handler))
+            return result;
+
+        var renewal = new CookieRenewal(handler, context, recent);
+        if (MayBeConnection(context))
+            await renewal.ReadOriginalAsync().ConfigureAwait(false);
+
+        // Callbacks run newest first, so this one precedes the one in which the handler renews its cookie.
+        context.Response.OnStarting(() => renewal.DecideAsync(isAutomatic: IsConnection(context) && !RequestActivity.IsFromUser(context)));
         return result;
     }
 
@@ -50,11 +83,20 @@ internal sealed class ConnectionAuthentication(IAuthenticationService inner, IAu
             ? WithoutRedirectAsync(context, StatusCodes.Status403Forbidden, () => inner.ForbidAsync(context, scheme, properties))
             : inner.ForbidAsync(context, scheme, properties);
 
-    public Task SignInAsync(HttpContext context, string? scheme, ClaimsPrincipal principal, AuthenticationProperties? properties) =>
-        inner.SignInAsync(context, scheme, principal, properties);
+    public async Task SignInAsync(HttpContext context, string? scheme, ClaimsPrincipal principal, AuthenticationProperties? properties)
+    {
+        await inner.SignInAsync(context, scheme, principal, properties).ConfigureAwait(false);
+        await NoteReplacedAsync(context, scheme).ConfigureAwait(false);
+    }
 
-    public Task SignOutAsync(HttpContext context, string? scheme, AuthenticationProperties? properties) =>
-        inner.SignOutAsync(context, scheme, properties);
+    public async Task SignOutAsync(HttpContext context, string? scheme, AuthenticationProperties? properties)
+    {
+        await inner.SignOutAsync(context, scheme, properties).ConfigureAwait(false);
+        await NoteReplacedAsync(context, scheme).ConfigureAwait(false);
+    }
+
+    // Routing may not have run yet.
+    private static bool MayBeConnection(HttpContext context) => context.GetEndpoint() is null || IsConnection(context);
 
     private static bool IsConnection(HttpContext context)
     {
@@ -95,6 +137,14 @@ internal sealed class ConnectionAuthentication(IAuthenticationService inner, IAu
 
     private async Task ChallengeConnectionAsync(HttpContext context, string? scheme, AuthenticationProperties? properties)
     {
+        // HEAD asks why a WebSocket has failed. The scheme may read tokens only from WebSocket requests, so 401 could be the wrong answer.
+        var gate = HttpMethods.IsHead(context.Request.Method) ? context.RequestServices.GetService<ConnectionGate>() : null;
+        if (gate is { IsAdmitting: false } && !context.Response.HasStarted)
+        {
+            Reject(context, StatusCodes.Status503ServiceUnavailable);
+            return;
+        }
+
         // A remote scheme such as OpenID Connect would call its provider. Others, such as Negotiate, send headers that the client needs.
         var target = await (scheme is null ? schemes.GetDefaultChallengeSchemeAsync() : schemes.GetSchemeAsync(scheme)).ConfigureAwait(
             false
@@ -107,6 +157,12 @@ internal sealed class ConnectionAuthentication(IAuthenticationService inner, IAu
         Task ChallengeSchemeAsync() => inner.ChallengeAsync(context, scheme, properties);
     }
 
+    private async Task NoteReplacedAsync(HttpContext context, string? scheme)
+    {
+        if (!context.Response.HasStarted && await CookieHandlerAsync(context, scheme).ConfigureAwait(false) is { } handler)
+            recent.NoteReplaced(CookieId.OfRequest(context, handler.Options));
+    }
+
     private async ValueTask<CookieAuthenticationHandler?> CookieHandlerAsync(HttpContext context, string? scheme)
     {
         scheme ??= (await schemes.GetDefaultAuthenticateSchemeAsync().ConfigureAwait(false))?.Name;
@@ -115,12 +171,18 @@ internal sealed class ConnectionAuthentication(IAuthenticationService inner, IAu
             : null;
     }
 
+    private sealed class Disabled;
+
     private sealed class Factory(ServiceDescriptor original, bool wasRegistered)
     {
+        public ServiceDescriptor Original => original;
+
+        public bool WasRegistered => wasRegistered;
+
         /// <returns>Null in an application without authentication, as if nothing were registered.</returns>
         public IAuthenticationService? Create(IServiceProvider services) =>
             services.GetService<IAuthenticationSchemeProvider>() is { } schemes
-                ? new ConnectionAuthentication(CreateOriginal(services), schemes)
+                ? new ConnectionAuthentication(CreateOriginal(services), schemes, services.GetRequiredService<RecentActivity>())
             : wasRegistered ? CreateOriginal(services)
             : null;
 
