@@ -6,8 +6,8 @@ using PresenceTracker.Simulator.Measurements;
 namespace PresenceTracker.Benchmarks.Results;
 
 /// <summary>
-/// Generates docs/internals/performance.md and its plots. Each benchmark's results are stored as JSON next to the page, so that one
-/// benchmark can be rerun alone. Page.md has the text, and a line such as <c>{track}</c> where a benchmark's section belongs.
+/// Generates docs/internals/performance.md from Page.md, and this project's results.md from Details.md. A template has a line such as
+/// <c>{track}</c> where a benchmark's section belongs. Results are stored as JSON, so that one benchmark can be rerun alone.
 /// </summary>
 /// <param name="commit">The commit that is being measured.</param>
 internal sealed class PerformancePage(DirectoryInfo folder, string commit)
@@ -15,7 +15,6 @@ internal sealed class PerformancePage(DirectoryInfo folder, string commit)
     public const string FileName = "performance.md";
 
     private const string FiguresFolder = "performance";
-    private const string Template = "Page.md";
 
     private static readonly JsonSerializerOptions Indented = new() { WriteIndented = true };
 
@@ -24,30 +23,42 @@ internal sealed class PerformancePage(DirectoryInfo folder, string commit)
     public void Store(Scenario scenario, IReadOnlyList<ScenarioLine> lines) =>
         File.WriteAllText(FileOf(scenario), JsonSerializer.Serialize(new StoredResult(commit, lines), Indented) + "\n");
 
-    public void Write(IEnumerable<Scenario> scenarios)
+    public void Write(IReadOnlyList<Scenario> scenarios)
     {
-        var page = ReadTemplate();
-        foreach (var scenario in scenarios)
+        var (page, details) = (ReadTemplate("Page.md"), ReadTemplate("Details.md"));
+        var placed = page + details;
+        if (scenarios.Select(PlaceholderOf).FirstOrDefault(line => !placed.Contains(line, StringComparison.Ordinal)) is { } missing)
+            throw new InvalidOperationException($"A benchmark has no section. Add the line {missing.Trim()} to Page.md or Details.md.");
+
+        // Results that are written to any other folder must leave the clone unchanged.
+        var project = Path.GetFullPath("../../PresenceTracker.Benchmarks", folder.FullName);
+        var isManual = folder.Name == "internals" && Directory.Exists(project);
+        WritePage(page, folder.FullName, FileName);
+        WritePage(details, isManual ? project : folder.FullName, "results.md");
+
+        void WritePage(string text, string pageFolder, string name)
         {
-            var placeholder = $"{{{scenario.Name}}}\n";
-            if (!page.Contains(placeholder, StringComparison.Ordinal))
-                throw new InvalidOperationException($"{Template} has no place for a benchmark. Add the line {placeholder.Trim()} to it.");
+            var plotFolder = Path.GetRelativePath(pageFolder, _figures.FullName).Replace('\\', '/');
+            foreach (var scenario in scenarios)
+            {
+                var section = File.Exists(FileOf(scenario)) ? SectionOf(scenario, plotFolder) : "";
+                text = text.Replace(PlaceholderOf(scenario), section, StringComparison.Ordinal);
+            }
 
-            var section = File.Exists(FileOf(scenario)) ? SectionOf(scenario) : "";
-            page = page.Replace(placeholder, section, StringComparison.Ordinal);
+            File.WriteAllText(Path.Combine(pageFolder, name), text);
         }
-
-        File.WriteAllText(Path.Combine(folder.FullName, FileName), page);
     }
 
-    private string SectionOf(Scenario scenario)
+    private static string PlaceholderOf(Scenario scenario) => $"{{{scenario.Name}}}\n";
+
+    private string SectionOf(Scenario scenario, string plotFolder)
     {
         var lines = JsonSerializer.Deserialize<StoredResult>(File.ReadAllText(FileOf(scenario)))!.Lines;
         var page = new StringBuilder($"\n### {scenario.Title}\n\n`{scenario.Name}`: {scenario.Method}\n\n{ResultTableText.Of(lines)}");
         foreach (var plot in PerformancePlots.Of(scenario.Name, lines))
         {
             File.WriteAllText(Path.Combine(_figures.FullName, $"{plot.Name}.svg"), SvgPlot.Write(plot));
-            page.Append($"\n![{plot.Title}]({FiguresFolder}/{plot.Name}.svg)\n");
+            page.Append($"\n![{plot.Title}]({plotFolder}/{plot.Name}.svg)\n");
         }
 
         return page.ToString();
@@ -55,10 +66,10 @@ internal sealed class PerformancePage(DirectoryInfo folder, string commit)
 
     private string FileOf(Scenario scenario) => Path.Combine(_figures.FullName, $"{scenario.Name}.json");
 
-    private static string ReadTemplate()
+    private static string ReadTemplate(string name)
     {
         using var reader = new StreamReader(
-            typeof(PerformancePage).Assembly.GetManifestResourceStream($"{typeof(PerformancePage).Namespace}.{Template}")!
+            typeof(PerformancePage).Assembly.GetManifestResourceStream($"{typeof(PerformancePage).Namespace}.{name}")!
         );
         return reader.ReadToEnd();
     }

@@ -24,7 +24,8 @@ internal sealed class ConnectionsScenario(bool isOverload, int perHost, int seco
 
     public override string Method =>
         isOverload
-            ? "Three such Hosts share the rooms and the updates. With their clients, they saturate both cores, so this tests whether users "
+            ? "As `connections`, but three Hosts share the rooms and the updates. "
+                + "With their clients, they saturate both cores, so this tests whether users "
                 + "stay online under overload. Memory is that of the largest Host, and includes the presences of the other two."
             : "One Host serves Phoenix Channels clients in rooms of ten. They send a heartbeat every 30 s, and 1,000 updates per second "
                 + $"in total, starting with a {WarmUpSeconds} s warm-up. The run fails if a connection is dropped or a member misses an "

@@ -53,11 +53,12 @@ internal sealed class DeployScenario(DeployKind kind, int clients, int servers, 
                 + $"{Crowd.Listeners} of our clients receive up to 10 numbered messages per second until the kill. "
                 + "CPU time per rejoin covers the whole first replacement, including the work for connected clients. `--clients` "
                 + "and `--servers` set the size.",
-            DeployKind.Small => $"As above, with {SmallClients} clients, half of them ours. Every Host is replaced. At the end, one "
-                + "is killed whose clients never return.",
-            _ => "As the rolling deployment, but without webhooks, and the servers are an ASP.NET Core application whose authorizer takes "
+            DeployKind.Small =>
+                $"As `deploy-large`, with {SmallClients} clients, half of them ours. Every Host is replaced. At the end, one "
+                    + "is killed whose clients never return.",
+            _ => "As `deploy-large`, but without webhooks, and the servers are an ASP.NET Core application whose authorizer takes "
                 + $"{SlowAuthorizer.QueryMilliseconds} ms. It has the "
-                + "[recommended settings](../operations/deployment.md#publish-your-application), except ReadyToRun.",
+                + "[recommended settings](../docs/operations/deployment.md#publish-your-application), except ReadyToRun.",
         };
 
     public override async Task<IReadOnlyList<ScenarioLine>> RunAsync(Action<string> progress)

@@ -14,10 +14,16 @@ public sealed class MeasureTests
 
         await measure.AssertCleanExitAsync();
         Assert.Equal(
-            4,
-            Regex.Matches(printed, @"^  clock set .*: 0 · 40 \(target 0 · 40; reference .*Phoenix.*\) met$", RegexOptions.Multiline).Count
+            8,
+            Regex
+                .Matches(
+                    printed,
+                    @"^  clock set .* (down: 0 \(target 0|everywhere: 40 \(target 40); reference .*Phoenix.*\) met$",
+                    RegexOptions.Multiline
+                )
+                .Count
         );
-        Assert.EndsWith("All 4 targets are met.\n", printed, StringComparison.Ordinal);
+        Assert.EndsWith("All 8 targets are met.\n", printed, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -47,13 +47,14 @@ internal sealed class BadNodeMeasurement()
             progress(name);
             allMarkedByBadNode += markedByBadNode;
             longestRecovery = Math.Max(longestRecovery, recoverySeconds);
-            figures.Add(
+            figures.AddRange(
+                new Figure($"{name}: healthy nodes down", $"{healthy}", "0", "Akka removes healthy nodes (Rapid paper)", healthy == 0),
                 new Figure(
-                    $"{name}: healthy nodes down · faulty node down, max per observer",
-                    $"{healthy} · {bad.Max:f0}",
-                    $"0 · ≤ {faults}",
-                    "memberlist oscillates, Akka removes healthy nodes (Rapid paper)",
-                    healthy == 0 && bad.Max <= faults
+                    $"{name}: faulty node down, max per observer",
+                    $"{bad.Max:f0}",
+                    $"≤ {faults}",
+                    "memberlist oscillates (Rapid paper)",
+                    bad.Max <= faults
                 )
             );
         }

@@ -13,7 +13,8 @@ internal sealed class BroadcastMeasurement()
         "broadcast",
         "Messages and latency of a broadcast among 25 nodes on 100 ms links",
         "Maelstrom's broadcast workload: 100 operations per second, half of them reads. Probes are not counted. The settings are "
-            + "tuned, because the defaults are for local networks."
+            + "tuned, because the defaults are for local networks. The references are from Maelstrom's guide, whose grid topology "
+            + "needs 27.8 messages, with a median latency of 452 ms and a longest of 791 ms."
     )
 {
     private const int Nodes = 25;
@@ -62,13 +63,27 @@ internal sealed class BroadcastMeasurement()
             ]);
             if (setting.Target is { } target)
             {
-                figures.Add(
+                figures.AddRange(
                     new Figure(
-                        $"challenge {target.Challenge}, {setting.Name}: messages per operation · median · max",
-                        $"{Sample.Text(perOperation, 1)} · {median:f0} ms · {latencies.Max:f0} ms",
-                        $"< {target.Messages} · < {target.Median} ms · < {target.Max} ms",
-                        "27.8 · 452 · 791 ms (guide, grid); 12.0 · 386 · 505 ms (tree)",
-                        perOperation < target.Messages && median < target.Median && latencies.Max < target.Max
+                        $"challenge {target.Challenge}, {setting.Name}: messages per operation",
+                        Sample.Text(perOperation, 1),
+                        $"< {target.Messages}",
+                        "12.0 (Maelstrom's tree)",
+                        perOperation < target.Messages
+                    ),
+                    new Figure(
+                        $"challenge {target.Challenge}, {setting.Name}: median latency",
+                        $"{median:f0} ms",
+                        $"< {target.Median} ms",
+                        "386 ms (Maelstrom's tree)",
+                        median < target.Median
+                    ),
+                    new Figure(
+                        $"challenge {target.Challenge}, {setting.Name}: longest latency",
+                        $"{latencies.Max:f0} ms",
+                        $"< {target.Max} ms",
+                        "505 ms (Maelstrom's tree)",
+                        latencies.Max < target.Max
                     )
                 );
             }

@@ -15,6 +15,7 @@ internal sealed class ClockMeasurement()
 {
     private const int Nodes = 5;
     private const int Restarts = 40;
+    private const string Reference = "all nodes down at +30 s (Phoenix)";
 
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(15);
 
@@ -33,13 +34,14 @@ internal sealed class ClockMeasurement()
         {
             var (downs, rejoins) = Measure(step);
             progress(name);
-            figures.Add(
+            figures.AddRange(
+                new Figure($"clock set {name}, {Restarts} restarts: other nodes down", $"{downs}", "0", Reference, downs == 0),
                 new Figure(
-                    $"clock set {name}, {Restarts} restarts: other nodes down · new process up everywhere",
-                    $"{downs} · {rejoins}",
-                    $"0 · {Restarts}",
-                    "all nodes down at +30 s (Phoenix)",
-                    downs == 0 && rejoins == Restarts
+                    $"clock set {name}, {Restarts} restarts: new process up everywhere",
+                    $"{rejoins}",
+                    $"{Restarts}",
+                    Reference,
+                    rejoins == Restarts
                 )
             );
         }

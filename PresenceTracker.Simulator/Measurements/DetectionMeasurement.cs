@@ -15,6 +15,7 @@ internal sealed class DetectionMeasurement()
         "Time to detect a failed node and remove its presences everywhere",
         "A *killed* node's connections close, and a *silent* node's do not. *Confirmed* means that the suspicion timeout has "
             + "reached its minimum. *Gone* ignores leave graces."
+            + " Phoenix takes 13.5 to 31.5 s."
     )
 {
     private const int DeathsPerCluster = 50;
@@ -50,16 +51,13 @@ internal sealed class DetectionMeasurement()
                 $"{setting.Nodes} nodes, {setting.Kind}: gone everywhere after {Sample.Text(gone.Quantile(0.5))} s, p99 "
                     + $"{Sample.Text(gone.Quantile(0.99))} s"
             );
-            rows.Add([
-                $"{setting.Nodes}, {setting.Kind}",
-                $"{deaths.Count:n0}",
-                Of(deaths, death => death.Suspected).Summary(),
-                Of(deaths, death => death.Confirmed).Summary(),
-                gone.Summary(),
-            ]);
+            string[] run = [$"{setting.Nodes}, {setting.Kind}", $"{deaths.Count:n0}"];
+            rows.Add([.. run, "first suspicion", .. Of(deaths, death => death.Suspected).Cells()]);
+            rows.Add([.. run, "confirmed", .. Of(deaths, death => death.Confirmed).Cells()]);
+            rows.Add([.. run, "gone everywhere", .. gone.Cells()]);
             if (setting is { Nodes: 50, IsSilent: true })
             {
-                figures.Add(FirstDetection(setting.Nodes, deaths));
+                figures.AddRange(FirstDetection(setting.Nodes, deaths));
             }
 
             if (setting.Target is { } target)
@@ -69,7 +67,7 @@ internal sealed class DetectionMeasurement()
                         $"one of {setting.Nodes} nodes {setting.Kind}, gone everywhere, p99",
                         $"{Sample.Text(gone.Quantile(0.99))} s",
                         $"≤ {target} s",
-                        $"≈ {setting.Memberlist} s (memberlist), 13.5–31.5 s (Phoenix)",
+                        $"≈ {setting.Memberlist} s (memberlist)",
                         gone.Quantile(0.99) <= target
                     )
                 );
@@ -95,11 +93,7 @@ internal sealed class DetectionMeasurement()
 
         return new MeasurementReport(
             [.. figures],
-            new ResultTable(
-                "Seconds after a node fails: median / p99 / max",
-                ["nodes", "deaths", "first suspicion", "confirmed", "gone everywhere"],
-                [.. rows]
-            )
+            new ResultTable("Seconds after a node fails", ["nodes", "deaths", "stage", "median", "p99", "max"], [.. rows])
         )
         {
             Plots =
@@ -132,19 +126,17 @@ internal sealed class DetectionMeasurement()
             );
     }
 
-    private static Figure FirstDetection(int nodes, List<Death> deaths)
+    private static Figure[] FirstDetection(int nodes, List<Death> deaths)
     {
         var limit = (2 * nodes) - 1;
         var probed = new Sample(deaths.Select(death => Math.Ceiling(death.Probed / Swim.ProtocolPeriod)));
-        var suspected = new Sample(deaths.Select(death => death.Suspected / Swim.ProtocolPeriod));
-        return new Figure(
-            $"periods to the first probe of the failed node, {nodes} nodes: mean · p99 · worst; to the first suspicion",
-            $"{Sample.Text(probed.Mean)} · {Sample.Text(probed.Quantile(0.99), 0)} · {Sample.Text(probed.Max, 0)}; "
-                + $"{Sample.Text(suspected.Mean)} · {Sample.Text(suspected.Quantile(0.99))} · {Sample.Text(suspected.Max)}",
-            $"≤ 1.6 · ≤ 5 · ≤ {limit}",
-            $"1.57 · 5 · {limit} (SWIM)",
-            probed.Mean <= 1.6 && probed.Quantile(0.99) <= 5 && probed.Max <= limit
-        );
+        var what = $"periods to the first probe of the failed node, {nodes} nodes";
+        return
+        [
+            new($"{what}: mean", Sample.Text(probed.Mean), "≤ 1.6", "1.57 (SWIM)", probed.Mean <= 1.6),
+            new($"{what}: p99", Sample.Text(probed.Quantile(0.99), 0), "≤ 5", "5 (SWIM)", probed.Quantile(0.99) <= 5),
+            new($"{what}: max", Sample.Text(probed.Max, 0), $"≤ {limit}", $"{limit} (SWIM)", probed.Max <= limit),
+        ];
     }
 
     private static List<Death> Measure(Setting setting)

@@ -31,13 +31,20 @@ internal sealed class EqualStatesMeasurement()
             var bytes = (double)cluster.Sent.Bytes / exchanges;
             var target = (BytesPerReplica * nodes) + BytesPerExchange;
             progress($"{nodes} nodes with {presences} presences each: {Sample.Text(bytes, 1)} bytes an exchange");
-            figures.Add(
+            figures.AddRange(
                 new Figure(
-                    $"{nodes} nodes with {nodes * presences:n0} presences: bytes, presences sent",
-                    $"{Sample.Text(bytes, 1)} B, {presencesSent}",
-                    $"≤ {target} B, 0",
+                    $"{nodes} nodes with {nodes * presences:n0} presences: bytes",
+                    $"{Sample.Text(bytes, 1)} B",
+                    $"≤ {target} B",
+                    "—",
+                    bytes <= target
+                ),
+                new Figure(
+                    $"{nodes} nodes with {nodes * presences:n0} presences: presences sent",
+                    $"{presencesSent}",
+                    "0",
                     "20 min of transfers (Phoenix issue 135)",
-                    bytes <= target && presencesSent == 0
+                    presencesSent == 0
                 )
             );
         }

@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace PresenceTracker.Simulator.Measurements;
 
-/// <summary>Writes docs/internals/evaluation.md and its plots.</summary>
+/// <summary>Writes evaluation.md and its plots.</summary>
 internal static class EvaluationPage
 {
     public const string FileName = "evaluation.md";
@@ -15,19 +15,19 @@ internal static class EvaluationPage
         # Evaluation
 
         This page measures the protocol: convergence, bandwidth, failure detection and behavior in large clusters. Each figure is compared with
-        a reference value from theory, a paper or another system. For CPU and memory, see [Performance](performance.md).
+        a reference value from theory, a paper or another system. For CPU and memory, see [Performance](../docs/internals/performance.md).
 
         The simulator runs on virtual time with fixed seeds, so the results are exactly reproducible. After you change the protocol,
         regenerate the page. This takes about 30 minutes on two cores:
 
         ```sh
-        dotnet run --project PresenceTracker.Simulator -c Release -- measure all --write docs/internals
+        dotnet run --project PresenceTracker.Simulator -c Release -- measure all --write PresenceTracker.Simulator
         ```
 
         To measure one section and keep the others, replace `all` with its name. Run `measure` to list the names.
 
-        The command also prints the targets. This page shows the missed ones in bold. Byte counts are upper
-        bounds of the wire size, excluding TCP and IP, and a test compares them with the real encoding.
+        The command also prints the targets. This page shows a figure that misses its target in bold, and explains it below
+        the table. Byte counts are upper bounds of the wire size, excluding TCP and IP, and a test compares them with the real encoding.
 
         """;
 
@@ -44,7 +44,7 @@ internal static class EvaluationPage
         var sections = new StringBuilder();
         foreach (var measurement in MeasurementCatalog.All)
         {
-            var source = $"../../PresenceTracker.Simulator/Measurements/{measurement.GetType().Name}.cs";
+            var source = $"Measurements/{measurement.GetType().Name}.cs";
             var head = $"\n## {measurement.Name}\n\n**{measurement.Title}.** {measurement.Method} [Setup]({source})\n";
             if (entries.FirstOrDefault(entry => entry.Measurement.Name == measurement.Name).Report is { } report)
             {
@@ -68,7 +68,7 @@ internal static class EvaluationPage
             .Matches(sections.ToString(), $@"^\| {FirstColumn} \|.*\n.*\n((?:\|.*\n)+)", RegexOptions.Multiline)
             .SelectMany(table => table.Groups[1].Value.Split('\n', StringSplitOptions.RemoveEmptyEntries))
             .ToList();
-        var missed = figures.Count(row => row.Contains(Figure.Missed, StringComparison.Ordinal));
+        var missed = figures.Count(row => row.Contains("| **", StringComparison.Ordinal));
         File.WriteAllText(
             path,
             $"{Introduction}\n{figures.Count - missed} of {figures.Count} targets are met.\n\n## Results from other "
@@ -102,6 +102,11 @@ internal static class EvaluationPage
             );
         }
 
+        foreach (var figure in report.Figures.Where(figure => !figure.IsMet))
+        {
+            page.Append($"\nThe target of \"{figure.Description}\" is {figure.Target}. {figure.Verdict}\n");
+        }
+
         foreach (var table in report.Tables)
         {
             page.Append($"\n{table.Caption}:\n\n");
@@ -119,8 +124,7 @@ internal static class EvaluationPage
         }
     }
 
-    private static string ResultOf(Figure figure) =>
-        figure.IsMet ? figure.Measured : $"**{figure.Measured}. Target {figure.Target}, {figure.Verdict}**";
+    private static string ResultOf(Figure figure) => figure.IsMet ? figure.Measured : $"**{figure.Measured}**";
 
     private static string FileNameOf(Plot plot) => $"{plot.Name}.svg";
 

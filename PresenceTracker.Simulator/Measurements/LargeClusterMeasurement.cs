@@ -72,11 +72,19 @@ internal sealed class LargeClusterMeasurement()
                     overlay.Healed == 1
                 ),
                 new Figure(
-                    "before that, nodes with a full active view · symmetric links · nodes in one component",
-                    $"{Percent(overlay.FullShare)} · {Percent(overlay.SymmetricShare)} · {overlay.Component:n0}",
-                    $"≥ {Percent(FullViewTarget)} · 100 % · {overlay.Nodes:n0}",
+                    "before that, nodes with a full active view",
+                    Percent(overlay.FullShare),
+                    $"≥ {Percent(FullViewTarget)}",
                     "almost all have 5 (HyParView)",
-                    overlay.FullShare >= FullViewTarget && overlay.SymmetricShare == 1 && overlay.Component == overlay.Nodes
+                    overlay.FullShare >= FullViewTarget
+                ),
+                new Figure("before that, symmetric links", Percent(overlay.SymmetricShare), "100 %", "—", overlay.SymmetricShare == 1),
+                new Figure(
+                    "before that, nodes in one component",
+                    $"{overlay.Component:n0}",
+                    $"{overlay.Nodes:n0}",
+                    "—",
+                    overlay.Component == overlay.Nodes
                 ),
                 new Figure(
                     $"redundancy of {Changes} changes of many senders, {overlay.Nodes:n0} complete nodes",
@@ -87,25 +95,28 @@ internal sealed class LargeClusterMeasurement()
                 ),
             ],
             new ResultTable(
-                "Per node; the latency of a change is median / p99 / max",
+                "Traffic per node, and the time until all nodes show a change",
                 [
                     "nodes",
                     "messages/s when idle",
                     "bytes/s when idle",
                     "messages of a change",
                     "bytes of a change",
-                    "ms until all show a change",
+                    "median ms",
+                    "p99 ms",
+                    "max ms",
                 ],
                 [
                     .. costs.Select(cost =>
-                        ImmutableArray.Create(
-                            $"{cost.Nodes:n0}",
-                            Sample.Text(cost.IdleMessages),
-                            Sample.Text(cost.IdleBytes, 0),
-                            Sample.Text(cost.ChangeMessages),
-                            Sample.Text(cost.ChangeBytes, 0),
-                            cost.Spread.Summary(1)
-                        )
+                        ImmutableArray
+                            .Create(
+                                $"{cost.Nodes:n0}",
+                                Sample.Text(cost.IdleMessages),
+                                Sample.Text(cost.IdleBytes, 0),
+                                Sample.Text(cost.ChangeMessages),
+                                Sample.Text(cost.ChangeBytes, 0)
+                            )
+                            .AddRange(cost.Spread.Cells(1))
                     ),
                 ]
             )

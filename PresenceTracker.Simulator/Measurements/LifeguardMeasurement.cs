@@ -44,10 +44,11 @@ internal sealed class LifeguardMeasurement()
                 SuspicionBeta = 1,
                 LocalHealthMax = 1,
             },
-            "100 % / 100 %"
+            "100 %",
+            "100 %"
         ),
-        new("Lifeguard, α = 5, β = 6", new SwimOptions { SuspicionAlpha = 5 }, "1.53 % / 1.89 %"),
-        new("Lifeguard, α = 4, β = 6 (default)", SwimOptions.Lan, "3.2 % / 4.8 %"),
+        new("Lifeguard, α = 5, β = 6", new SwimOptions { SuspicionAlpha = 5 }, "1.53 %", "1.89 %"),
+        new("Lifeguard, α = 4, β = 6 (default)", SwimOptions.Lan, "3.2 %", "4.8 %"),
     ];
 
     public override MeasurementReport Run(Action<string> progress) => Run(DefaultGrid, progress);
@@ -66,9 +67,12 @@ internal sealed class LifeguardMeasurement()
                 $"{outcome.Partitioned.AtHealthy:n0}",
                 Sample.Percent(outcome.Partitioned.AtHealthy, swim.Partitioned.AtHealthy),
                 outcome.Variant.Paper,
+                outcome.Variant.PaperAtHealthy,
                 outcome == shipped ? $"{outcome.Paused.Total:n0}" : "—",
-                Text(new Sample(outcome.First)),
-                Text(new Sample(outcome.All))
+                Text(outcome.First, 0.5),
+                Text(outcome.First, 0.99),
+                Text(outcome.All, 0.5),
+                Text(outcome.All, 0.99)
             )
         );
         return new MeasurementReport(
@@ -98,7 +102,7 @@ internal sealed class LifeguardMeasurement()
                 LatencyFigure("p99", 0.99, 1.1, "+5.5 %"),
             ],
             new ResultTable(
-                "All cells together; the paper's shares are of its own SWIM; latency in s, median / p99",
+                "All cells together; the paper's shares are of its own SWIM; latency in s",
                 [
                     "detector",
                     "false positives, partitioned",
@@ -106,9 +110,12 @@ internal sealed class LifeguardMeasurement()
                     "at healthy nodes",
                     "of SWIM",
                     "the paper",
+                    "the paper, at healthy nodes",
                     "false positives, paused",
-                    "first detection",
-                    "everywhere",
+                    "first detection, median",
+                    "first detection, p99",
+                    "everywhere, median",
+                    "everywhere, p99",
                 ],
                 [.. rows]
             )
@@ -250,7 +257,7 @@ internal sealed class LifeguardMeasurement()
         return (count, [.. times.Values]);
     }
 
-    private static string Text(Sample sample) => $"{Sample.Text(sample.Quantile(0.5))} / {Sample.Text(sample.Quantile(0.99))}";
+    private static string Text(IEnumerable<double> seconds, double quantile) => Sample.Text(new Sample(seconds).Quantile(quantile));
 
     /// <summary>A count of false positives.</summary>
     /// <param name="AtHealthy">Those reported by nodes that are never blocked.</param>
@@ -274,8 +281,8 @@ internal sealed class LifeguardMeasurement()
         public ulong Seed => (ulong)((Concurrency * Duration.Ticks) + Gap.Ticks);
     }
 
-    /// <param name="Paper">The paper's false positives relative to SWIM, in total and at healthy nodes.</param>
-    private sealed record Variant(string Name, SwimOptions Swim, string Paper);
+    /// <param name="Paper">The paper's false positives relative to SWIM.</param>
+    private sealed record Variant(string Name, SwimOptions Swim, string Paper, string PaperAtHealthy);
 
     private sealed class Outcome(Variant variant)
     {

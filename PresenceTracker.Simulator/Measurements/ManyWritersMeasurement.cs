@@ -52,18 +52,25 @@ internal sealed class ManyWritersMeasurement()
                     hasConverged
                 ),
                 new Figure(
-                    $"propagation of {propagation.Count:n0} changes: median / p99 / max",
-                    $"{propagation.Summary(0)} ms",
-                    $"p99 ≤ {PropagationMsMax} ms",
+                    $"propagation of {propagation.Count:n0} changes: p99",
+                    $"{Sample.Text(propagation.Quantile(0.99), 0)} ms",
+                    $"≤ {PropagationMsMax} ms",
                     "—",
                     propagation.Quantile(0.99) <= PropagationMsMax
                 ),
                 new Figure(
-                    "messages/s per node: mean · received by the busiest node",
-                    $"{sent.Mean:n0} · {received.Max:n0}",
+                    "messages/s per node, mean",
+                    $"{sent.Mean:n0}",
                     $"≤ {MessagesPerSecondMax:n0}",
                     "49,500 (one message per change)",
-                    sent.Mean <= MessagesPerSecondMax && received.Max <= MessagesPerSecondMax
+                    sent.Mean <= MessagesPerSecondMax
+                ),
+                new Figure(
+                    "messages/s received by the busiest node",
+                    $"{received.Max:n0}",
+                    $"≤ {MessagesPerSecondMax:n0}",
+                    "49,500 (one message per change)",
+                    received.Max <= MessagesPerSecondMax
                 ),
                 new Figure(
                     "messages/s sent by the busiest node",
@@ -73,6 +80,13 @@ internal sealed class ManyWritersMeasurement()
                     sent.Max <= MessagesPerSecondMax
                 ),
             ],
+            new ResultTable(
+                "Propagation of a change",
+                ["median ms", "max ms"],
+                [
+                    [Sample.Text(propagation.Quantile(0.5), 0), Sample.Text(propagation.Max, 0)],
+                ]
+            ),
             new ResultTable(
                 "The most frequent messages that the mean node sends",
                 ["message", "per second", "KB per second"],

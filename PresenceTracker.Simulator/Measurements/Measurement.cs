@@ -36,14 +36,11 @@ internal sealed record MeasurementReport(ImmutableArray<Figure> Figures, params 
 /// <param name="Reference">The corresponding value from theory, a paper or another system.</param>
 internal sealed record Figure(string Description, string Measured, string Target, string Reference, bool IsMet)
 {
-    /// <summary>The prefix of <see cref="Verdict"/> if the target is missed.</summary>
-    public const string Missed = "MISSED: ";
-
     /// <summary>The explanation to print if the target is missed.</summary>
     public string? WhyMissed { get; init; }
 
     /// <summary>Whether the target is met, and if not, why.</summary>
-    public string Verdict => IsMet ? "met" : $"{Missed}{WhyMissed ?? "the reason is not known."}";
+    public string Verdict => IsMet ? "met" : $"MISSED: {WhyMissed ?? "the reason is not known."}";
 }
 
 internal sealed record ResultTable(string Caption, ImmutableArray<string> Columns, ImmutableArray<ImmutableArray<string>> Rows);

@@ -15,9 +15,6 @@ internal sealed class MetadataMeasurement()
     private const int Restarts = 1_000;
     private const int LiveDuringRestarts = 100;
 
-    // Each of the two nodes has two context entries and no ranges beyond them.
-    private const string Expected = "2 / 0, 2 / 0";
-
     private static readonly TimeSpan LinkDelay = TimeSpan.FromMilliseconds(0.5);
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan BatchInterval = TimeSpan.FromMilliseconds(20);
@@ -31,27 +28,20 @@ internal sealed class MetadataMeasurement()
         progress("a thousand restarts are done");
         var logs = churned.Nodes.Select(node => node.Shards[0].Core.Set.LogBytes).ToList();
         return new MeasurementReport([
-            new Figure(
-                "context entries / ranges beyond, on either node, after 10⁶ operations with 10,000 live",
-                Describe(churned),
-                Expected,
+            .. ContextFigures(
+                churned,
+                "10⁶ operations with 10,000 live",
                 "O(replicas + values) (DVVSet)",
-                IsClean(churned) && churned.Nodes.All(node => node.Shards[0].View.Contexts[replica] == Live + Operations)
+                isComplete: churned.Nodes.All(node => node.Shards[0].View.Contexts[replica] == Live + Operations)
             ),
             new Figure(
-                "operation log after that, writer and follower",
-                $"{logs[0]:n0} B, {logs[1]:n0} B",
+                "largest operation log after that",
+                $"{logs.Max():n0} B",
                 $"≤ {Limits.OperationLogBytesMax:n0} B",
                 "—",
-                logs.All(bytes => bytes <= Limits.OperationLogBytesMax)
+                logs.Max() <= Limits.OperationLogBytesMax
             ),
-            new Figure(
-                "context entries / ranges beyond, on either node, after 1,000 restarts of one",
-                Describe(restarted),
-                Expected,
-                "fails after a week of restarts (Phoenix issue 179)",
-                IsClean(restarted)
-            ),
+            .. ContextFigures(restarted, "1,000 restarts of one", "fails after a week of restarts (Phoenix issue 179)"),
         ]);
     }
 
@@ -94,16 +84,23 @@ internal sealed class MetadataMeasurement()
 
     internal static MeasuredGossip Create() => new(seed: 19, nodes: 2, LinkDelay, new GossipOptions { ShardCount = 1 });
 
-    private static bool IsClean(MeasuredGossip cluster) =>
-        Describe(cluster) == Expected && cluster.Nodes.All(node => node.Shards[0].View.Contexts.Count == 2);
-
-    private static string Describe(MeasuredGossip cluster) =>
-        string.Join(
-            ", ",
-            cluster
-                .Nodes.Select(node => node.Shards[0].Core)
-                .Select(core =>
-                    $"{core.Set.Replicas.Ids.Count()} / {core.Set.Replicas.Ids.Count(replica => core.Set.PositionOf(replica)!.Value.SnapshotReceivedTo != 0)}"
-                )
-        );
+    private static Figure[] ContextFigures(MeasuredGossip cluster, string workload, string reference, bool isComplete = true)
+    {
+        var sets = cluster.Nodes.Select(node => node.Shards[0].Core.Set).ToList();
+        var entries = sets.Select(set => set.Replicas.Ids.Count())
+            .Concat(cluster.Nodes.Select(node => node.Shards[0].View.Contexts.Count))
+            .ToList();
+        var ranges = sets.Sum(set => set.Replicas.Ids.Count(replica => set.PositionOf(replica)!.Value.SnapshotReceivedTo != 0));
+        return
+        [
+            new(
+                $"context entries per node after {workload}",
+                $"{entries.Max()}",
+                "2",
+                reference,
+                isComplete && entries.All(count => count == 2)
+            ),
+            new("ranges outside those entries", $"{ranges}", "0", reference, ranges == 0),
+        ];
+    }
 }

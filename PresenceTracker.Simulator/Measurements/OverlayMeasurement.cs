@@ -123,7 +123,7 @@ internal sealed class OverlayMeasurement()
                 "clustering coefficient",
                 Sample.Text(graph.Clustering, 5),
                 $"≤ {Sample.Text(ClusteringTarget, 3)}",
-                "0.00092 (HyParView); 0.0068 (Cyclon)",
+                "0.00092 (HyParView)",
                 graph.Clustering <= ClusteringTarget
             ),
             new(

@@ -30,13 +30,15 @@ internal sealed class PauseMeasurement()
             var (downs, otherDowns, removed, recoverySeconds) = Measure(TimeSpan.FromSeconds(seconds));
             progress($"{seconds} s: {downs} times down");
             longestRecovery = Math.Max(longestRecovery, recoverySeconds.Max);
-            figures.Add(
+            figures.AddRange(
+                new Figure($"pauses of {seconds} s: other nodes down", $"{otherDowns}", "0", "—", otherDowns == 0),
+                new Figure($"pauses of {seconds} s: times removed", $"{removed}", "0", "—", removed == 0),
                 new Figure(
-                    $"pauses of {seconds} s: times down on others · others down · removed",
-                    $"{downs} · {otherDowns} · {removed}",
-                    seconds == 2 ? "0 · 0 · 0" : "any · 0 · 0",
+                    $"pauses of {seconds} s: times down on others",
+                    $"{downs}",
+                    seconds == 2 ? "0" : "any",
                     "—",
-                    otherDowns + removed == 0 && (seconds > 2 || downs == 0)
+                    seconds > 2 || downs == 0
                 )
             );
         }

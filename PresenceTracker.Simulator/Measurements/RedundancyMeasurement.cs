@@ -13,7 +13,7 @@ internal sealed class RedundancyMeasurement()
         "redundancy",
         "Dots received per new dot",
         "The workload of Enes et al. (ICDE 2019): each of 15 nodes adds a presence per second. In the partial mesh, a node has up "
-            + "to 4 neighbors."
+            + "to 4 neighbors. The reference for a classic delta CRDT is 46.7."
     )
 {
     private const int Nodes = 15;
@@ -21,7 +21,7 @@ internal sealed class RedundancyMeasurement()
     private const double FullMeshTarget = 1.05;
     private const double OverlayTarget = 1.3;
     private const string Partial = "partial mesh";
-    private const string Reference = "1.00 (delta with both optimisations); 46.7 (classic delta)";
+    private const string Reference = "1.00 (delta with both optimisations)";
 
     private static readonly TimeSpan EventInterval = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(5);

@@ -17,7 +17,9 @@ internal sealed class Sample(IEnumerable<double> values)
     public double Quantile(double share) => _sorted[Math.Clamp((int)Math.Ceiling(share * _sorted.Length) - 1, 0, _sorted.Length - 1)];
 
     /// <summary>Formats the median, the p99 and the maximum.</summary>
-    public string Summary(int digits = 2) => $"{Text(Quantile(0.5), digits)} / {Text(Quantile(0.99), digits)} / {Text(Max, digits)}";
+    public string[] Cells(int digits = 2) => [Text(Quantile(0.5), digits), Text(Quantile(0.99), digits), Text(Max, digits)];
+
+    public string Summary() => string.Join(" / ", Cells());
 
     /// <summary>Formats a ratio as a percentage, or as a dash if the denominator is zero.</summary>
     public static string Percent(int part, int whole) => whole == 0 ? "—" : $"{Text(100.0 * part / whole)} %";

@@ -74,9 +74,9 @@ internal sealed class TreeMeasurement()
                 ),
                 new Figure(
                     "Growth: max hops, 10,000 nodes against 1,000, many senders",
-                    $"{largest.ManySenders.HopsMax} · {thousand.ManySenders.HopsMax}",
+                    Sample.Text((double)largest.ManySenders.HopsMax / thousand.ManySenders.HopsMax),
                     "≤ 4/3, as the logarithms",
-                    "8 to 9 is the diameter of such an overlay (Plumtree)",
+                    "a diameter of 8 to 9 hops (Plumtree)",
                     3 * largest.ManySenders.HopsMax <= 4 * thousand.ManySenders.HopsMax
                 )
                 {

@@ -8,7 +8,7 @@ public sealed class DocumentationTests
     private static readonly HashSet<string?> SourceNames = [.. Repository.SourceFiles().Select(Path.GetFileNameWithoutExtension)];
     private static readonly string Root = Repository.Root;
 
-    // Includes the READMEs of the packages, the samples and the JavaScript client.
+    // Includes the READMEs of the packages, the samples and the JavaScript client, and the generated results.
     private static readonly string[] Paths =
     [
         .. Directory
@@ -19,8 +19,7 @@ public sealed class DocumentationTests
                     .EnumerateDirectories(Root)
                     .Append(Path.Combine(Root, "clients", "js"))
                     .Append(Path.Combine(Root, "samples", "TeamChat"))
-                    .Select(folder => Path.Combine(folder, "README.md"))
-                    .Where(File.Exists)
+                    .SelectMany(folder => Directory.EnumerateFiles(folder, "*.md"))
             )
             .Select(path => Path.GetRelativePath(Root, path))
             .Distinct(),
@@ -165,12 +164,8 @@ public sealed class DocumentationTests
     public void Documented_source_layout_matches_the_folders()
     {
         var tree = string.Concat(
-            from page in new[] { "architecture.md", "testing.md", "performance.md" }
-            from block in Regex.Matches(
-                Repository.Read("docs", "internals", page),
-                "```text\n(PresenceTracker.*?)```",
-                RegexOptions.Singleline
-            )
+            from page in new[] { "docs/internals/architecture.md", "docs/internals/testing.md", "PresenceTracker.Benchmarks/results.md" }
+            from block in Regex.Matches(Repository.Read(page), "```text\n(PresenceTracker.*?)```", RegexOptions.Singleline)
             select block.Groups[1].Value
         );
         var project = "";

@@ -8,7 +8,7 @@ namespace PresenceTracker.Tests.Docs;
 public sealed class EvaluationDocumentTests
 {
     private const string RegenerateCommand =
-        "dotnet run --project PresenceTracker.Simulator -c Release -- measure all --write docs/internals";
+        "dotnet run --project PresenceTracker.Simulator -c Release -- measure all --write PresenceTracker.Simulator";
 
     private static readonly List<string[]> OtherResults =
     [
@@ -19,7 +19,7 @@ public sealed class EvaluationDocumentTests
             .Select(line => line.Trim('|', ' ').Split(" | ")),
     ];
 
-    private static readonly string Page = Repository.Read("docs", "internals", EvaluationPage.FileName);
+    private static readonly string Page = Repository.Read("PresenceTracker.Simulator", EvaluationPage.FileName);
 
     [Fact]
     public void Page_has_a_current_section_for_each_measurement()
@@ -95,7 +95,7 @@ public sealed class EvaluationDocumentTests
     [Fact]
     public void Page_links_every_plot_and_each_plot_is_valid_SVG()
     {
-        var folder = Path.Combine(Repository.Root, "docs", "internals");
+        var folder = Path.Combine(Repository.Root, "PresenceTracker.Simulator");
         var linked = Regex
             .Matches(Page, @"!\[[^\]]+\]\(([^)]+\.svg)\)")
             .Select(match => match.Groups[1].Value)

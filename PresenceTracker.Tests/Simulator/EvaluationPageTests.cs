@@ -52,7 +52,8 @@ public sealed class EvaluationPageTests : IDisposable
     {
         var page = Write((new ClockMeasurement(), new MeasurementReport([Missed])));
 
-        Assert.Contains("| the missed one | **7. Target ≤ 5, MISSED: it is late.** | 6 (somebody) |\n", page, StringComparison.Ordinal);
+        Assert.Contains("| the missed one | **7** | 6 (somebody) |\n", page, StringComparison.Ordinal);
+        Assert.Contains("\nThe target of \"the missed one\" is ≤ 5. MISSED: it is late.\n", page, StringComparison.Ordinal);
         Assert.Contains("\n0 of 1 targets are met.\n", page, StringComparison.Ordinal);
     }
 
