@@ -35,6 +35,7 @@ internal sealed class UpdateReceiver(
             return false;
 
         refuter.OnMemberMessage(step.Now);
+        state.Outage.OnMemberMessage(step.Now);
         var hasRefuted = false;
         foreach (var update in updates)
         {

@@ -11,9 +11,13 @@ internal sealed class LinkOutage
     // The members may reconnect later than this node. This is the longest default retry delay of StackExchange.Redis.
     private static readonly TimeSpan ReconnectGrace = TimeSpan.FromSeconds(10);
 
+    // For a member that fell silent while the link still worked. It has probably crashed, but may have been the first to lose the server.
+    private static readonly TimeSpan EarlierSuspectGrace = TimeSpan.FromSeconds(5);
+
     // When the hold began. Null if there was no outage, or if this node had no members then.
     private MonotonicTime? _lostAt;
-    private MonotonicTime _graceEnd;
+    private MonotonicTime? _restoredAt;
+    private MonotonicTime? _workedAt;
     private bool? _isUp;
 
     // Separate, so that a rolling restart of other servers does not use up the hold before it reaches this node's server.
@@ -25,8 +29,18 @@ internal sealed class LinkOutage
     public bool IsDown => _isUp == false;
 
     /// <summary>Whether the hold is in effect: during the outage and the reconnect grace, for at most <see cref="HoldMax"/>.</summary>
-    public bool Holds(MonotonicTime now) =>
-        HoldsForLoss(now) || (_degraded is var (since, graceEnd) && now < since + HoldMax && now < graceEnd);
+    public bool Holds(MonotonicTime now) => HoldsForLoss(now, ReconnectGrace) || HoldsForDegradation(now);
+
+    /// <summary>Whether the hold keeps a suspect from being declared down. It ends sooner if the suspicion predates the outage.</summary>
+    public bool Protects(Member suspect, MonotonicTime now) =>
+        HoldsForLoss(now, suspect.Since <= _workedAt ? EarlierSuspectGrace : ReconnectGrace) || HoldsForDegradation(now);
+
+    /// <summary>A node notices an outage late, so only a received message proves that the link still worked.</summary>
+    public void OnMemberMessage(MonotonicTime now)
+    {
+        if (!Holds(now))
+            _workedAt = now;
+    }
 
     /// <summary>
     /// Whether to rely on this member's reports of failures during a hold. A member that has joined or returned since the outage began
@@ -38,7 +52,7 @@ internal sealed class LinkOutage
     public void Begin(MonotonicTime now, bool hasMembers)
     {
         // A second loss within a hold does not extend it. Otherwise an unstable link would keep dead members listed forever.
-        var lostAt = HoldsForLoss(now) ? _lostAt : now;
+        var lostAt = HoldsForLoss(now, ReconnectGrace) ? _lostAt : now;
         _lostAt = hasMembers ? lostAt : null;
         _isUp = false;
     }
@@ -46,7 +60,7 @@ internal sealed class LinkOutage
     public void End(MonotonicTime now)
     {
         if (IsDown)
-            _graceEnd = now + ReconnectGrace;
+            _restoredAt = now;
         _isUp = true;
     }
 
@@ -54,5 +68,8 @@ internal sealed class LinkOutage
     public void Degrade(MonotonicTime now) =>
         _degraded = (_degraded is var (since, graceEnd) && now < graceEnd ? since : now, now + ReconnectGrace);
 
-    private bool HoldsForLoss(MonotonicTime now) => _lostAt is { } lostAt && now < lostAt + HoldMax && (IsDown || now < _graceEnd);
+    private bool HoldsForLoss(MonotonicTime now, TimeSpan grace) =>
+        _lostAt is { } lostAt && now < lostAt + HoldMax && (IsDown || now < _restoredAt + grace);
+
+    private bool HoldsForDegradation(MonotonicTime now) => _degraded is var (since, graceEnd) && now < since + HoldMax && now < graceEnd;
 }

@@ -144,7 +144,7 @@ internal sealed class Suspicions(MembershipState state, Dissemination disseminat
         }
 
         // During an outage of the link (such as Redis), postpone the deadline: the outage itself may have caused the suspicion.
-        if (step.Now >= suspicion.Deadline && state.Outage.Holds(step.Now))
+        if (step.Now >= suspicion.Deadline && state.Outage.Protects(member, step.Now))
             suspicion.DiscountPause(TimeSpan.Zero, notBefore: step.Now + state.Options.Swim.ProtocolPeriod);
 
         if (step.Now < suspicion.Deadline)

@@ -7,6 +7,8 @@ public sealed class LinkOutageTests
 
     public static TheoryData<ulong> Seeds => [1, 2, 3, 4, 5];
 
+    public static TheoryData<ulong> ManySeeds => [.. Enumerable.Range(1, 20).Select(seed => (ulong)seed)];
+
     public static IEnumerable<object[]> SeedsAndOutageSeconds =>
         from seed in Enumerable.Range(1, 10)
         from seconds in new[] { 12, 25 }
@@ -128,6 +130,65 @@ public sealed class LinkOutageTests
         cluster.Run(18 * Second);
 
         Assert.All(cluster.Nodes, node => Assert.Equal([dead.Address], node.MembersIn(MemberState.Down)));
+    }
+
+    [Theory]
+    [MemberData(nameof(ManySeeds))]
+    public void A_node_that_dies_5_seconds_before_a_short_failover_is_down_within_15_seconds(ulong seed)
+    {
+        var cluster = Start(seed);
+        var dead = cluster.Nodes[0];
+        cluster.Kill(dead);
+        cluster.Run(5.5 * Second);
+
+        cluster.Nodes.ForEach(cluster.Isolate);
+        cluster.Nodes.ForEach(node => node.Feed(new MembershipInput.LinkChanged(IsUp: false)));
+        cluster.Run(2 * Second);
+        cluster.Heal();
+        Reconnect(cluster.Nodes[0], cluster.Nodes[1]);
+        Reconnect(cluster.Nodes[1], cluster.Nodes[0]);
+        cluster.Run(7.5 * Second);
+
+        Assert.All(cluster.Nodes, node => Assert.Equal([dead.Address], node.MembersIn(MemberState.Down)));
+    }
+
+    [Theory]
+    [MemberData(nameof(ManySeeds))]
+    public void A_node_that_dies_while_another_is_cut_off_for_8_seconds_is_down_on_all_nodes_within_15_seconds(ulong seed)
+    {
+        var cluster = Start(seed);
+        var (dead, cut, witness) = (cluster.Nodes[0], cluster.Nodes[1], cluster.Nodes[2]);
+        cluster.Kill(dead);
+        Lose(cluster, [cut]);
+        cluster.Run(5 * Second);
+
+        cluster.Heal();
+        Reconnect(cut, witness);
+        cluster.Run(7 * Second);
+
+        Assert.All(cluster.Nodes, node => Assert.Equal([dead.Address], node.MembersIn(MemberState.Down)));
+    }
+
+    [Theory]
+    [MemberData(nameof(ManySeeds))]
+    public void A_node_that_loses_the_server_3_seconds_before_the_others_and_returns_3_seconds_after_them_is_not_marked_down(ulong seed)
+    {
+        var cluster = Start(seed);
+        var (first, others) = (cluster.Nodes[0], cluster.Nodes[1..]);
+        Lose(cluster, [first]);
+        others.ForEach(cluster.Isolate);
+        others.ForEach(node => node.Feed(new MembershipInput.LinkChanged(IsUp: false)));
+        cluster.Run(15 * Second);
+
+        cluster.Heal();
+        cluster.Isolate(first);
+        others.ForEach(node => node.Feed(new MembershipInput.LinkChanged(IsUp: true)));
+        cluster.Run(3 * Second);
+        cluster.Heal();
+        first.Feed(new MembershipInput.LinkChanged(IsUp: true));
+        cluster.Run(60 * Second);
+
+        Assert.Empty(cluster.Nodes.SelectMany(node => node.Events).OfType<MembershipEffect.NodeDown>());
     }
 
     /// <summary>The replacement has a new address and has never met the dead node, so it cannot confirm a suspicion either.</summary>
