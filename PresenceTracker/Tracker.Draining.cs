@@ -42,8 +42,8 @@ public sealed partial class Tracker
     private async Task WithdrawAsync()
     {
         await RaiseAsync(Departing).ConfigureAwait(false);
-        _runtime.TellUnlessStopped(Part.Coordinator, new MembershipInput.WithdrawalRequested());
         _runtime.OnWithdrawn();
+        _runtime.TellUnlessStopped(Part.Coordinator, new MembershipInput.WithdrawalRequested());
         _withdrawn.TrySetResult();
     }
 

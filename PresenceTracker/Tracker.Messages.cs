@@ -172,7 +172,7 @@ public sealed partial class Tracker
             topic,
             _runtime,
             _runtime.Messages,
-            _runtime.RequestReads,
+            _runtime.ReadDeadline,
             Settings.MessageSubscriberQueueBytesMax,
             handle
         );
@@ -198,6 +198,6 @@ public sealed partial class Tracker
         PresenceSettings.CheckChannel(name);
         await _runtime.Shards.WaitAsync(cancellationToken).ConfigureAwait(false);
         _runtime.ThrowIfStopped();
-        return new NodeChannel(name, _runtime, _runtime.Messages);
+        return new NodeChannel(name, _runtime, _runtime.Messages, _runtime.ReadDeadline);
     }
 }

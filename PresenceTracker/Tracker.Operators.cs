@@ -15,7 +15,7 @@ public sealed partial class Tracker
     /// <summary>A sentence that explains why <see cref="IsReady"/> is false, or null if the node is ready.</summary>
     public string? WhyNotReady =>
         IsReady ? null
-        : Stopped.IsCompletedSuccessfully ? $"The node has stopped: {Stopped.Result}."
+        : Terminated.IsCompletedSuccessfully ? $"The node has stopped: {Terminated.Result}."
         : Withdrawn.IsCompleted ? "The node is stopping, and is waiting for the application's requests and services."
         : IsDraining ? "The node is stopping, and is draining its connections."
         : Ready.IsCompletedSuccessfully ? "Some topics are unavailable because their shard crashed repeatedly. Restart the node."

@@ -38,7 +38,7 @@ public sealed partial class Tracker
         query = query.Resolve(defaults: default);
         await Ready.WaitAsync(cancellationToken).ConfigureAwait(false);
         _runtime.ThrowIfStopped();
-        var subscription = new ViewSubscription(Views, query, _runtime.RequestReads);
+        var subscription = new ViewSubscription(Views, query, _runtime.ReadDeadline);
         await subscription.BeginAsync(cancellationToken).ConfigureAwait(false);
         return subscription;
     }
@@ -48,7 +48,7 @@ public sealed partial class Tracker
         try
         {
             observer.OnState(subscription.TakeSnapshot());
-            await foreach (var diff in subscription.Diffs().ConfigureAwait(false))
+            await foreach (var diff in subscription.ReadAllAsync().ConfigureAwait(false))
                 observer.OnState(diff.After);
         }
         catch (Exception failure)

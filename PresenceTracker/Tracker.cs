@@ -19,6 +19,8 @@ namespace PresenceTracker;
 /// <remarks>
 /// One caller's writes to a key in a topic apply in call order, awaited or not, and also while the node starts. Calls for a lease that
 /// another node holds are exempt.
+/// <para>About 1 second after a host's <c>ApplicationStopping</c>, other nodes stop listing this node's presences. Tracking or updating one
+/// then throws <see cref="TrackerStoppedException"/>, inside an <see cref="OperationCanceledException"/> if the call has a token.</para>
 /// </remarks>
 public sealed partial class Tracker
 {
@@ -69,11 +71,15 @@ public sealed partial class Tracker
     /// Completes with the reason when the tracker stops, either through <see cref="LeaveAsync"/> or because of a failure. After that,
     /// writes and new subscriptions throw <see cref="TrackerStoppedException"/>, and reads return the last known state.
     /// </summary>
-    public Task<string> Stopped => _runtime.Stopped;
+    /// <remarks>
+    /// In a host, it completes at most about 4 seconds after <c>ApplicationStopping</c>, so that a loop can wait for it. Requests and
+    /// services that are still running can then read, publish, untrack and ban until they end.
+    /// </remarks>
+    public Task<string> Stopped => _runtime.StoppedForApplication;
 
     /// <summary>
     /// Whether the node stopped because of a failure instead of a requested shutdown. The value does not change after <see cref="Stopped"/>
-    /// has completed.
+    /// has completed, unless the node fails while it waits for its host to stop.
     /// </summary>
     public bool HasFailed => _runtime.HasFailed;
 
@@ -170,7 +176,7 @@ public sealed partial class Tracker
     public async Task<EventSubscription> SubscribeEventsAsync(string prefix = "", CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(prefix);
-        return new EventSubscription(prefix, await SubscribeShardsAsync(cancellationToken).ConfigureAwait(false));
+        return new EventSubscription(prefix, await SubscribeShardsAsync(cancellationToken).ConfigureAwait(false), _runtime.ReadDeadline);
     }
 
     /// <summary>
@@ -223,6 +229,9 @@ public sealed partial class Tracker
 
     /// <summary>Completes just before <see cref="Ready"/>, so that a listener can subscribe without missing any later change.</summary>
     internal Task Synced => _runtime.Synced;
+
+    /// <summary>Completes when the node's actors have stopped. During host shutdown, <see cref="Stopped"/> can complete earlier.</summary>
+    internal Task<string> Terminated => _runtime.Stopped;
 
     internal ProcessLoad Load => _runtime.Load;
 
@@ -298,7 +307,7 @@ public sealed partial class Tracker
     {
         cancellationToken.ThrowIfCancellationRequested();
         NotifyStopping();
-        if (!Interlocked.Exchange(ref _isLeaving, true) && !Stopped.IsCompleted)
+        if (!Interlocked.Exchange(ref _isLeaving, true) && !Terminated.IsCompleted)
         {
             // The handlers go first, because the application can still publish messages while they run.
             await RaiseAsync(Departing + Leaving).ConfigureAwait(false);
@@ -313,7 +322,7 @@ public sealed partial class Tracker
             _supervisor.Tell(new MembershipInput.LeaveRequested(), ActorRefs.NoSender);
         }
 
-        await Stopped.WaitAsync(cancellationToken).ConfigureAwait(false);
+        await Task.WhenAll(Terminated, Stopped).WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Null if the node does not run in a .NET host.</summary>
@@ -332,10 +341,10 @@ public sealed partial class Tracker
             _runtime.HostClock ??= clock;
 
         await (HostShutdown?.CloseServerAsync() ?? Task.CompletedTask).ConfigureAwait(false);
-        if (workEnded is { IsCompleted: false } && !Volatile.Read(ref _isLeaving) && !Stopped.IsCompleted)
+        if (workEnded is { IsCompleted: false } && !Volatile.Read(ref _isLeaving) && !Terminated.IsCompleted)
         {
             await WithdrawAsync().ConfigureAwait(false);
-            await Task.WhenAny(workEnded, Stopped).ConfigureAwait(false);
+            await Task.WhenAny(workEnded, Terminated).ConfigureAwait(false);
         }
 
         await LeaveAsync(CancellationToken.None).ConfigureAwait(false);

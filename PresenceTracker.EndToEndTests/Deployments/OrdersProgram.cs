@@ -17,6 +17,8 @@ internal static class OrdersProgram
     {
         var builder = WebApplication.CreateSlimBuilder(arguments);
         builder.Logging.SetMinimumLevel(LogLevel.Error);
+        if (builder.Configuration["Logs"] == "off")
+            builder.Logging.ClearProviders();
         builder.Services.AddSignalR().AddPresence();
         if (builder.Configuration["AkkaHook"] is { } hook)
         {
@@ -44,14 +46,15 @@ internal static class OrdersProgram
         return 0;
     }
 
-    private static async Task StreamAsync(Tracker tracker, HttpResponse response, CancellationToken aborted)
+    private static async Task StreamAsync(bool passesToken, Tracker tracker, HttpResponse response, CancellationToken aborted)
     {
         await using var orders = await tracker.SubscribeMessagesAsync(Topic, aborted);
         await response.Body.FlushAsync(aborted);
         try
         {
-            await foreach (var order in orders.Messages(aborted))
+            await foreach (var order in orders.Messages(passesToken ? aborted : CancellationToken.None))
                 await response.WriteAsync(order.Name, aborted);
+            await response.WriteAsync("ended", aborted);
         }
         catch (TrackerStoppedException)
         {

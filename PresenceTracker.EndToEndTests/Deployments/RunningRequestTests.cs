@@ -73,16 +73,19 @@ public sealed class RunningRequestTests(ITestOutputHelper output) : IAsyncLifeti
         await process.AssertCleanExitAsync();
     }
 
-    [Fact]
-    public async Task An_endless_request_that_reads_a_subscription_does_not_hold_up_the_shutdown()
+    [Theory]
+    [InlineData(false, "on", "stopped")]
+    [InlineData(true, "on", "ended")]
+    [InlineData(true, "off", "ended")]
+    public async Task An_endless_request_that_reads_a_subscription_does_not_hold_up_the_shutdown(bool passesToken, string logs, string end)
     {
-        var (process, _) = await StartAsync(_urls[0], seed: null, "--shutdownTimeoutSeconds=3600");
+        var (process, _) = await StartAsync(_urls[0], seed: null, "--shutdownTimeoutSeconds=3600", $"--Logs={logs}");
         using var http = new HttpClient { BaseAddress = _urls[0] };
-        using var stream = await http.GetAsync("orders", HttpCompletionOption.ResponseHeadersRead);
+        using var stream = await http.GetAsync($"orders?passesToken={passesToken}", HttpCompletionOption.ResponseHeadersRead);
 
         process.Terminate();
 
-        Assert.Equal("stopped", await stream.Content.ReadAsStringAsync().InTime());
+        Assert.Equal(end, await stream.Content.ReadAsStringAsync().InTime());
         await process.AssertCleanExitAsync();
     }
 

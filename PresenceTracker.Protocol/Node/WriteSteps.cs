@@ -22,15 +22,18 @@ public sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnumer
     /// <param name="results">Receives the results in the order of the operations.</param>
     public IEnumerable<WriteStep> Write(IReadOnlyList<WriteOperation> operations, TrackResult?[] results)
     {
-        // If the holder does not answer or no longer has the lease, the result stays null, so the local step takes the lease over.
-        if (WriteStep.AtHolders.Of(RenewalsOf(operations)) is { } renewals)
+        // If the holder has withdrawn, does not answer or no longer has the lease, the result stays null, so the local step takes it over.
+        if (RenewalsOf(operations).ToList() is { Count: > 0 } calls)
         {
             // Look this up now, because a silent holder may be down, and its presences unlisted, when the wait ends.
             var takeovers = operations.Select(KeepInvisible).ToList();
-            yield return renewals;
+            if (WriteStep.AtHolders.Of(calls.Where(call => !directory.HasWithdrawn(call.Holder))) is { } renewals)
+            {
+                yield return renewals;
+                foreach (var (call, answer) in renewals.Calls.Zip(renewals.Answers))
+                    results[call.Index] = answer?.Status is TrackStatus.NotTracked ? null : answer;
+            }
 
-            foreach (var (call, answer) in renewals.Calls.Zip(renewals.Answers))
-                results[call.Index] = answer?.Status is TrackStatus.NotTracked ? null : answer;
             operations = takeovers;
         }
 
@@ -110,7 +113,7 @@ public sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnumer
         return isInvisibleElsewhere ? track with { IsInvisible = true } : track;
     }
 
-    private IEnumerable<(int, NodeId, LeaseCall)> RenewalsOf(IReadOnlyList<WriteOperation> operations)
+    private IEnumerable<(int Index, NodeId Holder, LeaseCall Call)> RenewalsOf(IReadOnlyList<WriteOperation> operations)
     {
         for (var index = 0; index < operations.Count; index++)
         {
@@ -136,7 +139,9 @@ public sealed class WriteSteps(NodeDirectory directory, Func<PresenceId, IEnumer
                         yield return (index, presence.Node, LeaseCall.End(id));
                     break;
                 case WriteOperation.Update { Lease.Ticks: > 0 } update
-                    when results[index] is { Status: TrackStatus.NotTracked } && HolderOf(update.Id) is { } holder:
+                    when results[index] is { Status: TrackStatus.NotTracked }
+                        && HolderOf(update.Id) is { } holder
+                        && !directory.HasWithdrawn(holder):
                     yield return (index, holder, LeaseCall.Renewal(update.Id, update.Lease, update.Meta) with { IsUpdate = true });
                     break;
             }

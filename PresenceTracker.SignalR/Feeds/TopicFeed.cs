@@ -148,7 +148,7 @@ internal sealed class TopicFeed(string topic, TopicFeeds feeds)
     private async Task DeliverBatchesAsync()
     {
         // Not disposed: it has nothing to release, and cannot be disposed while it waits.
-        var reader = _subscription!.Diffs().GetAsyncEnumerator(_end.Token);
+        var reader = _subscription!.ReadAllAsync().GetAsyncEnumerator(_end.Token);
         var next = reader.MoveNextAsync().AsTask();
         List<TopicDiff> diffs = [];
         for (long? sentAt = null; await next.ConfigureAwait(false); diffs = [])

@@ -14,7 +14,7 @@ internal static class Problems
 
     /// <summary>Whether the cause is reported to the caller. Any other exception is a server error.</summary>
     public static bool IsReportable(Exception failure) =>
-        failure is PresenceException or BadHttpRequestException
+        failure is PresenceException or BadHttpRequestException or OperationCanceledException { InnerException: TrackerStoppedException }
         || RequestBody.IsBroken(failure)
         || BodyText.DescribeError(failure) is not null;
 
@@ -29,6 +29,7 @@ internal static class Problems
                 .With("allowed", limit.Allowed)
                 .With("option", limit.Option),
             PresenceException refused => Refusal.Of(refused).ToProblem(response),
+            OperationCanceledException { InnerException: TrackerStoppedException stopped } => From(stopped, response),
             _ when RequestBody.IsBroken(failure) => RequestBody.CloseAfterBroken(response.HttpContext, failure).ToProblem(response),
             BadHttpRequestException { StatusCode: StatusCodes.Status413PayloadTooLarge } => new Refusal(
                 PresenceErrorCode.TooLarge,

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.Hosting;
 using PresenceTracker.Blazor;
 using PresenceTracker.Handlers;
 using PresenceTracker.SignalR.Client;
@@ -19,7 +20,11 @@ public abstract class Given
 
     protected static IServiceCollection services => builder.Services;
 
+    protected static IHostApplicationLifetime lifetime => app.Lifetime;
+
     protected static Tracker tracker { get; private set; } = null!;
+
+    protected static CancellationToken stoppingToken => CancellationToken.None;
 
     protected static HubPresence presence { get; private set; } = null!;
 

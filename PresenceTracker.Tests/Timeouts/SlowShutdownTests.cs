@@ -6,8 +6,6 @@ namespace PresenceTracker.Tests.Timeouts;
 /// <summary>A host whose work continues after its clients have gone. The times are those of timeouts.md and deployment.md.</summary>
 public sealed class SlowShutdownTests : VirtualHostsTest
 {
-    private const string RequestActivity = "Microsoft.AspNetCore.Hosting.HttpRequestIn";
-
     private Tracker _peer = null!;
     private Tracker _third = null!;
     private JobHost _host = null!;
@@ -87,7 +85,6 @@ public sealed class SlowShutdownTests : VirtualHostsTest
         await StartAsync();
         _host.BeginStop();
         await Time.UntilAsync(() => _peer.Count(Room).Keys == 0);
-        await Stopping.TrackAsync(Room, "late", LongLease);
 
         var joined = StartNode(options => options.Seeds.Add(_peer.Self.Address)).Tracker;
         Assert.InRange(await Time.UntilAsync(() => joined.IsReady), Seconds(0), Seconds(2));
@@ -145,7 +142,7 @@ public sealed class SlowShutdownTests : VirtualHostsTest
 
         _host.BeginStop(timeout.Token);
 
-        Assert.InRange(await Time.UntilAsync(() => Stopping.Stopped.IsCompleted), Seconds(10), Seconds(11));
+        Assert.InRange(await Time.UntilAsync(() => _peer.Nodes.Count == 2), Seconds(10), Seconds(11));
     }
 
     [Fact]
@@ -155,42 +152,7 @@ public sealed class SlowShutdownTests : VirtualHostsTest
 
         _host.Host.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
 
-        Assert.InRange(await Time.UntilAsync(() => Stopping.Stopped.IsCompleted), Seconds(30), Seconds(31));
-    }
-
-    [Fact]
-    public async Task The_subscriptions_of_a_running_request_end_after_4_s()
-    {
-        await StartAsync();
-        using var request = new Activity(RequestActivity).Start();
-        using var child = new Activity("application").Start();
-        var readers = await ReadEveryKindAsync();
-
-        _host.BeginStop();
-
-        await Time.AdvanceAsync(Seconds(3.9));
-        Assert.DoesNotContain(readers, reader => reader.IsCompleted);
-        Assert.InRange(await Time.UntilAsync(() => readers.All(reader => reader.IsCompleted)), Seconds(0), Seconds(0.3));
-        await Assert.AllAsync(readers, reader => Assert.ThrowsAsync<TrackerStoppedException>(() => reader));
-    }
-
-    [Fact]
-    public async Task The_subscriptions_of_jobs_continue_even_if_a_finished_request_started_them()
-    {
-        await StartAsync();
-        List<Task> readers = [];
-        using var runningRequest = new Activity(RequestActivity).Start();
-        var ofRequest = Task.WhenAll(await ReadEveryKindAsync());
-        Activity.Current = null;
-        readers.AddRange(await ReadEveryKindAsync());
-        using (new Activity(RequestActivity).Start())
-            readers.AddRange(await ReadEveryKindAsync());
-
-        _host.BeginStop();
-        await Time.AdvanceAsync(Seconds(20));
-
-        await Assert.ThrowsAsync<TrackerStoppedException>(() => ofRequest.InTime());
-        Assert.DoesNotContain(readers, reader => reader.IsCompleted);
+        Assert.InRange(await Time.UntilAsync(() => _peer.Nodes.Count == 2), Seconds(30), Seconds(31));
     }
 
     [Fact]
@@ -201,22 +163,6 @@ public sealed class SlowShutdownTests : VirtualHostsTest
         var stopped = _host.StopAsync();
 
         Assert.InRange(await Time.UntilAsync(() => stopped.IsCompleted), Seconds(0), Seconds(0.9));
-    }
-
-    private async Task<Task[]> ReadEveryKindAsync()
-    {
-        var started = SubscribeAsync();
-        await Time.RunAsync(started);
-        return await started;
-
-        async Task<Task[]> SubscribeAsync() =>
-            [
-                DisposeAfterTest(await Stopping.SubscribeAsync(Room)).Diffs().CountAsync().AsTask(),
-                DisposeAfterTest(await Stopping.SubscribeKeysAsync(["ann"])).Diffs().CountAsync().AsTask(),
-                DisposeAfterTest(await Stopping.SubscribeEventsAsync()).Events().CountAsync().AsTask(),
-                DisposeAfterTest(await Stopping.SubscribeViewAsync(ViewQuery.ForKeys(Room, ["ann"]))).Diffs().CountAsync().AsTask(),
-                DisposeAfterTest(await Stopping.SubscribeMessagesAsync(Room)).Messages().CountAsync().AsTask(),
-            ];
     }
 
     private async Task StartAsync(bool isJobFirst = false)

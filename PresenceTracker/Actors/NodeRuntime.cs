@@ -23,6 +23,7 @@ internal sealed class NodeRuntime : INodeContext
     private readonly TaskCompletionSource _synced = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<string> _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<string> _stoppedForApplication = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _stopping = new();
     private readonly CancellationTokenSource _withdrawn = new();
     private readonly DateTimeOffset _createdAt;
@@ -45,7 +46,7 @@ internal sealed class NodeRuntime : INodeContext
     {
         (Settings, StartedAs, SystemClock, Clock) = (settings, startedAs, systemClock, clock ?? systemClock);
         _createdAt = systemClock.GetUtcNow();
-        RequestReads = new RequestReads(systemClock, _withdrawn.Token);
+        ReadDeadline = new ReadDeadline(systemClock, _withdrawn.Token);
         Ports = new PeerPorts(systemClock);
         _reportStop = callback => ((Action<Exception>)callback!)(_createException!());
         LastSeen = new LastSeenTimes(this, settings.LastSeenRetention, store);
@@ -78,9 +79,9 @@ internal sealed class NodeRuntime : INodeContext
 
     /// <summary>What a new subscription needs to attach to this node.</summary>
     public SubscriptionSource Subscriptions =>
-        new(this[Part.Publisher], Settings.SubscriberQueue, WhenStopped, () => Stopped.IsCompleted, RequestReads);
+        new(this[Part.Publisher], Settings.SubscriberQueue, WhenStopped, () => Stopped.IsCompleted, ReadDeadline);
 
-    public RequestReads RequestReads { get; }
+    public ReadDeadline ReadDeadline { get; }
 
     /// <summary>The node's id at startup. <c>Directory.Self</c> has the current id, which can differ.</summary>
     public NodeId StartedAs { get; }
@@ -157,6 +158,11 @@ internal sealed class NodeRuntime : INodeContext
     public Task Ready => _ready.Task;
 
     public Task<string> Stopped => _stopped.Task;
+
+    /// <summary>Completes with <see cref="Stopped"/>, or earlier when the <see cref="ReadDeadline"/> of a withdrawal passes.</summary>
+    public Task<string> StoppedForApplication => Stopped.IsCompleted ? Stopped : _stoppedForApplication.Task;
+
+    public bool HasWithdrawn => _withdrawn.IsCancellationRequested;
 
     /// <inheritdoc cref="TrackerStoppedException.HostClock"/>
     /// <remarks>Set before the node leaves.</remarks>
@@ -246,6 +252,14 @@ internal sealed class NodeRuntime : INodeContext
     {
         Store?.OnWithdrawn();
         _withdrawn.Cancel();
+        _ = EndApplicationWaitsAsync();
+
+        async Task EndApplicationWaitsAsync()
+        {
+            await Task.Delay(ReadDeadline.Grace, SystemClock).ConfigureAwait(false);
+            FailReady(new TrackerStoppedException(TrackerStoppedException.RequestedReason));
+            _stoppedForApplication.TrySetResult(TrackerStoppedException.RequestedReason);
+        }
     }
 
     public CancellationTokenRegistration WhenStopped(Action<Exception> callback) => _stopping.Token.UnsafeRegister(_reportStop, callback);
@@ -274,14 +288,20 @@ internal sealed class NodeRuntime : INodeContext
         var exception = _createException();
         _started.TrySetException(exception);
         _synced.TrySetException(exception);
-        _ready.TrySetException(exception);
+        FailReady(exception);
 
         // Marks the exceptions as observed, because these tasks may never be awaited. Awaiting them still throws.
         _ = _started.Task.Exception;
         _ = _synced.Task.Exception;
-        _ = _ready.Task.Exception;
         _stopped.TrySetResult(exception.Reason);
+        _stoppedForApplication.TrySetResult(exception.Reason);
         _stopping.Cancel();
         Metrics.Dispose();
+    }
+
+    private void FailReady(Exception cause)
+    {
+        _ready.TrySetException(cause);
+        _ = _ready.Task.Exception;
     }
 }

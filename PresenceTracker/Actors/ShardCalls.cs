@@ -47,6 +47,8 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     {
         if (cancellationToken.IsCancellationRequested)
             return Task.FromCanceled<TrackResult>(cancellationToken);
+        if (WithdrawnWrites.Rejects(runtime, operation))
+            return WithdrawnWrites.FailAsync<TrackResult>(cancellationToken);
 
         var written =
             !_startup.IsOpen ? WriteWhenStartedAsync(operation)
@@ -58,14 +60,19 @@ internal sealed class ShardCalls(NodeRuntime runtime)
     /// <summary>Sends each shard the operations for its topics, in batches.</summary>
     /// <returns>The results in the order of the operations. If several shards fail, the caller gets the lowest shard's error.</returns>
     public Task<IReadOnlyList<TrackResult>> WriteAsync(IReadOnlyList<WriteOperation> operations, CancellationToken cancellationToken) =>
-        RunWhenStartedAsync(
-            () => _keys.SendTogetherAsync(operations.Select(operation => operation.Id), () => WriteBatchesAsync(operations)),
-            operations.Select(operation => operation.Id.Owner),
-            cancellationToken
-        );
+        runtime.HasWithdrawn && operations.Any(operation => WithdrawnWrites.Rejects(runtime, operation))
+            ? WithdrawnWrites.FailAsync<IReadOnlyList<TrackResult>>(cancellationToken)
+            : RunWhenStartedAsync(
+                () => _keys.SendTogetherAsync(operations.Select(operation => operation.Id), () => WriteBatchesAsync(operations)),
+                operations.Select(operation => operation.Id.Owner),
+                cancellationToken
+            );
 
     public Task<TrackResult> UpdateAsync(PresenceId id, Func<Meta, Meta> function, CancellationToken cancellationToken)
     {
+        if (WithdrawnWrites.RejectsUpdate(runtime, id))
+            return WithdrawnWrites.FailAsync<TrackResult>(cancellationToken);
+
         // Usually the listed meta is current, and the function runs only here, on the caller's thread and without a lock.
         var update = new FunctionUpdate(runtime, id, function, cancellationToken);
         var isComputed = !cancellationToken.IsCancellationRequested && _startup.IsOpen && !_keys.HasWritesOf(id) && update.TryCompute();

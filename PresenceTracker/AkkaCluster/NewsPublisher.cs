@@ -39,7 +39,7 @@ internal sealed class NewsPublisher(Tracker tracker) : UntypedActor
         var subscription = await tracker.SubscribeShardAsync(shard, CancellationToken.None).ConfigureAwait(false);
         await using var subscriptionLifetime = subscription.ConfigureAwait(false);
         subscription.TakeSnapshot();
-        await foreach (var diff in subscription.Diffs().ConfigureAwait(false))
+        await foreach (var diff in subscription.ReadAllAsync().ConfigureAwait(false))
         {
             if (IsPublisher())
             {

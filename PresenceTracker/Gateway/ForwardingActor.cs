@@ -52,7 +52,7 @@ internal sealed class ForwardingActor : ReceiveActor
                 var messages = await tracker.SubscribeMessagesAsync(topic, cancellationToken).ConfigureAwait(false);
                 await using var lifetime = messages.ConfigureAwait(false);
                 await SendAsync(request).ConfigureAwait(false);
-                await foreach (var message in messages.Messages(cancellationToken).ConfigureAwait(false))
+                await foreach (var message in messages.ReadAllAsync(cancellationToken).ConfigureAwait(false))
                     await SendAsync(message).ConfigureAwait(false);
             }
             else if (request is TrackerMessage.Subscribe subscribe)
@@ -60,7 +60,7 @@ internal sealed class ForwardingActor : ReceiveActor
                 var changes = await tracker.SubscribeAsync(subscribe.Topic, cancellationToken).ConfigureAwait(false);
                 await using var lifetime = changes.ConfigureAwait(false);
                 await SendAsync(changes.TakeSnapshot()).ConfigureAwait(false);
-                await foreach (var diff in changes.Diffs(cancellationToken).ConfigureAwait(false))
+                await foreach (var diff in changes.ReadAllAsync(cancellationToken).ConfigureAwait(false))
                     await SendAsync(diff).ConfigureAwait(false);
             }
         }

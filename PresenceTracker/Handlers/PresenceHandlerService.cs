@@ -112,7 +112,7 @@ internal sealed class PresenceHandlerService(
             var self = tracker.Self.Address;
             foreach (var joined in HandlerEvent.Joins(subscription.TakeSnapshot(), self))
                 await calls.HandleAsync(joined, _end.Token).ConfigureAwait(false);
-            await foreach (var diff in subscription.Diffs(_end.Token).ConfigureAwait(false))
+            await foreach (var diff in subscription.ReadAllAsync(_end.Token).ConfigureAwait(false))
             {
                 foreach (var next in diff.Topics.SelectMany(topic => HandlerEvent.Of(topic, diff.At)))
                 {

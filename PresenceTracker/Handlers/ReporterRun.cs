@@ -80,7 +80,7 @@ internal sealed class ReporterRun(
                 _stage == Stage.Running
                     ? Task.WhenAny(
                         _stopAcknowledged.Task,
-                        tracker.Stopped,
+                        tracker.Terminated,
                         Task.Delay(ReportingOptions.StopNoticeTimeout, tracker.SystemClock)
                     )
                     : Task.CompletedTask;
@@ -228,7 +228,7 @@ internal sealed class ReporterRun(
     {
         try
         {
-            await foreach (var batch in subscription.Diffs(_reading.Token).ConfigureAwait(false))
+            await foreach (var batch in subscription.ReadAllAsync(_reading.Token).ConfigureAwait(false))
             {
                 foreach (var diff in batch.Topics.Where(diff => !diff.Events.IsEmpty))
                 {
@@ -261,7 +261,7 @@ internal sealed class ReporterRun(
         await using var stop = _reading.Token.Register(timer.Dispose).ConfigureAwait(false);
 
         // A node that has left the cluster receives no more changes, and must not report from its outdated state.
-        while (await timer.WaitForNextTickAsync().ConfigureAwait(false) && !tracker.Stopped.IsCompleted)
+        while (await timer.WaitForNextTickAsync().ConfigureAwait(false) && !tracker.Terminated.IsCompleted)
             Handle(new ReportingInput.Tick());
     }
 

@@ -20,7 +20,7 @@ internal sealed class PresenceTrackerService(
     // A long request can delay the web server's shutdown for 30 s. Other nodes must not list this node's users for that long.
     private static readonly TimeSpan ServerCloseTimeout = TimeSpan.FromSeconds(1);
 
-    // The default shutdown timeout. It applies to a program that waits for the tracker to stop, and so never calls the host's StopAsync.
+    // The default shutdown timeout. It applies to a program that never calls the host's StopAsync.
     private static readonly TimeSpan StopCallTimeout = TimeSpan.FromSeconds(30);
 
     private readonly TaskCompletionSource _stopCalled = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -99,7 +99,7 @@ internal sealed class PresenceTrackerService(
             _ = Task.Run(lifetime.StopApplication);
         }
 
-        return Task.WhenAny(_workEnded.Task, _node!.Tracker.Stopped, Task.Delay(ServerCloseTimeout, _node.Tracker.SystemClock));
+        return Task.WhenAny(_workEnded.Task, _node!.Tracker.Terminated, Task.Delay(ServerCloseTimeout, _node.Tracker.SystemClock));
     }
 
     private static bool HasSystem(IServiceProvider services) =>
@@ -130,7 +130,7 @@ internal sealed class PresenceTrackerService(
         if (tracker.Ready.IsCompletedSuccessfully)
             logger.TrackerReady(address, tracker.Nodes.Count - 1);
 
-        var reason = await tracker.Stopped.ConfigureAwait(false);
+        var reason = await tracker.Terminated.ConfigureAwait(false);
         if (!tracker.HasFailed)
         {
             logger.TrackerLeft(address);

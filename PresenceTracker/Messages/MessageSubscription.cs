@@ -22,7 +22,7 @@ public sealed class MessageSubscription : IAsyncDisposable
         new UnboundedChannelOptions { SingleReader = true }
     );
     private readonly MessageExchange _exchange;
-    private readonly RequestReads _requestReads;
+    private readonly ReadDeadline _deadline;
     private readonly int _queueBytesMax;
     private readonly CancellationTokenRegistration _stopRegistration;
     private readonly Action<TopicMessage, ulong>? _handle;
@@ -35,13 +35,13 @@ public sealed class MessageSubscription : IAsyncDisposable
         string topic,
         INodeContext node,
         MessageExchange exchange,
-        RequestReads requestReads,
+        ReadDeadline deadline,
         int queueBytesMax,
         Action<TopicMessage, ulong>? handle = null
     )
     {
         (Topic, _handle) = (topic, handle);
-        (_exchange, _requestReads) = (exchange, requestReads);
+        (_exchange, _deadline) = (exchange, deadline);
         _queueBytesMax = queueBytesMax;
         _exchange.Readers.Add(this);
         Acknowledged = _exchange.Groups.JoinAsync(LocalGroups.HashOf("", topic));
@@ -57,14 +57,14 @@ public sealed class MessageSubscription : IAsyncDisposable
     /// Returns the messages published since the subscription started. The sequence ends when the subscription is disposed. If you stop
     /// enumerating, a later call continues where you stopped.
     /// </summary>
-    /// <exception cref="TrackerStoppedException">
-    /// The tracker stopped. During host shutdown, a reader that passed a cancellation token first gets 2 seconds to be canceled by that
-    /// token instead. An HTTP request that keeps reading gets this exception about 4 seconds after <c>ApplicationStopping</c>.
-    /// </exception>
-    public async IAsyncEnumerable<TopicMessage> Messages([EnumeratorCancellation] CancellationToken cancellationToken = default)
-    {
-        using var request = _requestReads.Register(Fail);
+    /// <inheritdoc cref="Subscription{TState,TDiff}.Diffs" path="/remarks"/>
+    /// <exception cref="TrackerStoppedException">The tracker stopped.</exception>
+    public IAsyncEnumerable<TopicMessage> Messages(CancellationToken cancellationToken = default) =>
+        _deadline.Apply(ReadAllAsync(CancellationToken.None), Fail, cancellationToken);
 
+    /// <summary>Reads without the <see cref="ReadDeadline"/>, for readers that the host does not wait for.</summary>
+    internal async IAsyncEnumerable<TopicMessage> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
+    {
         // Do not drain the queue after disposal. The client may have subscribed again, and would get messages out of order.
         while (!Volatile.Read(ref _isDisposed) && await _messages.Reader.WaitForMoreAsync(cancellationToken).ConfigureAwait(false))
         {

@@ -21,6 +21,7 @@ public sealed class NodeChannel : IAsyncDisposable
     private readonly Channel<NodeMessage> _messages = Channel.CreateUnbounded<NodeMessage>();
     private readonly INodeContext _node;
     private readonly MessageExchange _exchange;
+    private readonly ReadDeadline _deadline;
     private readonly CancellationTokenRegistration _stopRegistration;
     private readonly Dictionary<string, int> _groups = new(StringComparer.Ordinal);
     private readonly Lock _countersLock = new();
@@ -38,17 +39,18 @@ public sealed class NodeChannel : IAsyncDisposable
     // When the reader last finished a message, or when its queue last became non-empty.
     private long _lastProgressAt;
 
-    internal NodeChannel(string name, INodeContext node, MessageExchange exchange)
+    internal NodeChannel(string name, INodeContext node, MessageExchange exchange, ReadDeadline deadline)
     {
         Name = name;
         _node = node;
         _exchange = exchange;
+        _deadline = deadline;
         if (!_exchange.Channels.TryAdd(name, this))
         {
             throw new InvalidOperationException($"The channel '{name}' is already open on this node.");
         }
 
-        _stopRegistration = node.WhenStopped(cause => _messages.Writer.TryComplete(cause));
+        _stopRegistration = node.WhenStopped(Fail);
         _exchange.Tell(new DeliveryCommand.Opened(this));
     }
 
@@ -120,10 +122,13 @@ public sealed class NodeChannel : IAsyncDisposable
     /// <summary>
     /// Returns the messages received since the channel was opened, and notifications when a node becomes reachable or unreachable.
     /// </summary>
-    /// <exception cref="TrackerStoppedException">
-    /// The tracker stopped. During host shutdown, a reader that passed a cancellation token first gets 2 seconds to be canceled by it.
-    /// </exception>
-    public async IAsyncEnumerable<NodeMessage> Messages([EnumeratorCancellation] CancellationToken cancellationToken = default)
+    /// <inheritdoc cref="Subscription{TState,TDiff}.Diffs" path="/remarks"/>
+    /// <exception cref="TrackerStoppedException">The tracker stopped.</exception>
+    public IAsyncEnumerable<NodeMessage> Messages(CancellationToken cancellationToken = default) =>
+        _deadline.Apply(ReadAllAsync(CancellationToken.None), Fail, cancellationToken);
+
+    /// <summary>Reads without the <see cref="ReadDeadline"/>, for readers that the host does not wait for.</summary>
+    internal async IAsyncEnumerable<NodeMessage> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         while (await _messages.Reader.WaitForMoreAsync(cancellationToken).ConfigureAwait(false))
         {
@@ -249,6 +254,8 @@ public sealed class NodeChannel : IAsyncDisposable
         if (Interlocked.Add(ref _handledBytes, bytes) >= ReportThresholdBytes || _isDisposed)
             ReportHandled();
     }
+
+    private void Fail(Exception cause) => _messages.Writer.TryComplete(cause);
 
     private void ReportHandled()
     {

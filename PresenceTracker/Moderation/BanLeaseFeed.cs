@@ -22,7 +22,7 @@ internal sealed class BanLeaseFeed(Tracker tracker, NodeRuntime runtime)
                 var leases = await tracker.SubscribeAsync(Tracker.BansTopic).ConfigureAwait(false);
                 await using var leasesLifetime = leases.ConfigureAwait(false);
                 Pass(TopicDiff.Between(_view, leases.Snapshot));
-                await foreach (var diff in leases.Diffs().ConfigureAwait(false))
+                await foreach (var diff in leases.ReadAllAsync().ConfigureAwait(false))
                     Pass(diff);
             }
             catch (ShardUnavailableException crashed) when (!crashed.IsForGood)

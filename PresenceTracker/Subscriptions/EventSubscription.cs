@@ -15,12 +15,13 @@ public sealed class EventSubscription : IAsyncDisposable
 {
     private readonly string _prefix;
     private readonly IReadOnlyList<ShardSubscription> _shards;
+    private readonly ReadDeadline _deadline;
     private readonly CancellationTokenSource _disposal = new();
     private IReadOnlyList<TopicView>? _snapshot;
 
-    internal EventSubscription(string prefix, IReadOnlyList<ShardSubscription> shards)
+    internal EventSubscription(string prefix, IReadOnlyList<ShardSubscription> shards, ReadDeadline deadline)
     {
-        (_prefix, _shards) = (prefix, shards);
+        (_prefix, _shards, _deadline) = (prefix, shards, deadline);
         _snapshot =
         [
             .. shards
@@ -48,10 +49,15 @@ public sealed class EventSubscription : IAsyncDisposable
     /// leave in the topic, counting all devices and nodes. The sequence can be enumerated only once, and ends when the subscription is
     /// disposed.
     /// </summary>
-    /// <exception cref="TrackerStoppedException">The tracker stopped, or an HTTP request kept reading during host shutdown.</exception>
+    /// <inheritdoc cref="Subscription{TState,TDiff}.Diffs" path="/remarks"/>
+    /// <exception cref="TrackerStoppedException">The tracker stopped.</exception>
     /// <exception cref="ShardUnavailableException">A shard is permanently down after repeated crashes.</exception>
     public IAsyncEnumerable<(PresenceEvent Change, KeyChange Key)> Events(CancellationToken cancellationToken = default) =>
-        ReadAsync((_, diff) => EventsOf(diff).Select(item => (item.Change, item.Key)), cancellationToken);
+        _deadline.Apply(
+            ReadAsync((_, diff) => EventsOf(diff).Select(item => (item.Change, item.Key)), CancellationToken.None),
+            Fail,
+            cancellationToken
+        );
 
     /// <inheritdoc cref="Subscription.LimitQueue"/>
     public void LimitQueue(Func<TopicDiff, IDisposable?> reserve)
@@ -127,7 +133,7 @@ public sealed class EventSubscription : IAsyncDisposable
         {
             try
             {
-                await foreach (var diff in shard.Diffs(stop.Token).ConfigureAwait(false))
+                await foreach (var diff in shard.ReadAllAsync(stop.Token).ConfigureAwait(false))
                 {
                     foreach (var item in itemsOf(shard, diff))
                     {
@@ -144,6 +150,12 @@ public sealed class EventSubscription : IAsyncDisposable
                 items.Writer.TryComplete(stopped);
             }
         }
+    }
+
+    private void Fail(Exception cause)
+    {
+        foreach (var shard in _shards)
+            shard.Fail(cause);
     }
 
     private bool IsWanted(string topic) => topic.StartsWith(_prefix, StringComparison.Ordinal) && !HandlerEvent.IsInternal(topic);

@@ -68,16 +68,22 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
     /// Returns every change after <see cref="Snapshot"/>. The sequence ends when the subscription is disposed. If you stop enumerating, a
     /// later call continues where you stopped.
     /// </summary>
+    /// <remarks>
+    /// During host shutdown, the subscription ends about 4 seconds after <c>ApplicationStopping</c>, or 3 seconds after a later first read.
+    /// The loop that has been reading for those 3 seconds ends normally if it passed a cancellation token. Any other throws.
+    /// </remarks>
     /// <exception cref="TrackerStoppedException">
-    /// The tracker stopped. During host shutdown, a reader that passed a cancellation token first gets 2 seconds to be canceled by that
-    /// token instead. An HTTP request that keeps reading gets this exception about 4 seconds after <c>ApplicationStopping</c>.
+    /// The tracker stopped. If it stops with its actor system, a reader in a host first gets 2 seconds to be canceled by its token.
     /// </exception>
     /// <exception cref="ShardUnavailableException">
     /// A shard is permanently down after repeated crashes. The subscription survives a crash that the shard recovers from.
     /// </exception>
-    public async IAsyncEnumerable<TDiff> Diffs([EnumeratorCancellation] CancellationToken cancellationToken = default)
+    public IAsyncEnumerable<TDiff> Diffs(CancellationToken cancellationToken = default) =>
+        Source.ReadDeadline?.Apply(ReadAllAsync(CancellationToken.None), Fail, cancellationToken) ?? ReadAllAsync(cancellationToken);
+
+    /// <summary>Reads without the <see cref="ReadDeadline"/>, for readers that the host does not wait for.</summary>
+    internal async IAsyncEnumerable<TDiff> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
-        using var request = Source.RequestReads?.Register(Fail);
         while (await _items.Reader.WaitForMoreAsync(cancellationToken).ConfigureAwait(false))
         {
             while (_items.Reader.TryRead(out var item))
@@ -225,11 +231,11 @@ internal interface ISubscription
 /// <param name="QueueDiffsMax">How many diffs may wait for one reader.</param>
 /// <param name="WhenStopped">Registers a callback for when the source stops. Dispose the result to unregister.</param>
 /// <param name="HasStopped">Whether the source has stopped, so that nothing is left to receive messages.</param>
-/// <param name="RequestReads">Null outside the cluster.</param>
+/// <param name="ReadDeadline">Null outside the cluster.</param>
 internal sealed record SubscriptionSource(
     IActorRef Publisher,
     int QueueDiffsMax,
     Func<Action<Exception>, CancellationTokenRegistration> WhenStopped,
     Func<bool> HasStopped,
-    RequestReads? RequestReads = null
+    ReadDeadline? ReadDeadline = null
 );

@@ -12,12 +12,12 @@ namespace PresenceTracker;
 public sealed class ViewSubscription : IAsyncDisposable
 {
     private readonly SignalingViewer _viewer;
-    private readonly RequestReads? _requestReads;
+    private readonly ReadDeadline? _deadline;
     private ViewSnapshot _current;
 
-    internal ViewSubscription(ViewEngine engine, ViewQuery query, RequestReads? requestReads = null)
+    internal ViewSubscription(ViewEngine engine, ViewQuery query, ReadDeadline? deadline = null)
     {
-        _requestReads = requestReads;
+        _deadline = deadline;
         var hidden = new HiddenKeysSource();
         hidden.Set(HiddenKeys.None);
         _current = new() { Offset = query.Offset };
@@ -31,14 +31,11 @@ public sealed class ViewSubscription : IAsyncDisposable
     /// Returns the changes after <see cref="Snapshot"/>. The sequence ends when the subscription is disposed. If you stop enumerating, a
     /// later call continues where you stopped.
     /// </summary>
-    /// <exception cref="TrackerStoppedException">The tracker stopped, or an HTTP request kept reading during host shutdown.</exception>
+    /// <inheritdoc cref="Subscription{TState,TDiff}.Diffs" path="/remarks"/>
+    /// <exception cref="TrackerStoppedException">The tracker stopped.</exception>
     /// <exception cref="ShardUnavailableException">A topic's shard is permanently down after repeated crashes.</exception>
-    public async IAsyncEnumerable<ViewDiff> Diffs([EnumeratorCancellation] CancellationToken cancellationToken = default)
-    {
-        using var request = _requestReads?.Register(_viewer.OnFailed);
-        while (await NextAsync(cancellationToken).ConfigureAwait(false) is { } diff)
-            yield return diff;
-    }
+    public IAsyncEnumerable<ViewDiff> Diffs(CancellationToken cancellationToken = default) =>
+        _deadline?.Apply(ReadAllAsync(CancellationToken.None), Expire, cancellationToken) ?? ReadAllAsync(cancellationToken);
 
     public ValueTask DisposeAsync()
     {
@@ -60,6 +57,19 @@ public sealed class ViewSubscription : IAsyncDisposable
             _viewer.Close();
             throw;
         }
+    }
+
+    private async IAsyncEnumerable<ViewDiff> ReadAllAsync([EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        while (await NextAsync(cancellationToken).ConfigureAwait(false) is { } diff)
+            yield return diff;
+    }
+
+    // Closes the viewer, because a slow reader of a busy view would always find a change, and never wait for a signal.
+    private void Expire(Exception cause)
+    {
+        _viewer.OnFailed(cause);
+        _viewer.Close();
     }
 
     /// <returns>Null after the subscription has been disposed.</returns>
