@@ -135,6 +135,9 @@ internal sealed record HostOption(string Name, string? Value, string Default = H
         [new("hub.wrap-socket-payloads", null, Off)] =
             "Send Phoenix and Supabase clients a payload that is not an object as the `value` of an object",
         [new("hub.withhold-hidden-messages", null, Off)] = "Withhold all messages of invisible and hidden senders, not only `typing`",
+        [new("hub.replaceable-messages", "NAME,...", "presence-cursor")] =
+            "Additional names of messages of which a slow client receives only the latest from each sender",
+        [new("hub.compress-websockets", null, Off)] = "Compress WebSockets for clients that support it, which costs CPU time and memory",
         [new("hub.drain-timeout", "TIME", "20 s")] = "Maximum time for moving clients to other nodes at shutdown",
         [new("hub.enricher-timeout", "TIME", "500 ms")] = "Maximum time that clients wait for the enricher",
         [new("hub.enricher-cache-time", "TIME", "30 s")] = "Time to cache the enricher's results",

@@ -48,6 +48,20 @@ public sealed class PresenceHubOptions
     /// </summary>
     public bool WithholdHiddenMessages { get; set; }
 
+    /// <summary>
+    /// The case-sensitive names of messages of which a slow client needs only the latest, such as cursor positions. For a client that is
+    /// half a second behind, such a message replaces the waiting one with the same topic, name and sender, and no gap is reported. Names
+    /// from configuration are added to the list. Default: <c>presence-cursor</c>.
+    /// </summary>
+    public IList<string> ReplaceableMessages { get; } = ["presence-cursor"];
+
+    /// <summary>
+    /// Whether the WebSockets of <c>MapPresenceSocket</c> and of hubs that use presence are compressed, for clients that offer
+    /// permessage-deflate. It costs CPU time and native memory for each connection. Default: false.
+    /// </summary>
+    /// <remarks>Do not send secrets on a connection that also carries text from other users. The compressed size can reveal them.</remarks>
+    public bool CompressWebSockets { get; set; }
+
     /// <summary>The most topics that a connection can join at a time. At least 1. Default: 100, as in Phoenix.</summary>
     public int TopicsMax { get; set; } = 100;
 

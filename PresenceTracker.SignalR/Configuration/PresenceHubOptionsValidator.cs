@@ -41,6 +41,8 @@ internal sealed class PresenceHubOptionsValidator : IValidateOptions<PresenceHub
             Fail(nameof(options.EnricherCacheTime), "zero or greater", options.EnricherCacheTime);
         }
 
+        if (options.ReplaceableMessages.Any(string.IsNullOrWhiteSpace))
+            Fail(nameof(options.ReplaceableMessages), "a list without empty names", $"'{string.Join(',', options.ReplaceableMessages)}'");
         if (options.SortBy is { } field && !SortValue.IsValidField(field))
             Fail(nameof(options.SortBy), SortValue.ValidFields, $"'{field}'");
         if (options.GroupBy is { } groupField && !SortValue.IsValidField(groupField))

@@ -12,6 +12,7 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget, PresenceH
 
     private readonly SharedByKey<string, Feed> _feeds = new();
     private readonly EarlyMessages _early = new();
+    private readonly HashSet<string> _replaceable = new(options.ReplaceableMessages, StringComparer.Ordinal);
 
     // After a mass join, a slow peer causes a report for each topic, so a report must not search all feeds. Topics can share a hash.
     private readonly Dictionary<ulong, Feed[]> _byGroup = [];
@@ -82,7 +83,7 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget, PresenceH
         if (sender is not null && tracker.ListInvisible(feed.Topic).Contains(sender) && !tracker.List(feed.Topic).Contains(sender))
             return;
 
-        var shared = new SharedMessage(message, id);
+        var shared = new SharedMessage(message, id) { IsReplaceable = _replaceable.Contains(message.Name) };
         foreach (var listener in feed.Listeners.All)
         {
             if (sender is null || !listener.Hides(sender))

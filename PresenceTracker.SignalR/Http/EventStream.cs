@@ -58,6 +58,7 @@ internal sealed class EventStream(string topic, TopicFeed? feed, MetaExtras extr
     )
     {
         var writer = new EventStreamWriter(context, client.Session.Outbox, client.Session.Registry.Time);
+        var unsent = UnsentBytesLimit.TryApplyTo(context);
         try
         {
             using var end = CancellationTokenSource.CreateLinkedTokenSource(context.RequestAborted, client.Closed);
@@ -73,6 +74,7 @@ internal sealed class EventStream(string topic, TopicFeed? feed, MetaExtras extr
         finally
         {
             client.Request.StreamSlots.Release();
+            unsent?.Lift(); // The connection can serve other requests next.
         }
 
         if (client.Session.CloseReason is { } reason && !writer.HasFailed)

@@ -50,6 +50,10 @@ public static class PresenceHubEndpointRouteBuilderExtensions
         });
         if (canRenewTokens && endpoints.ServiceProvider.GetService<SignalRInternals>() is { CanSetUser: true })
             hub.WithMetadata(HubTokenValidator.RenewableEndpoint);
+
+        // HubAdmission wraps other hubs, but here the WebSocket middleware must run after DirectUpgrade.
+        hub.WithMetadata(PresenceWebSocketFeature.Metadata);
+        hub.Add(endpoint => endpoint.RequestDelegate = PresenceWebSocketFeature.Wrap(endpoint.RequestDelegate!, endpoints.ServiceProvider));
         hub.Add(CredentialsGuard.AddTo);
         return DirectUpgrade.EnableFor(hub);
     }

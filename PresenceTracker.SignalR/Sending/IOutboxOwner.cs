@@ -16,6 +16,11 @@ internal interface IOutboxOwner
 
     void OnMessagesDropped(int count);
 
+    void OnMessagesReplaced(int count);
+
+    /// <summary>Called repeatedly, on a timer, while topic messages have waited many seconds for the client. Must not throw.</summary>
+    void OnOldBacklog(TimeSpan age);
+
     /// <summary>Logs the failure and closes the connection.</summary>
     void OnSendFailed(Exception failure);
 

@@ -7,10 +7,17 @@ namespace PresenceTracker.SignalR.Sending;
 // and FirstMessage, and calls TryDropUnwritten or DropBacklog. Only Evict, which disconnects, can free a message that is partly written.
 internal sealed partial class Outbox
 {
+    // A client that keeps up also has a backlog after a burst, but only briefly.
+    private static readonly TimeSpan BehindAfter = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan WarnAfter = TimeSpan.FromSeconds(10);
+
     private static readonly Refusal Evicted = new(
         PresenceErrorCode.SlowConsumer,
         "The client read too slowly while the node's send queues were full (option: NodeQueueBytesMax)."
     );
+
+    // Queued since ReplaceOutdated last scanned the lane.
+    private long _newReplaceableBytes;
 
     public static Refusal TooSlow { get; } =
         new(
@@ -23,6 +30,12 @@ internal sealed partial class Outbox
 
     /// <summary>The timestamp of the last progress with topic messages.</summary>
     public long WaitingSince => _lanes[(int)Overflow.ReportGap]?.ProgressAt ?? 0;
+
+    /// <summary>How long the oldest queued entry has waited.</summary>
+    public TimeSpan BacklogAge => _lanes.Max(AgeOf);
+
+    /// <summary>Whether replaceable messages are treated like any other.</summary>
+    public bool KeepsOutdated { get; set; }
 
     public bool HasPendingPresence => _lanes[(int)Overflow.Collapse] is { Pending: > 0 } or { Bytes: > 0 };
 
@@ -76,6 +89,45 @@ internal sealed partial class Outbox
         diff.Release(Budget.Presence);
     }
 
+    /// <summary>Called several times per second while a write waits for the client.</summary>
+    public void CheckBacklog()
+    {
+        var age = AgeOf(_lanes[(int)Overflow.ReportGap]);
+        if (age >= BehindAfter)
+            ReplaceOutdated();
+        if (age >= WarnAfter)
+            owner!.OnOldBacklog(age);
+    }
+
+    /// <summary>Removes the queued messages that later ones replace.</summary>
+    public void ReplaceOutdated()
+    {
+        lock (_gate)
+        {
+            // Scan only if that can free an eighth, so that a long backlog of other messages is not scanned again and again.
+            if (KeepsOutdated || _newReplaceableBytes <= BytesOf(Overflow.ReportGap) / 8)
+                return;
+
+            _newReplaceableBytes = 0;
+            HashSet<OutboxEntry> moved = [];
+            foreach (var (outdated, later) in MessageReplacements.In(LaneOf(Overflow.ReportGap)))
+            {
+                ReleasePayload(outdated);
+                Hold(outdated, later.Payload!);
+                moved.Add(later);
+            }
+
+            Discard(Overflow.ReportGap, moved.Contains);
+            owner!.OnMessagesReplaced(moved.Count);
+        }
+    }
+
+    public SharedMessage[] ListMessages()
+    {
+        lock (_gate)
+            return [.. LaneOf(Overflow.ReportGap).Select(entry => entry.Payload).OfType<SharedMessage>()];
+    }
+
     public bool TryDropUnwritten()
     {
         lock (_gate)
@@ -123,7 +175,9 @@ internal sealed partial class Outbox
 
             // A connection without queued messages accepts one of any size.
             case Overflow.ReportGap when BytesOf(Overflow.ReportGap) > 0 && payload.QueuedBytes > FreeBytes:
-                DropMessages();
+                ReplaceOutdated();
+                if (payload.QueuedBytes > FreeBytes)
+                    DropMessages();
                 return true;
 
             // Ended under the lock, so that no later message is accepted.
@@ -137,6 +191,12 @@ internal sealed partial class Outbox
 
     private bool HasRoomForDiff(SharedPayload diff) =>
         BytesOf(Overflow.Collapse) + diff.QueuedBytes <= owner!.DiffBytesMax && diff.QueuedBytes <= FreeBytes && !Budget.Presence.IsFull;
+
+    private TimeSpan AgeOf(Lane? lane)
+    {
+        lock (_gate)
+            return lane is { Count: > 0 } ? time.GetElapsedTime(lane.Peek().QueuedAt) : TimeSpan.Zero;
+    }
 
     private SharedPayload? NextOf(Overflow overflow) => _lanes[(int)overflow] is { Count: > 0 } lane ? lane.Peek().Payload : null;
 

@@ -162,6 +162,8 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner, TimePro
     {
         var lane = Append(entry);
         Hold(entry, payload);
+        if (payload is SharedMessage { IsReplaceable: true })
+            _newReplaceableBytes += payload.QueuedBytes;
         if (!_isRunning && lane.Count == 1 && MayWriteInline(entry.Source, payload))
             return TryBeginWrite(lane);
 
@@ -283,8 +285,9 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner, TimePro
     private Lane Append(OutboxEntry entry)
     {
         var lane = LaneOf(entry.Source.Overflow);
+        entry.QueuedAt = time.GetTimestamp();
         if (lane.Pending++ == 0)
-            lane.ProgressAt = time.GetTimestamp();
+            lane.ProgressAt = entry.QueuedAt;
         entry.Source.Pending++;
         lane.Enqueue(entry);
         return lane;

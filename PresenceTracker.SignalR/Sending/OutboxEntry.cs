@@ -8,6 +8,9 @@ internal sealed class OutboxEntry(OutboxSource source)
 {
     public OutboxSource Source => source;
 
+    /// <summary>The timestamp at which it entered its lane.</summary>
+    public long QueuedAt { get; set; }
+
     /// <summary>
     /// Null for a notice that messages were dropped, for a placeholder whose payload is created later, and once the payload's memory has
     /// been released.

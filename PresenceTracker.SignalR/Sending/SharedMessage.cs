@@ -10,6 +10,9 @@ internal sealed class SharedMessage(TopicMessage message, ulong id = 0) : Shared
 
     public TopicMessage Message { get; } = message;
 
+    /// <summary>Whether a slow client needs only the latest message with this topic, name and sender.</summary>
+    public bool IsReplaceable { get; init; }
+
     /// <returns>The same object for as long as a caller keeps it alive.</returns>
     public T Encoded<T>(WireFormat format, Func<TopicMessage, WireFormat, T> encode)
         where T : class =>

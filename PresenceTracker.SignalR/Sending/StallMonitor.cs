@@ -90,8 +90,10 @@ internal sealed class StallMonitor : IDisposable
     {
         CopyLimiter.Reservation[] blockers = [.. _budget.Copies.Blockers(), .. _budget.OnDemandEncodings.Blockers()];
         HashSet<Outbox> evicted = [];
+        Outbox[] waiting;
         lock (_blocked)
         {
+            waiting = [.. _blocked.Keys];
             foreach (var (outbox, blocked) in _blocked)
             {
                 var progress = outbox.Progress;
@@ -122,6 +124,8 @@ internal sealed class StallMonitor : IDisposable
 
         foreach (var outbox in evicted)
             outbox.Evict();
+        foreach (var outbox in waiting)
+            outbox.CheckBacklog();
     }
 
     private sealed class Blocked

@@ -157,6 +157,10 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
 
     public void OnMessagesDropped(int count) => Registry.Metrics.Missed(count);
 
+    public void OnMessagesReplaced(int count) => Registry.Metrics.Replaced(count);
+
+    public void OnOldBacklog(TimeSpan age) => Registry.BacklogWarning.Report(Id, Outbox, age);
+
     public void OnSendFailed(Exception failure)
     {
         if (CloseReason is null && !IsAborted)

@@ -9,6 +9,7 @@ internal sealed class SessionMetrics : NodeMeter
     private readonly Counter<long> _refused;
     private readonly Counter<long> _ended;
     private readonly Counter<long> _missed;
+    private readonly Counter<long> _replaced;
 
     public SessionMetrics(string node, SessionRegistry registry)
         : base(node)
@@ -16,6 +17,7 @@ internal sealed class SessionMetrics : NodeMeter
         _refused = Counter("presence.clients.refused", "{request}", "Client requests that were rejected, by error code.");
         _ended = Counter("presence.clients.ended", "{subscription}", "Subscriptions and connections that the server ended, by error code.");
         _missed = Counter("presence.clients.missed", "{message}", "Messages that were dropped for slow clients.");
+        _replaced = Counter("presence.clients.replaced", "{message}", "Messages that later ones replaced for slow clients.");
         Meter.CreateObservableGauge("presence.clients.sessions", () => Sessions(registry), "{session}", "Connected clients, by endpoint.");
         Meter.CreateObservableGauge(
             "presence.clients.queued",
@@ -28,6 +30,12 @@ internal sealed class SessionMetrics : NodeMeter
             () => registry.All.Select(session => session.Outbox.Bytes).DefaultIfEmpty().Max(),
             "By",
             "The size of the largest send queue among this node's client connections."
+        );
+        Gauge(
+            "presence.clients.queued.age",
+            () => registry.All.Select(session => session.Outbox.BacklogAge.TotalSeconds).DefaultIfEmpty().Max(),
+            "s",
+            "How long the oldest data in the send queues of this node's client connections has waited."
         );
         Gauge<long>(
             "presence.clients.stalled",
@@ -48,6 +56,8 @@ internal sealed class SessionMetrics : NodeMeter
     public void Ended(PresenceErrorCode code) => _ended.Add(1, Node, new("code", code.ToString()));
 
     public void Missed(int count) => _missed.Add(count, Node);
+
+    public void Replaced(int count) => _replaced.Add(count, Node);
 
     private IEnumerable<Measurement<long>> Sessions(SessionRegistry registry)
     {

@@ -46,6 +46,7 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
         tracker.OnMessageGap(Messages.ReportPossibleGap);
         Metrics = new SessionMetrics(tracker.Self.Address, this);
         Rejections = new RejectionLog(this, logger);
+        BacklogWarning = new BacklogWarning(tracker, logger);
         var open = new OpenConnections(tracker, this);
         Connections = new ConnectionTracker(tracker, Options, open);
         if ((Options.ConnectionsPerKeyMax ?? Options.TopicsPerKeyMax) is not null)
@@ -102,6 +103,8 @@ internal sealed partial class SessionRegistry : ISessionRules, IDisposable
     public SessionMetrics Metrics { get; }
 
     public RejectionLog Rejections { get; }
+
+    public BacklogWarning BacklogWarning { get; }
 
     public IEnumerable<ClientSession> All => _sessions.Select(entry => entry.Value);
 

@@ -39,12 +39,10 @@ public static class PresenceSocketEndpointRouteBuilderExtensions
 
         // One group, so that conventions such as authorization apply to both WebSockets and long polling.
         var group = endpoints.MapGroup("").WithMetadata(new ConnectionEndpointAttribute());
-        var pipeline = endpoints.CreateApplicationBuilder();
-        pipeline.UseWebSockets();
-        pipeline.Run(AcceptAsync);
+        var accept = PresenceWebSocketFeature.Wrap(AcceptAsync, endpoints.ServiceProvider);
 
         // Map all HTTP methods: over HTTP/2, which browsers use with TLS, a WebSocket starts with CONNECT instead of GET.
-        DirectUpgrade.EnableFor(group.Map(pattern, pipeline.Build())).WithDisplayName("Presence socket").ExcludeFromDescription();
+        DirectUpgrade.EnableFor(group.Map(pattern, accept)).WithDisplayName("Presence socket").ExcludeFromDescription();
         if (pattern.EndsWith(WebSocketPath, StringComparison.Ordinal))
         {
             var polling = new LongPollEndpoint(endpoints.ServiceProvider);

@@ -133,13 +133,15 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
 
     public bool Flag(string key) => Read(key, PlainText.Flags, PlainText.Flag) ?? false;
 
-    /// <summary>Sets each public property that has a valid value.</summary>
+    /// <summary>Sets each public property that has a valid value. Like .NET's binder, it adds items to a list.</summary>
     /// <param name="keyOf">Returns the key of the property with the given name.</param>
     public void SetProperties(object options, Func<string, string> keyOf)
     {
         foreach (var property in options.GetType().GetProperties())
         {
-            if (OfType(keyOf(property.Name), property.PropertyType) is { } value)
+            if (property.GetValue(options) is List<string> list)
+                list.AddRange(List(keyOf(property.Name), "names separated by commas, without brackets or double quotes", NameOf));
+            else if (OfType(keyOf(property.Name), property.PropertyType) is { } value)
                 property.SetValue(options, value);
         }
     }
@@ -227,6 +229,9 @@ internal sealed class SettingsReader(Func<string, SettingValue?> values, Setting
     // Windows resolves /etc/presence/ca.crt on the current drive, so one configuration file works on every system.
     private static bool IsAbsoluteFile(string path) =>
         (path.StartsWith('/') || Path.IsPathFullyQualified(path)) && Path.GetFileName(path).Length > 0;
+
+    // Single quotes can surround the whole list or each item. The items of a JSON array in a variable would never match.
+    private static string? NameOf(string item) => item.StartsWith('[') || item.Contains('"') ? null : item.Trim('\'');
 
     private static bool HasBytes(string text, int min, int max) => Within<int>(Encoding.UTF8.GetByteCount(text), min, max) is not null;
 

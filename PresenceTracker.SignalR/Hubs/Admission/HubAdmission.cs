@@ -12,6 +12,7 @@ using Microsoft.Extensions.Primitives;
 using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Hubs.Calls;
 using PresenceTracker.SignalR.Hubs.Clients;
+using PresenceTracker.SignalR.Socket;
 
 namespace PresenceTracker.SignalR.Hubs.Admission;
 
@@ -111,6 +112,9 @@ internal sealed class HubAdmission(ConnectionGate gate, IServiceProvider service
 
         var needs = _hubs[metadata.GetRequiredMetadata<HubMetadata>().HubType];
         var isNegotiate = AzureSignalRGuards.IsNegotiate(endpoint);
+        var usesPresence = needs.Memory;
+        if (usesPresence && !isNegotiate && !metadata.Contains(PresenceWebSocketFeature.Metadata))
+            next = PresenceWebSocketFeature.Wrap(next, services);
 
         // The guards also run first, so that a request that they reject takes no place in the queue.
         var admit = WithGuards(endpoint, AdmitAsync);

@@ -238,6 +238,9 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
     private void AskToMove()
     {
         IsAskedToMove = true;
+
+        // The client takes from its new connection whatever this one has not delivered, so a skipped value would follow a newer one.
+        Session.Outbox.KeepsOutdated = true;
         _tracker.Background.Observe(nameof(HubClient), NotifyAsync("presence_move").AsTask());
     }
 

@@ -303,6 +303,19 @@ public sealed class HostArgumentsTests
         Assert.Equal("mine", options.Read().Settings.ClusterName);
     }
 
+    [Theory]
+    [InlineData("cursor,Drag")]
+    [InlineData(" cursor ; Drag, ")]
+    [InlineData("'cursor, Drag'")]
+    public void Replaceable_messages_are_added_to_the_default(string names)
+    {
+        var options = new PresenceHubOptions();
+
+        Read(["--hub-replaceable-messages", names]).ApplyTo(options);
+
+        Assert.Equal(["presence-cursor", "cursor", "Drag"], options.ReplaceableMessages);
+    }
+
     [Fact]
     public void The_sort_field_reaches_the_hub_options()
     {

@@ -1,0 +1,107 @@
+using System.Net.Sockets;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Connections.Features;
+using Microsoft.Extensions.Time.Testing;
+using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.Tests.Library.Diagnostics;
+
+namespace PresenceTracker.Tests.SignalR.Sending;
+
+/// <summary>How much the kernel buffers for a slow client.</summary>
+public sealed class UnsentBytesTests : WebServerTest
+{
+    private const int Limit = 16 * 1024;
+    private const int NotSentLowWatermark = 25;
+
+    private readonly FakeTimeProvider _time = new();
+    private Socket? _latest;
+
+    [LinuxTheory]
+    [InlineData(Transport.Hub, "/hubs/presence")]
+    [InlineData(Transport.Hub, "/mapped")]
+    [InlineData(Transport.Socket, "")]
+    [InlineData(Transport.EventStream, "")]
+    public async Task Diffs_wait_where_they_can_be_merged_although_the_kernel_has_room(Transport transport, string hub)
+    {
+        var app = await StartAsync();
+        using var metrics = new MeterProbe(app.Tracker.Self.Address);
+        using var slow = await Listener.OpenAsync(app.Url, transport, [Room], hub: hub);
+        using var fast = await Listener.OpenAsync(app.Url, Transport.Socket, [Room]);
+
+        var mostQueued = 0.0;
+        for (var n = 1; n <= 400; n++)
+        {
+            await app.Tracker.TrackAsync(Room, $"user{n}.", Owner.Connection("c"), Metas.From(new { text = new string('x', 2_000) }));
+            Assert.True(await fast.ReadUntilAsync($"user{n}."));
+            mostQueued = Math.Max(mostQueued, metrics.Read("presence.feeds.queued.max"));
+        }
+
+        Assert.InRange(mostQueued, 64, 400);
+        Assert.True(await slow.ReadUntilAsync("user400."));
+    }
+
+    [LinuxTheory]
+    [InlineData("/hubs/presence")]
+    [InlineData("/mapped")]
+    public async Task The_limit_is_lifted_while_a_large_message_risks_the_send_timeout(string hub)
+    {
+        var app = await StartAsync();
+        using var slow = await Listener.OpenAsync(app.Url, Transport.Hub, [Room], hasSmallBuffer: true, hub: hub);
+        Assert.Equal(Limit, ReadLimit());
+
+        await app.Tracker.PublishAsync(Room, "said", new string('x', 900_000) + "the end");
+        await Expect.UntilAsync(IsLiftedAfterOneSecond, "the limit to be lifted");
+
+        Assert.True(await slow.ReadUntilAsync("the end"));
+        await Expect.UntilAsync(() => ReadLimit() == Limit, "the limit to be restored");
+
+        bool IsLiftedAfterOneSecond()
+        {
+            _time.Advance(TimeSpan.FromSeconds(1));
+            return ReadLimit() == 0;
+        }
+    }
+
+    [LinuxTheory]
+    [InlineData(UsersHub.Path, Limit)]
+    [InlineData("/other", 0)]
+    public async Task An_own_hub_is_limited_only_if_it_uses_presence(string hub, int limit)
+    {
+        var app = await StartAsync();
+
+        using var client = await RawHubSocket.ConnectAsync(new Uri(app.Url, hub));
+        await client.ReadRecordAsync();
+
+        Assert.Equal(limit, ReadLimit());
+    }
+
+    private int ReadLimit()
+    {
+        var value = new byte[sizeof(int)];
+        _latest!.GetRawSocketOption((int)SocketOptionLevel.Tcp, NotSentLowWatermark, value);
+        return BitConverter.ToInt32(value);
+    }
+
+    private async Task<HubApp> StartAsync() =>
+        DisposeAfterTest(
+            await HubApp.StartAsync(add: HubApp.BatchingClock(_time), map: Map, configure: options =>
+                options.DiffWindowPerConnection = TimeSpan.Zero
+            )
+        );
+
+    private void Map(WebApplication app)
+    {
+        app.MapHub<PresenceHub>("/mapped");
+        app.MapHub<OtherHub>("/other");
+        UsersHub.Map(app);
+        app.Use(
+            (context, next) =>
+            {
+                _latest = context.Features.Get<IConnectionSocketFeature>()!.Socket;
+                return next(context);
+            }
+        );
+    }
+
+    private sealed class OtherHub : Hub;
+}
