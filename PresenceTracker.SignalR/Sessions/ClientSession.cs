@@ -17,6 +17,7 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
         (Registry, Id, Client, Policy) = (registry, id, client, policy);
         Outbox = new Outbox(registry.Options.ConnectionQueueBytesMax, this, Tracker.SystemClock);
         Limits = new SessionLimits(registry.Options, registry.Time);
+        Pacer = new MessagePacer(Tracker.Protection);
         Driver = new SessionDriver(this, Tracker.SystemClock);
         _expiry = new SessionExpiry(this);
     }
@@ -34,6 +35,8 @@ internal sealed class ClientSession : IOutboxOwner, IDisposable
     public Outbox Outbox { get; }
 
     public SessionLimits Limits { get; }
+
+    public MessagePacer Pacer { get; }
 
     public SessionWaits Waits { get; } = new();
 

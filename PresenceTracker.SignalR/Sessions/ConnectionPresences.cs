@@ -126,8 +126,17 @@ internal sealed class ConnectionPresences(SessionRegistry sessions, TopicFeeds f
     }
 
     // Serialized here and not by the tracker, because the rate limit needs the size first.
-    public Task SendAsync<TPayload>(string topic, string name, TPayload payload) =>
-        new MessageSend(Session, topic, name, Tracker.SerializePayload(payload)).RunAsync();
+    public async Task SendAsync<TPayload>(string topic, string name, TPayload payload)
+    {
+        try
+        {
+            await new MessageSend(Session, topic, name, Tracker.SerializePayload(payload)).RunAsync().ConfigureAwait(false);
+        }
+        finally
+        {
+            await Session.Pacer.PauseIfDueAsync().ConfigureAwait(false);
+        }
+    }
 
     public async Task ListenAsync(string topic, IMessageSink sink)
     {

@@ -27,6 +27,7 @@ internal sealed class MessageSend(
     {
         // Counted before authorization, so that rejected messages count too.
         var slot = SlotId.OfTopic(topic);
+        session.Pacer.OnMessage();
         if (!session.Client.Credentials.IsBackend)
             session.Limits.TakeMessage(json.Length);
         session.Tracker.Settings.CheckTopic(topic);

@@ -53,6 +53,9 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
     /// <summary>The send queue of the client's session, which watches the writes for a stall. Null until there is a session.</summary>
     public Outbox? Outbox { get; set; }
 
+    /// <summary>Null until there is a session.</summary>
+    public MessagePacer? Pacer { get; set; }
+
     /// <summary>A client that sends nothing for this long is disconnected, as in Phoenix. Clients send a heartbeat every 30 s.</summary>
     public TimeSpan IdleTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
@@ -253,6 +256,8 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
 
                 var receiving = socket.ReceiveAsync(_buffer.AsMemory(length), _end.Token);
                 _isWaitingForData = !receiving.IsCompleted;
+                if (_isWaitingForData)
+                    Pacer?.OnCaughtUp();
                 var received = await receiving.ConfigureAwait(false);
                 _isWaitingForData = false;
                 _receivedAt = time.GetTimestamp();

@@ -61,6 +61,7 @@ internal sealed partial class SocketSession : IPresenceClient
         (_connection, _user, _metrics, _tracker, _logger, Aborted) = (connection, user, feeds.Metrics, sessions.Tracker, logger, aborted);
         _presences = new ConnectionPresences(sessions, feeds, policy, this);
         connection.Outbox = Session.Outbox;
+        connection.Pacer = Session.Pacer;
     }
 
     public ClientSession Session => _presences.Session;
@@ -96,6 +97,7 @@ internal sealed partial class SocketSession : IPresenceClient
             while (await _connection.ReceiveAsync().ConfigureAwait(false) is { } frame)
             {
                 await DispatchAsync(frame).ConfigureAwait(false);
+                await Session.Pacer.PauseIfDueAsync().ConfigureAwait(false);
 
                 // The state machine would keep the parsed frame alive until the next one arrives.
                 frame = default;

@@ -89,10 +89,10 @@ internal sealed class ProcessLoad
 
     public LoadSample Latest => _latest;
 
-    /// <summary>For the reads of a connection whose updates are shed, and for the diffs of a full node.</summary>
+    /// <summary>For the reads of a connection with shed updates or a backlog of messages, and for the diffs of a full node.</summary>
     public LowPriorityQueue LowPriority { get; }
 
-    /// <summary>Counts the updates that this node's clients send, and those that they receive from other nodes.</summary>
+    /// <summary>Counts the updates and messages that this node's clients send, and the updates that reach them from peers.</summary>
     public UpdateRate Updates { get; } = new();
 
     /// <inheritdoc cref="IRuntimeSensor.UsesDynamicPgo"/>

@@ -65,7 +65,9 @@ internal sealed class ConnectionCalls(HubClient client)
     public async ValueTask<object?> RunOverlappingAsync(HubInvocationContext call, object?[] subjects, HubPipeline run)
     {
         var result = RunInOrderAsync(call, subjects, run);
-        if (result.IsCompleted)
+
+        // A paused sender keeps the slot, so that its backlog stays unread.
+        if (result.IsCompleted || client.Session.Pacer.IsPaused)
             return await result.ConfigureAwait(false);
 
         var running = result.AsTask();

@@ -17,12 +17,16 @@ internal sealed class ClientActivity(ConnectionContext connection, LiveConnectio
     private readonly CancellationToken _closed = connection.ConnectionClosed;
     private long _receivedAt = time.GetTimestamp();
     private volatile bool _isAbortedByServer;
+    private bool _hasDeferredClose;
 
     /// <summary>The activity of the connection that the caller is serving. Blazor gives a circuit no other way to reach it.</summary>
     public static ClientActivity? Current => OfConnection.Value;
 
     /// <summary>The handle with which a stopping node moves the connection to another node. Null under Azure SignalR Service.</summary>
     public LiveConnection? Live => live;
+
+    /// <summary>Null until the connection has a session.</summary>
+    public MessagePacer? Pacer { get; set; }
 
     public PipeReader Input => this;
 
@@ -48,12 +52,17 @@ internal sealed class ClientActivity(ConnectionContext connection, LiveConnectio
             var yielding = live?.Session?.Invoke()?.YieldIfShedAsync();
             if (yielding is not null)
                 await yielding.ConfigureAwait(false);
-            var result = await _input.ReadAsync(cancellationToken).ConfigureAwait(false);
+            var reading = _input.ReadAsync(cancellationToken);
+            if (!reading.IsCompleted)
+                Pacer?.OnCaughtUp();
+            var result = await reading.ConfigureAwait(false);
             isCanceled = result.IsCanceled;
-            if (yielding is null || !isCanceled || _isAbortedByServer)
+            var wasDelayed = yielding is not null || Pacer?.WasEverPaused == true;
+            if (!wasDelayed || !isCanceled || _isAbortedByServer || _hasDeferredClose)
                 return result;
 
             // The client has closed the connection during the wait. SignalR would discard its last calls, so cancel the next read instead.
+            _hasDeferredClose = true;
             _input.CancelPendingRead();
             return new(result.Buffer, isCanceled: false, isCompleted: false);
         }

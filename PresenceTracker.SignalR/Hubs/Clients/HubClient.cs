@@ -33,6 +33,7 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
         WantsMessageIds = http?.Request.Query.ContainsKey("presence_client") == true;
         WantsJoinTimes = bool.TryParse(http?.Request.Query["since"], out var wants) && wants;
         Presences = new ConnectionPresences(sessions, feeds, policy, this);
+        _activity?.Pacer = Session.Pacer;
 
         // Live is this connection's entry in the list that a stopping node uses to close connections, or to ask their clients to move.
         _activity?.Live?.Session = () => Session;

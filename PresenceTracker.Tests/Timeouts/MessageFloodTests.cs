@@ -1,0 +1,147 @@
+using System.Net.WebSockets;
+
+namespace PresenceTracker.Tests.Timeouts;
+
+/// <summary>A connection with a backlog of messages, on a node whose load the test chooses.</summary>
+public sealed class MessageFloodTests : VirtualNodesTest
+{
+    private const int Backlog = 60;
+
+    private readonly ConcurrentQueue<IThreadPoolWorkItem> _behindOtherWork = new();
+    private readonly ConcurrentQueue<int> _published = new();
+
+    public enum Sender
+    {
+        Hub,
+        ConcurrentHub,
+        Socket,
+    }
+
+    private FakeRuntime Runtime => field ??= new(Time) { OnEnqueued = Run };
+
+    [Theory]
+    [InlineData(Sender.Hub, false)]
+    [InlineData(Sender.Hub, true)]
+    [InlineData(Sender.ConcurrentHub, false)]
+    [InlineData(Sender.ConcurrentHub, true)]
+    [InlineData(Sender.Socket, false)]
+    [InlineData(Sender.Socket, true)]
+    public async Task A_backlog_waits_behind_other_work_and_arrives_in_order_even_if_its_sender_closes(Sender kind, bool closes)
+    {
+        var app = await StartAsync(delay: 0.2);
+        using var flooder = await JoinAsync(app, kind);
+        using var other = await JoinAsync(app, kind);
+        await PreloadAsync(flooder, kind, perSecond: 400);
+
+        await SendBacklogAsync(flooder, kind, 0, Backlog / 2);
+        await SendBacklogAsync(flooder, kind, Backlog / 2, Backlog / 2);
+        for (var line = 0; line < 10; line++)
+            await SendBacklogAsync(other, kind, -1, 1);
+        var whilePaused = _published.ToArray();
+        if (closes)
+            await flooder.CloseOutputAsync(WebSocketCloseStatus.NormalClosure, null, default);
+        await Time.AdvanceAsync(Seconds(0.1));
+        Resume();
+
+        Assert.Equal([.. Enumerable.Range(0, 6), .. Enumerable.Repeat(-1, 10)], whilePaused);
+        await Time.AdvanceAsync(Seconds(1));
+        Assert.Equal(Enumerable.Range(0, Backlog), _published.Where(number => number >= 0));
+    }
+
+    [Theory]
+    [InlineData(0, 400, true)]
+    [InlineData(0.2, 40, true)]
+    [InlineData(0.2, 400, false)]
+    public async Task A_burst_is_not_paused_on_an_idle_node_among_few_messages_or_without_protection(double delay, int rate, bool protects)
+    {
+        var app = await StartAsync(delay, protects);
+        using var bot = await JoinAsync(app, Sender.Hub);
+        await PreloadAsync(bot, Sender.Hub, rate);
+
+        await SendBacklogAsync(bot, Sender.Hub, 0, Backlog);
+
+        Assert.Equal(Enumerable.Range(0, Backlog), _published);
+    }
+
+    private static void Run(IThreadPoolWorkItem item) => ThreadPool.UnsafeQueueUserWorkItem(item, preferLocal: false);
+
+    private static Task SendAsync(WebSocket socket, string text) =>
+        socket.SendAsync(Encoding.UTF8.GetBytes(text), WebSocketMessageType.Text, endOfMessage: true, default);
+
+    private static string Call(string target, params object[] arguments) =>
+        $$"""{"type":1,"target":"{{target}}","arguments":{{JsonSerializer.Serialize(arguments)}}}""" + '\u001e';
+
+    private void Resume()
+    {
+        Runtime.OnEnqueued = Run;
+        while (_behindOtherWork.TryDequeue(out var item))
+            Run(item);
+    }
+
+    private async Task SendBacklogAsync(WebSocket socket, Sender kind, int first, int count)
+    {
+        var numbers = Enumerable.Range(first, count);
+        if (kind == Sender.Socket)
+        {
+            // The node reads on another thread. Holding its first message there lets the others form a backlog.
+            lock (_published)
+            {
+                foreach (var number in numbers)
+                    _ = SendAsync(socket, $"""["1",null,"{Room}","moved",{number}]""");
+            }
+        }
+        else
+        {
+            await SendAsync(socket, string.Concat(numbers.Select(number => Call("SendToTopic", Room, "moved", number))));
+        }
+
+        await Time.AdvanceAsync(Seconds(0.1));
+    }
+
+    private async Task PreloadAsync(WebSocket socket, Sender kind, int perSecond)
+    {
+        for (var tenth = 0; tenth < 20; tenth++)
+            await SendBacklogAsync(socket, kind, 0, perSecond / 10);
+        await SendAsync(socket, kind == Sender.Socket ? """[null,"1","phoenix","heartbeat",{}]""" : "{\"type\":6}\u001e");
+        await Time.AdvanceAsync(Seconds(0.1));
+        _published.Clear();
+        Runtime.OnEnqueued = _behindOtherWork.Enqueue;
+    }
+
+    private async Task<WebSocket> JoinAsync(HubApp app, Sender kind)
+    {
+        var url = SocketClient.UrlOf(app.Url, "?vsn=2.0.0");
+        var socket = await InMemoryServers
+            .ConnectAsync(kind == Sender.Socket ? url : new Uri(url, "/hubs/presence"), [], [], default)
+            .InTime();
+        var optIn = kind == Sender.ConcurrentHub ? Call("EnableConcurrentPresenceCalls") : "";
+        await SendAsync(
+            socket,
+            kind == Sender.Socket
+                ? $$"""["1","1","{{Room}}","phx_join",{"key":"ann"}]"""
+                : """{"protocol":"json","version":1}""" + '\u001e' + optIn + Call("Join", Room, "ann", new { })
+        );
+        await Time.AdvanceAsync(Seconds(1));
+        return socket;
+    }
+
+    private async Task<HubApp> StartAsync(double delay, bool protects = true)
+    {
+        var app = await Runtime.UseAsync(() =>
+            StartAppAsync(services =>
+                services.Configure<PresenceTrackerOptions>(options =>
+                    options.Hocon += protects ? "" : "\npresence.overload-protection = off"
+                )
+            )
+        );
+        var subscribing = app.Tracker.HandlePublicationsAsync(Room, (message, _) =>
+        {
+            lock (_published)
+                _published.Enqueue(JsonSerializer.Deserialize<int>(message.Payload.Span));
+        });
+        await Time.RunAsync(subscribing);
+        DisposeAfterTest(await subscribing);
+        Runtime.ReadDelay = Seconds(delay);
+        return app;
+    }
+}
