@@ -43,10 +43,18 @@ internal sealed class HubSession(ClientLoop loop, IHubTransport transport, Actio
         new("The connection was lost before the server responded.", cause);
 
     /// <summary>Calls a hub method. Neither callback runs if the session ends first, or if the error drops the connection.</summary>
-    public void Invoke(string method, object?[] arguments, Action<JsonElement> accepted, Action<HubException> rejected)
+    /// <param name="ownRejection">Rejects the call with this error instead of sending it.</param>
+    public void Invoke(
+        string method,
+        object?[] arguments,
+        Action<JsonElement> accepted,
+        Action<HubException> rejected,
+        HubException? ownRejection = null
+    )
     {
         var bytes = WireValues.CountJsonBytes(arguments);
-        var reply = bytes <= CallBytesMax ? transport.InvokeAsync(method, arguments) : Task.FromException<JsonElement>(TooLarge(bytes));
+        ownRejection ??= bytes > CallBytesMax ? TooLarge(bytes) : null;
+        var reply = ownRejection is null ? transport.InvokeAsync(method, arguments) : Task.FromException<JsonElement>(ownRejection);
         if (_callsInFlight++ == 0)
             RestartReplyTimer();
 
@@ -81,6 +89,13 @@ internal sealed class HubSession(ClientLoop loop, IHubTransport transport, Actio
             return result;
         }
     }
+
+    /// <summary>Calls back if the server responds. It has no timeout.</summary>
+    public void Ping(Action responded) => loop.When(transport.InvokeAsync(ProbeMethod, []), error =>
+        {
+            if (error is null || AsRejection(error, ProbeMethod) is not null)
+                responded();
+        });
 
     public void DropIfFailed(Exception? error)
     {

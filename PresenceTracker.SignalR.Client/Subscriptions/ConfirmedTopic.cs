@@ -29,7 +29,10 @@ internal sealed class ConfirmedTopic(Reconciler reconciler, string topic, TopicM
     public Step Watch(StepKind kind, Feed feed, Action accepted, Action<HubException> rejected)
     {
         var snapshotCount = members.SnapshotCount;
-        return new Step(kind, feed == Feed.List ? "Watch" : "WatchCount", [topic], OnAccepted, rejected);
+        return new Step(kind, feed == Feed.List ? "Watch" : "WatchCount", [topic], OnAccepted, rejected)
+        {
+            ListOf = feed == Feed.List ? topic : null,
+        };
 
         void OnAccepted()
         {
@@ -43,7 +46,10 @@ internal sealed class ConfirmedTopic(Reconciler reconciler, string topic, TopicM
     public Step SetPresence(StepKind kind, OwnPresence presence, bool hasFeed, Action accepted, Action<HubException> rejected)
     {
         var snapshotCount = members.SnapshotCount;
-        return new Step(kind, hasFeed ? "Join" : "TrackPresence", [topic, presence.Key, presence.Meta.Json], OnAccepted, OnRejected);
+        return new Step(kind, hasFeed ? "Join" : "TrackPresence", [topic, presence.Key, presence.Meta.Json], OnAccepted, OnRejected)
+        {
+            ListOf = hasFeed && Feed != Feed.Count ? topic : null,
+        };
 
         void OnAccepted()
         {

@@ -22,6 +22,7 @@ internal sealed class Reconciler
         (Loop, Json) = (loop, json);
         Connector = new Connector(loop, transport, identity);
         Inbox = new MessageInbox(loop, (topic, message) => _topics.GetValueOrDefault(topic)?.OnMessage(message), OnMessagesMissed);
+        Lists = new ListDownloads(loop);
         Mover = new Mover(this);
         Tokens = new TokenRenewal(loop, Connector);
         Keys = new KeysSubscription(this);
@@ -30,6 +31,7 @@ internal sealed class Reconciler
         Views = new ViewRegistry(this, _subscriptions.Add);
 
         loop.Changed += Reconcile;
+        Connector.SessionEnded += Lists.OnSessionEnded;
         Connector.SessionEnded += Reset;
         Connector.SessionStarted += Inbox.BeginConnection;
         Connector.SessionStarted += RetryNow;
@@ -53,6 +55,8 @@ internal sealed class Reconciler
     public ViewRegistry Views { get; }
 
     public MessageInbox Inbox { get; }
+
+    public ListDownloads Lists { get; }
 
     public Mover Mover { get; }
 
@@ -130,7 +134,7 @@ internal sealed class Reconciler
     private void RemoveIfUnused(Subscription subscription)
     {
         if (subscription is TopicSubscription { IsUnused: true } topic)
-            _topics.Remove(topic.Topic);
+            Remove(topic);
         else if (subscription is HubViewSubscription { IsUnused: true } view)
             Views.Remove(view);
         else
@@ -139,12 +143,21 @@ internal sealed class Reconciler
         _subscriptions.Remove(subscription);
     }
 
+    private void Remove(TopicSubscription topic)
+    {
+        _topics.Remove(topic.Topic);
+        Lists.Forget(topic.Topic);
+    }
+
     private void Send(Subscription subscription, Step step)
     {
         var removalsBefore = _removalsAccepted;
         subscription.InFlight = step;
         step.Sending?.Invoke();
-        RequireSession().Invoke(step.Method, step.Arguments, OnAccepted, OnRejected);
+        if (step.ListOf is { } topic)
+            Lists.Request(topic, RequireSession(), step, OnAccepted, OnRejected);
+        else
+            RequireSession().Invoke(step.Method, step.Arguments, OnAccepted, OnRejected);
 
         void OnAccepted(JsonElement reply)
         {

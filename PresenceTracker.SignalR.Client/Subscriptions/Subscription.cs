@@ -51,6 +51,9 @@ internal sealed record Step(StepKind Kind, string Method, object?[] Arguments, A
     /// <summary>Receives the result of the call, before <see cref="Accepted"/> is called.</summary>
     public Action<JsonElement>? Replied { get; init; }
 
+    /// <summary>The topic whose whole list the server sends if it accepts the call.</summary>
+    public string? ListOf { get; init; }
+
     /// <summary>Whether the subscription can continue with its next step if this one is rejected.</summary>
     public bool IsOptional { get; init; }
 }

@@ -11,7 +11,7 @@ internal enum Feed
 }
 
 /// <summary>The latest list or count of a topic. A snapshot is a complete list or a count, as opposed to a diff.</summary>
-internal sealed class TopicMembers(JsonSerializerOptions json)
+internal sealed class TopicMembers(JsonSerializerOptions json, Action listArrived)
 {
     private long _outdatedSnapshots;
 
@@ -31,7 +31,11 @@ internal sealed class TopicMembers(JsonSerializerOptions json)
 
     public void Reset() => Received = Feed.None;
 
-    public void ApplyState(JsonElement state) => Replace(Feed.List, State.Replace(state, json));
+    public void ApplyState(JsonElement state)
+    {
+        listArrived();
+        Replace(Feed.List, State.Replace(state, json));
+    }
 
     public void ApplyCount(JsonElement count) => Replace(Feed.Count, RoomState.Empty with { Count = count.GetProperty("keys").GetInt32() });
 

@@ -23,7 +23,7 @@ internal sealed class TopicSubscription : Subscription
     public TopicSubscription(Reconciler reconciler, string topic)
     {
         (_reconciler, Topic) = (reconciler, topic);
-        Members = new TopicMembers(reconciler.Json.Options);
+        Members = new TopicMembers(reconciler.Json.Options, () => reconciler.Lists.Forget(topic));
         _desired = new DesiredTopic(topic);
         _confirmed = new ConfirmedTopic(reconciler, topic, Members);
         _planner = new TopicPlanner(reconciler, topic, _desired, _confirmed, OnLeaveRejected);

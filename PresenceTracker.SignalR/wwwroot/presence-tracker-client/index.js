@@ -1593,9 +1593,69 @@ var Mover = class {
   }
 };
 
+// src/subscriptions/list-downloads.ts
+var OVERDUE_AFTER_MS = 3e3;
+var LOSSES_MAX = 3;
+var UNANSWERED_MS_MAX = 33e3;
+var ListDownloads = class {
+  // By topic, in the order of the calls.
+  #pending = /* @__PURE__ */ new Map();
+  #losses = /* @__PURE__ */ new Map();
+  /** Makes a call after which the server sends the topic's list, unless that list has cost too many connections. */
+  async request(topic, session, call) {
+    if (this.#losses.get(topic) === LOSSES_MAX) {
+      throw new RefusedError(
+        `The list of '${topic}' is too large for this connection, which was lost ${LOSSES_MAX} times while loading it. Join without the list, and use a view such as watchPage.`,
+        { code: "TooLarge" }
+      );
+    }
+    const download = { startedAt: performance.now(), isAccepted: false };
+    const isPending = () => this.#pending.get(topic) === download;
+    this.#stopWaiting(topic);
+    this.#pending.set(topic, download);
+    try {
+      const result = await call();
+      if (isPending()) {
+        const onReply = (error) => isPending() && RefusedError.isAnswer(error, PROBE_METHOD) && this.forget(topic);
+        download.probeTimer = setTimeout(() => void session.hub.invoke(PROBE_METHOD).catch(onReply), OVERDUE_AFTER_MS);
+        download.isAccepted = true;
+      }
+      return result;
+    } catch (error) {
+      if (isPending() && error instanceof RefusedError) {
+        this.#stopWaiting(topic);
+      }
+      throw error;
+    }
+  }
+  /** The list has arrived, or is no longer needed. */
+  forget(topic) {
+    this.#stopWaiting(topic);
+    this.#losses.delete(topic);
+  }
+  sessionEnded() {
+    const overdue = [...this.#pending].filter(([, { startedAt, isAccepted }]) => {
+      const waited = performance.now() - startedAt;
+      return waited >= OVERDUE_AFTER_MS && (isAccepted || waited < UNANSWERED_MS_MAX);
+    });
+    const [suspect] = overdue.find(([, download]) => download.isAccepted) ?? overdue[0] ?? [];
+    if (suspect !== void 0) {
+      this.#losses.set(suspect, (this.#losses.get(suspect) ?? 0) + 1);
+    } else {
+      this.#losses.forEach((losses, topic) => this.#losses.set(topic, Math.min(losses, LOSSES_MAX - 1)));
+    }
+    this.#pending.forEach((_, topic) => this.#stopWaiting(topic));
+  }
+  #stopWaiting(topic) {
+    clearTimeout(this.#pending.get(topic)?.probeTimer);
+    this.#pending.delete(topic);
+  }
+};
+
 // src/subscriptions/reconciler.ts
 var Reconciler = class {
   subscriptions = /* @__PURE__ */ new Set();
+  lists = new ListDownloads();
   moveStage;
   /** The old connection of a move, while restoring and flushing. */
   previousSession;
@@ -1675,6 +1735,7 @@ var Reconciler = class {
   }
   sessionEnded() {
     this.#inFlight.clear();
+    this.lists.sessionEnded();
     this.subscriptions.forEach((subscription) => subscription.reset());
     this.retryAll();
   }
@@ -1864,8 +1925,10 @@ var ConfirmedTopic = class {
   /** Set by the caller when the server rejects an update that it had already acknowledged. Its meta may differ from `membership`. */
   isMetaUncertain = false;
   #name;
-  constructor(name) {
+  #lists;
+  constructor(name, lists) {
     this.#name = name;
+    this.#lists = lists;
   }
   /** Lists this client in the topic, and returns the ref (version id) of its presence. */
   async join(session, membership, feed) {
@@ -1902,7 +1965,7 @@ var ConfirmedTopic = class {
     }
   }
   async watch(session, feed) {
-    await session.invoke(feed === "list" ? "Watch" : "WatchCount", this.#name);
+    await this.#select(session, feed, feed === "list" ? "Watch" : "WatchCount");
     this.feed = feed;
     this.membership = feed === "list" ? void 0 : this.membership;
   }
@@ -1920,9 +1983,14 @@ var ConfirmedTopic = class {
     }
     this.feed = this.membership = void 0;
   }
+  /** Calls a hub method that selects the feed. */
+  #select(session, feed, method, ...args) {
+    const call = () => session.invoke(method, this.#name, ...args);
+    return feed === "list" ? this.#lists.request(this.#name, session, call) : call();
+  }
   async #enter(session, membership, feed) {
     const method = feed === "none" ? "TrackPresence" : "Join";
-    const ref = await session.invoke(method, this.#name, membership.key, JSON.parse(membership.metaJson));
+    const ref = await this.#select(session, feed, method, membership.key, JSON.parse(membership.metaJson));
     session.onJoined();
     this.feed = feed;
     this.membership = membership;
@@ -2483,7 +2551,7 @@ var Topic = class Topic {
     this.#name = name;
     this.#reconciler = reconciler;
     this.#onUnused = onUnused;
-    this.#planner = new TopicPlanner(reconciler, this.#desired, new ConfirmedTopic(name), {
+    this.#planner = new TopicPlanner(reconciler, this.#desired, new ConfirmedTopic(name, reconciler.lists), {
       interrupted: (requests, error) => this.#reportInterruption(requests, error),
       left: () => this.data.suspend(),
       leaveRejected: (error) => this.#leaveCallers.splice(0).forEach((caller) => caller.reject(error))
@@ -2523,6 +2591,10 @@ var Topic = class Topic {
   /** Whether the server has accepted the request's join or watch on the current connection. */
   serves(request) {
     return this.#planner.serves(request);
+  }
+  takeState(state) {
+    this.#reconciler.lists.forget(this.#name);
+    this.#reconciler.run(() => this.data.takeState(state));
   }
   /** Handles the notice that the server has ended the subscription, or only its messages. "Disconnected" means by a moderator. */
   takeEnded(error, { onlyMessages }) {
@@ -2565,7 +2637,7 @@ var Topic = class Topic {
   /** The connection has ended or is being replaced, so everything must be set up again on the next one. */
   reset() {
     this.#previous.membership = this.#planner.confirmed.membership;
-    this.#planner.confirmed = new ConfirmedTopic(this.#name);
+    this.#planner.confirmed = new ConfirmedTopic(this.#name, this.#reconciler.lists);
     this.data.suspend();
   }
   nextStep() {
@@ -2589,6 +2661,7 @@ var Topic = class Topic {
       this.#leaveCallers.splice(0).forEach((caller) => caller.resolve());
       if (this.requests.length === 0 && this.#sends.isEmpty) {
         this.retries.forEach((retry) => retry.clear());
+        this.#reconciler.lists.forget(this.#name);
         this.#onUnused();
       }
     }
@@ -2645,7 +2718,7 @@ var Topics = class {
         handle(topic, payload);
       }
     });
-    on("presence_state", (topic, state) => this.#reconciler.run(() => topic.data.takeState(state)));
+    on("presence_state", (topic, state) => topic.takeState(state));
     on("presence_count", (topic, { keys }) => this.#reconciler.run(() => topic.data.takeCount(keys)));
     on("presence_diff", (topic, diff) => topic.data.takeDiff(diff));
     on("presence_update_rejected", (topic) => topic.resendMeta());

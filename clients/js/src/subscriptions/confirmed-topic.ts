@@ -1,5 +1,6 @@
 import { RefusedError } from "../common/refused-error.js";
 import type { Session } from "../connections/session.js";
+import type { ListDownloads } from "./list-downloads.js";
 import type { Feed } from "./topic-request.js";
 
 export interface Membership {
@@ -32,9 +33,11 @@ export class ConfirmedTopic {
   /** Set by the caller when the server rejects an update that it had already acknowledged. Its meta may differ from `membership`. */
   isMetaUncertain = false;
   readonly #name: string;
+  readonly #lists: ListDownloads;
 
-  constructor(name: string) {
+  constructor(name: string, lists: ListDownloads) {
     this.#name = name;
+    this.#lists = lists;
   }
 
   /** Lists this client in the topic, and returns the ref (version id) of its presence. */
@@ -79,7 +82,7 @@ export class ConfirmedTopic {
   }
 
   async watch(session: Session, feed: Feed): Promise<void> {
-    await session.invoke(feed === "list" ? "Watch" : "WatchCount", this.#name);
+    await this.#select(session, feed, feed === "list" ? "Watch" : "WatchCount");
     this.feed = feed;
     this.membership = feed === "list" ? undefined : this.membership;
   }
@@ -103,9 +106,15 @@ export class ConfirmedTopic {
     this.feed = this.membership = undefined;
   }
 
+  /** Calls a hub method that selects the feed. */
+  #select<T>(session: Session, feed: ServerFeed, method: string, ...args: unknown[]): Promise<T> {
+    const call = () => session.invoke<T>(method, this.#name, ...args);
+    return feed === "list" ? this.#lists.request(this.#name, session, call) : call();
+  }
+
   async #enter(session: Session, membership: Membership, feed: ServerFeed): Promise<string> {
     const method = feed === "none" ? "TrackPresence" : "Join";
-    const ref = await session.invoke<string>(method, this.#name, membership.key, JSON.parse(membership.metaJson));
+    const ref = await this.#select<string>(session, feed, method, membership.key, JSON.parse(membership.metaJson));
     session.onJoined();
     this.feed = feed;
     this.membership = membership;

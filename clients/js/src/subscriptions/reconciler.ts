@@ -5,6 +5,7 @@ import type { Connection } from "../connections/connection.js";
 import { isAboutCredentials } from "../connections/error-policy.js";
 import type { Session } from "../connections/session.js";
 import type { TokenRenewal } from "../connections/token-renewal.js";
+import { ListDownloads } from "./list-downloads.js";
 import type { Retry, RetryContext } from "./retry.js";
 
 /** Hub calls that bring a subscription's confirmed state closer to its desired state. */
@@ -51,6 +52,7 @@ export type MoveStage = "pausing" | "restoring" | "flushing";
  */
 export class Reconciler implements RetryContext {
   readonly subscriptions = new Set<Subscription>();
+  readonly lists = new ListDownloads();
   moveStage: MoveStage | undefined;
 
   /** The old connection of a move, while restoring and flushing. */
@@ -146,6 +148,7 @@ export class Reconciler implements RetryContext {
 
   sessionEnded(): void {
     this.#inFlight.clear();
+    this.lists.sessionEnded();
     this.subscriptions.forEach(subscription => subscription.reset());
     this.retryAll();
   }

@@ -1,4 +1,5 @@
 import type { RefusedError } from "../common/refused-error.js";
+import type { Entries } from "../common/types.js";
 import { ConfirmedTopic } from "./confirmed-topic.js";
 import { DesiredTopic } from "./desired-topic.js";
 import { HeldSends, type Send } from "./held-sends.js";
@@ -33,7 +34,7 @@ export class Topic implements Subscription {
     this.#name = name;
     this.#reconciler = reconciler;
     this.#onUnused = onUnused;
-    this.#planner = new TopicPlanner(reconciler, this.#desired, new ConfirmedTopic(name), {
+    this.#planner = new TopicPlanner(reconciler, this.#desired, new ConfirmedTopic(name, reconciler.lists), {
       interrupted: (requests, error) => this.#reportInterruption(requests, error),
       left: () => this.data.suspend(),
       leaveRejected: error => this.#leaveCallers.splice(0).forEach(caller => caller.reject(error)),
@@ -78,6 +79,11 @@ export class Topic implements Subscription {
   /** Whether the server has accepted the request's join or watch on the current connection. */
   serves(request: TopicRequest): boolean {
     return this.#planner.serves(request);
+  }
+
+  takeState(state: Entries): void {
+    this.#reconciler.lists.forget(this.#name);
+    this.#reconciler.run(() => this.data.takeState(state));
   }
 
   /** Handles the notice that the server has ended the subscription, or only its messages. "Disconnected" means by a moderator. */
@@ -132,7 +138,7 @@ export class Topic implements Subscription {
   /** The connection has ended or is being replaced, so everything must be set up again on the next one. */
   reset(): void {
     this.#previous.membership = this.#planner.confirmed.membership;
-    this.#planner.confirmed = new ConfirmedTopic(this.#name);
+    this.#planner.confirmed = new ConfirmedTopic(this.#name, this.#reconciler.lists);
     this.data.suspend();
   }
 
@@ -160,6 +166,7 @@ export class Topic implements Subscription {
       this.#leaveCallers.splice(0).forEach(caller => caller.resolve());
       if (this.requests.length === 0 && this.#sends.isEmpty) {
         this.retries.forEach(retry => retry.clear());
+        this.#reconciler.lists.forget(this.#name);
         this.#onUnused();
       }
     }

@@ -65,7 +65,7 @@ export class Topics {
           handle(topic, payload);
         }
       });
-    on<Entries>("presence_state", (topic, state) => this.#reconciler.run(() => topic.data.takeState(state)));
+    on<Entries>("presence_state", (topic, state) => topic.takeState(state));
     on<{ keys: number }>("presence_count", (topic, { keys }) => this.#reconciler.run(() => topic.data.takeCount(keys)));
     on<Diff>("presence_diff", (topic, diff) => topic.data.takeDiff(diff));
     on("presence_update_rejected", topic => topic.resendMeta());

@@ -1,0 +1,86 @@
+import { RefusedError } from "../common/refused-error.js";
+import { PROBE_METHOD, type Session } from "../connections/session.js";
+
+const OVERDUE_AFTER_MS = 3000;
+const LOSSES_MAX = 3;
+
+// A stuck list ends the connection within SignalR's server timeout of 30 s. A call that has no reply for longer hangs on the server.
+const UNANSWERED_MS_MAX = 33_000;
+
+interface Download {
+  readonly startedAt: number;
+  isAccepted: boolean;
+  probeTimer?: ReturnType<typeof setTimeout>;
+}
+
+/**
+ * Detects a list that is too large for the link. It is one SignalR message, so a timeout closes the connection, and the next connection
+ * would start the same download again. The .NET client has the same rules.
+ */
+export class ListDownloads {
+  // By topic, in the order of the calls.
+  readonly #pending = new Map<string, Download>();
+  readonly #losses = new Map<string, number>();
+
+  /** Makes a call after which the server sends the topic's list, unless that list has cost too many connections. */
+  async request<T>(topic: string, session: Session, call: () => Promise<T>): Promise<T> {
+    if (this.#losses.get(topic) === LOSSES_MAX) {
+      throw new RefusedError(
+        `The list of '${topic}' is too large for this connection, which was lost ${LOSSES_MAX} times while loading it. ` +
+          "Join without the list, and use a view such as watchPage.",
+        { code: "TooLarge" },
+      );
+    }
+
+    const download: Download = { startedAt: performance.now(), isAccepted: false };
+    const isPending = () => this.#pending.get(topic) === download;
+    this.#stopWaiting(topic);
+    this.#pending.set(topic, download);
+    try {
+      const result = await call();
+      if (isPending()) {
+        // A starting node holds the list back, and a derived hub may send none. A reply shows that no list blocks the connection.
+        const onReply = (error: unknown) => isPending() && RefusedError.isAnswer(error, PROBE_METHOD) && this.forget(topic);
+        download.probeTimer = setTimeout(() => void session.hub.invoke(PROBE_METHOD).catch(onReply), OVERDUE_AFTER_MS);
+        download.isAccepted = true;
+      }
+
+      return result;
+    } catch (error) {
+      if (isPending() && error instanceof RefusedError) {
+        this.#stopWaiting(topic);
+      }
+
+      throw error;
+    }
+  }
+
+  /** The list has arrived, or is no longer needed. */
+  forget(topic: string): void {
+    this.#stopWaiting(topic);
+    this.#losses.delete(topic);
+  }
+
+  sessionEnded(): void {
+    const overdue = [...this.#pending].filter(([, { startedAt, isAccepted }]) => {
+      const waited = performance.now() - startedAt;
+      return waited >= OVERDUE_AFTER_MS && (isAccepted || waited < UNANSWERED_MS_MAX);
+    });
+
+    // Only one list is at fault. The others, and their replies, were waiting behind it.
+    const [suspect] = overdue.find(([, download]) => download.isAccepted) ?? overdue[0] ?? [];
+    if (suspect !== undefined) {
+      this.#losses.set(suspect, (this.#losses.get(suspect) ?? 0) + 1);
+    } else {
+      // The next connection may use a faster network, so each failed list gets one more attempt.
+      this.#losses.forEach((losses, topic) => this.#losses.set(topic, Math.min(losses, LOSSES_MAX - 1)));
+    }
+
+    this.#pending.forEach((_, topic) => this.#stopWaiting(topic));
+  }
+
+  #stopWaiting(topic: string): void {
+    clearTimeout(this.#pending.get(topic)?.probeTimer);
+    this.#pending.delete(topic);
+  }
+}
