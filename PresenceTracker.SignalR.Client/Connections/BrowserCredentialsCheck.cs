@@ -14,11 +14,25 @@ internal static class BrowserCredentialsCheck
             url.Query = $"{hub.Query}&access_token={Uri.EscapeDataString(token)}".TrimStart('?', '&');
 
         using var http = new HttpClient(new HttpClientHandler { AllowAutoRedirect = false }) { Timeout = timeout };
-        using var request = new HttpRequestMessage(HttpMethod.Head, url.Uri);
 
         // Many applications read the token from the URL only for WebSocket requests.
-        if (HttpUtility.ParseQueryString(url.Query)["access_token"] is { Length: > 0 } sent)
-            request.Headers.TryAddWithoutValidation("Authorization", $"Bearer {sent}");
+        var bearer = HttpUtility.ParseQueryString(url.Query)["access_token"];
+        try
+        {
+            return await IsUnauthorizedAsync(http, url.Uri, bearer).ConfigureAwait(false);
+        }
+        catch (HttpRequestException) when (!string.IsNullOrEmpty(bearer))
+        {
+            // A CORS policy may have rejected the header.
+            return await IsUnauthorizedAsync(http, url.Uri, bearer: null).ConfigureAwait(false);
+        }
+    }
+
+    private static async Task<bool> IsUnauthorizedAsync(HttpClient http, Uri url, string? bearer)
+    {
+        using var request = new HttpRequestMessage(HttpMethod.Head, url);
+        if (!string.IsNullOrEmpty(bearer))
+            request.Headers.TryAddWithoutValidation("Authorization", $"Bearer {bearer}");
 
 #if NET
         // A WebSocket also sends its cookies to another origin.

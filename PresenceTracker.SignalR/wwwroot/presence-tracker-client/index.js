@@ -307,10 +307,11 @@ var CredentialsCheck = class {
     return cause;
   }
 };
-async function statusOf({ url, headers: sent }, signal) {
+async function statusOf({ url, headers }, signal) {
+  const target = url.replace(/^ws/, "http");
+  const send = (added) => fetch(target, { method: "HEAD", headers: { ...added, ...headers }, credentials: "include", redirect: "manual", signal });
   const token = /[?&]access_token=([^&#]+)/.exec(url)?.[1];
-  const headers = { ...token && { Authorization: `Bearer ${decodeURIComponent(token)}` }, ...sent };
-  return (await fetch(url.replace(/^ws/, "http"), { method: "HEAD", headers, credentials: "include", redirect: "manual", signal })).status;
+  return (await (token ? send({ Authorization: `Bearer ${decodeURIComponent(token)}` }).catch(() => send()) : send())).status;
 }
 
 // src/common/names.ts

@@ -52,6 +52,15 @@ test("a token in the URL is also sent as a header, for a server that reads the U
   assert.deepEqual(checks, ["Bearer a+b"]);
 });
 
+test("a check whose header a CORS policy rejects is repeated without it", async t => {
+  const { fetch } = globalThis;
+  t.mock.method(globalThis, "fetch", (url, init) => (init.headers.Authorization ? Promise.reject(new TypeError("CORS")) : fetch(url, init)));
+
+  const { codes } = await failAttempts(t, 401, url => new PresenceClient(`${url}?access_token=expired`));
+
+  assert.deepEqual(codes, Array(3).fill("Unauthenticated"));
+});
+
 test("a negotiation that is rejected with 401 reports Unauthenticated, with SignalR's message and no other request", async t => {
   const { codes, message, checks } = await failAttempts(t, 401, negotiating);
 

@@ -46,9 +46,12 @@ export class CredentialsCheck {
   }
 }
 
-async function statusOf({ url, headers: sent }: SocketRequest, signal: AbortSignal): Promise<number> {
-  // Many applications read the token from the URL only for WebSocket requests.
+async function statusOf({ url, headers }: SocketRequest, signal: AbortSignal): Promise<number> {
+  const target = url.replace(/^ws/, "http");
+  const send = (added?: Record<string, string>): Promise<Response> =>
+    fetch(target, { method: "HEAD", headers: { ...added, ...headers }, credentials: "include", redirect: "manual", signal });
+
+  // Many applications read the token from the URL only for WebSocket requests. A CORS policy may reject the header, though.
   const token = /[?&]access_token=([^&#]+)/.exec(url)?.[1];
-  const headers = { ...(token && { Authorization: `Bearer ${decodeURIComponent(token)}` }), ...sent };
-  return (await fetch(url.replace(/^ws/, "http"), { method: "HEAD", headers, credentials: "include", redirect: "manual", signal })).status;
+  return (await (token ? send({ Authorization: `Bearer ${decodeURIComponent(token)}` }).catch(() => send()) : send())).status;
 }
