@@ -72,8 +72,8 @@ public sealed partial class Tracker
     /// writes and new subscriptions throw <see cref="TrackerStoppedException"/>, and reads return the last known state.
     /// </summary>
     /// <remarks>
-    /// In a host, it completes at most about 4 seconds after <c>ApplicationStopping</c>, so that a loop can wait for it. Requests and
-    /// services that are still running can then read, publish, untrack and ban until they end.
+    /// In a host, it completes at most about 4 seconds after <c>ApplicationStopping</c>, so that a loop can wait for it. In that
+    /// case, running requests and services can still read the current state, publish, untrack, ban and subscribe briefly.
     /// </remarks>
     public Task<string> Stopped => _runtime.StoppedForApplication;
 

@@ -183,6 +183,32 @@ public sealed class WithdrawnNodeTests : VirtualHostsTest
         Assert.False(Stopping.HasFailed);
     }
 
+    [Theory]
+    [InlineData(false, 4)]
+    [InlineData(true, 7)]
+    public async Task An_outer_loop_with_a_token_is_canceled(bool subscribesAgain, int seconds)
+    {
+        await StartAsync();
+        using var caller = new CancellationTokenSource();
+        var room = DisposeAfterTest(await Stopping.SubscribeAsync(Room));
+        var loop = ReadRepeatedlyAsync();
+
+        _host.BeginStop();
+
+        Assert.InRange(await Time.UntilAsync(() => loop.IsCompleted), Seconds(seconds - 0.1), Seconds(seconds + 0.3));
+        Assert.Equal(TaskStatus.Canceled, loop.Status);
+
+        async Task ReadRepeatedlyAsync()
+        {
+            for (var round = 0; round < 10; round++)
+            {
+                await room.Diffs(caller.Token).CountAsync().ConfigureAwait(false);
+                if (subscribesAgain)
+                    room = DisposeAfterTest(await Stopping.SubscribeAsync(Room).ConfigureAwait(false));
+            }
+        }
+    }
+
     [Fact]
     public async Task A_job_can_wait_2_s_for_a_reply_late_in_the_shutdown()
     {

@@ -31,10 +31,6 @@ internal static class WithdrawnWrites
     public static Task<T> FailAsync<T>(CancellationToken cancellationToken)
     {
         var stopped = new TrackerStoppedException(TrackerStoppedException.RequestedReason);
-        return Task.FromException<T>(
-            cancellationToken.CanBeCanceled
-                ? new OperationCanceledException("The write was canceled because the node is stopping. Use another node.", stopped)
-                : stopped
-        );
+        return Task.FromException<T>(cancellationToken.CanBeCanceled ? stopped.ToCancellation() : stopped);
     }
 }

@@ -16,6 +16,8 @@ public class TrackerStoppedException(string reason) : PresenceException($"the pr
     internal TimeProvider? HostClock { get; init; }
 
     private protected override PresenceErrorCode DefaultCode => PresenceErrorCode.Unavailable;
+
+    internal OperationCanceledException ToCancellation() => new("The call was canceled because the node is stopping.", this);
 }
 
 /// <summary>The tracker stopped because one of its cluster-wide settings differs from that of the cluster it tried to join.</summary>

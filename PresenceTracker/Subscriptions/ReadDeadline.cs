@@ -6,10 +6,17 @@ namespace PresenceTracker.Subscriptions;
 /// Ends the application's subscriptions on a node that has withdrawn. The node waits for the host's requests and services, so a loop that
 /// in turn waits for the node would make the shutdown last until its timeout.
 /// </summary>
+/// <remarks>
+/// The host cancels a worker's token only after the last request, and reports any exception but a cancellation as the worker's failure.
+/// So a running loop with a token ends normally. If an outer loop then reads or subscribes again, that read is canceled.
+/// </remarks>
 internal sealed class ReadDeadline(TimeProvider clock, CancellationToken withdrawn)
 {
     /// <summary>How long a reader can continue, so that one that only waits for a reply finishes.</summary>
     public static readonly TimeSpan Grace = TimeSpan.FromSeconds(3);
+
+    // The expiries of the subscriptions whose latest enumeration ended normally.
+    private readonly ConditionalWeakTable<Exception, object?> _suppressed = [];
 
     /// <summary>Passes the items on, until <see cref="Grace"/> after the withdrawal, or after a later start of the enumeration.</summary>
     /// <param name="fail">Makes every enumeration of the subscription throw the exception, after the queued items.</param>
@@ -21,6 +28,7 @@ internal sealed class ReadDeadline(TimeProvider clock, CancellationToken withdra
     )
     {
         TrackerStoppedException? expiry = null;
+        var beganLate = withdrawn.IsCancellationRequested;
         using var withdrawal = withdrawn.Register(() => _ = FailAfterGraceAsync());
         await using var reader = items.WithCancellation(cancellationToken).ConfigureAwait(false).GetAsyncEnumerator();
         while (true)
@@ -30,10 +38,15 @@ internal sealed class ReadDeadline(TimeProvider clock, CancellationToken withdra
                 if (!await reader.MoveNextAsync())
                     break;
             }
-            catch (TrackerStoppedException stopped) when (stopped == expiry && cancellationToken.CanBeCanceled)
+            catch (TrackerStoppedException stopped) when (cancellationToken.CanBeCanceled)
             {
-                // The host cancels a worker's token only after the last request, and would report an exception as the worker's failure.
-                // A further enumeration does throw, so that an outer loop cannot spin.
+                // Cancel only once, because a stream that takes a cancellation for its heartbeat would spin.
+                if (stopped != expiry && !_suppressed.Remove(stopped))
+                    throw;
+                if (beganLate)
+                    throw stopped.ToCancellation();
+
+                _suppressed.Add(stopped, null);
                 break;
             }
 

@@ -70,7 +70,7 @@ public abstract class Subscription<TState, TDiff> : IAsyncDisposable, ISubscript
     /// </summary>
     /// <remarks>
     /// During host shutdown, the subscription ends about 4 seconds after <c>ApplicationStopping</c>, or 3 seconds after a later first read.
-    /// The loop that has been reading for those 3 seconds ends normally if it passed a cancellation token. Any other throws.
+    /// A loop with a cancellation token ends normally, or with <see cref="OperationCanceledException"/> if it began during the shutdown.
     /// </remarks>
     /// <exception cref="TrackerStoppedException">
     /// The tracker stopped. If it stops with its actor system, a reader in a host first gets 2 seconds to be canceled by its token.
