@@ -1,15 +1,18 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Routing;
 
 namespace PresenceTracker.SignalR.Http;
 
 /// <summary>
 /// Puts the topics and keys that are missing from <see cref="HttpRequest.Path"/> into it: <c>.</c> and <c>..</c>, which the server has
 /// removed, and names that are given in the query. The application's middleware and the router then see the real names. Like the router,
-/// it is case-insensitive.
+/// it is case-insensitive. It leaves the application's own routes alone.
 /// </summary>
-internal sealed class PathNamesMiddleware(RequestDelegate next)
+internal sealed class PathNamesMiddleware(RequestDelegate next, EndpointDataSource? endpoints = null)
 {
+    private static readonly object SkippedKey = new();
+
     // Other paths below a topic belong to the application.
     private static readonly string[][] Routes =
     [
@@ -21,6 +24,18 @@ internal sealed class PathNamesMiddleware(RequestDelegate next)
         ["api", "keys", "{key}"],
     ];
 
+    private MappedRoutes Mapped
+    {
+        get
+        {
+            var current = endpoints?.Endpoints ?? [];
+            return field is { } cached && ReferenceEquals(cached.Endpoints, current) ? cached : field = new(current);
+        }
+    }
+
+    /// <summary>If true, the application's middleware has not seen the real names, so the API must not serve the request.</summary>
+    public static bool HasSkipped(HttpContext context) => context.Items.ContainsKey(SkippedKey);
+
     public Task InvokeAsync(HttpContext context)
     {
         var request = context.Request;
@@ -30,22 +45,30 @@ internal sealed class PathNamesMiddleware(RequestDelegate next)
             return next(context);
 
         var segments = RawPath.Split(raw);
+        if (HasEmptyName(segments) && Mapped.HasApiAt([]) && !Mapped.HasApplicationRoute(RawPath.Split(routed)))
+            return RejectAsync(context, RawPath.EmptyName);
+
+        // The router ignores a trailing slash.
+        if (segments is [.., ""])
+            segments = segments[..^1];
         if (RouteAtEndOf(segments) is not { } route)
         {
+            var normalized = RawPath.Split(routed.TrimEnd('/'));
+            if (normalized.Contains(RawPath.Placeholder) && RouteAtEndOf(normalized) is not null)
+                context.Items[SkippedKey] = true;
+
             // Reject a path that matches only after normalization, because it could bypass a proxy's access rules.
-            return RawPath.Split(routed) is var normalized && RouteAtEndOf(normalized)?.Length == normalized.Length
+            return IsRoute(normalized) && !TrySkip(context, prefixLength: 0)
                 ? RejectAsync(context, "The path must start with a literal /api, without percent-encoding or '.' and '..' segments.")
                 : next(context);
         }
 
         var (prefix, sent) = (segments[..^route.Length], segments[^route.Length..]);
         string[] named = [.. sent.Zip(route, (segment, part) => IsName(part) ? RawPath.NameOf(segment, request, part[1..^1]) : segment)];
-
-        // Below a prefix, an empty last segment may be the trailing slash of one of the application's own routes.
         if (named.Contains(""))
-            return prefix.Length == 0 ? RejectAsync(context, RawPath.EmptyName) : next(context);
+            return next(context); // PathNamesPolicy rejects it, if the route is ours.
 
-        if (!named.SequenceEqual(sent) || sent.Any(RawPath.IsDotSegment))
+        if ((!named.SequenceEqual(sent) || sent.Any(RawPath.IsDotSegment)) && !TrySkip(context, prefix.Length))
         {
             var decoded = prefix
                 .Concat(named)
@@ -59,7 +82,21 @@ internal sealed class PathNamesMiddleware(RequestDelegate next)
         return next(context);
     }
 
+    private bool TrySkip(HttpContext context, int prefixLength)
+    {
+        var path = RawPath.Split(context.Request.PathBase.Add(context.Request.Path).Value);
+        if (!Mapped.BelongsToApplication(path, Math.Min(prefixLength, path.Length)))
+            return false;
+
+        context.Items[SkippedKey] = true;
+        return true;
+    }
+
     private static bool MayBeApiPath(ReadOnlySpan<char> path) => path.Contains("/api/", StringComparison.OrdinalIgnoreCase);
+
+    private static bool IsRoute(string[] segments) => RouteAtEndOf(segments)?.Length == segments.Length;
+
+    private static bool HasEmptyName(string[] segments) => segments.Contains("") && IsRoute(segments);
 
     private static bool IsName(string part) => part[0] == '{';
 

@@ -41,9 +41,11 @@ internal sealed class PathNamesPolicy : MatcherPolicy, IEndpointSelectorPolicy
     internal static string? ReadNames(HttpContext context, RoutePattern pattern, RouteValueDictionary? values)
     {
         var parts = pattern.PathSegments.Select(segment => segment.Parts[0]).ToArray();
-        var route = parts[Array.FindLastIndex(parts, part => part is RoutePatternLiteralPart { Content: "api" })..];
+        var route = parts[IndexOfApi(pattern)..];
         if (route[1] is not RoutePatternLiteralPart { Content: "topics" or "keys" or "presences" })
             return null;
+        if (PathNamesMiddleware.HasSkipped(context))
+            return "The path is ambiguous. Use the API's own route, and percent-encode only the topic and the key.";
         if (RawPath.Decode(context.Request.QueryString.Value ?? "") is null)
             return "The query is not percent-encoded UTF-8.";
 
@@ -77,7 +79,11 @@ internal sealed class PathNamesPolicy : MatcherPolicy, IEndpointSelectorPolicy
         return null;
     }
 
-    private static bool IsApiEndpoint(Endpoint endpoint) => endpoint.Metadata.GetMetadata<PathNamesPolicy>() is not null;
+    /// <summary>The segments before this index are those of the application's route groups.</summary>
+    internal static int IndexOfApi(RoutePattern pattern) =>
+        pattern.PathSegments.Index().Last(segment => segment.Item.Parts[0] is RoutePatternLiteralPart { Content: "api" }).Index;
+
+    internal static bool IsApiEndpoint(Endpoint endpoint) => endpoint.Metadata.GetMetadata<PathNamesPolicy>() is not null;
 
     private static RouteEndpoint Rejecting(RouteEndpoint endpoint, Refusal refusal) =>
         new(

@@ -11,7 +11,7 @@ internal static class RawPath
     public const string EmptyName = "The topic and the key must not be empty.";
 
     // Stands in the path for a name that is given in the query, for clients and proxies that normalize paths.
-    private const string Placeholder = "-";
+    public const string Placeholder = "-";
 
     /// <returns>Empty if the target has no path, as in <c>OPTIONS *</c>, or the server does not provide it, as in a test server.</returns>
     public static ReadOnlySpan<char> Of(HttpContext context)

@@ -328,7 +328,8 @@ internal sealed class EdgeTargets
         context.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget = target;
         var query = target.IndexOf('?', StringComparison.Ordinal);
         context.Request.QueryString = query < 0 ? default : new QueryString(target[query..]);
-        var handled = new PathNamesMiddleware(Next).InvokeAsync(context);
+        var api = new RouteEndpoint(Next, RoutePatternFactory.Parse("/api"), order: 0, new(PathNamesPolicy.Metadata), displayName: null);
+        var handled = new PathNamesMiddleware(Next, new DefaultEndpointDataSource(api)).InvokeAsync(context);
         Assert.True(handled.IsCompleted);
         handled.GetAwaiter().GetResult();
 
