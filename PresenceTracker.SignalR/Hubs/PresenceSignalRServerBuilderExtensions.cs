@@ -37,6 +37,7 @@ public static class PresenceSignalRServerBuilderExtensions
         builder.Services.AddSingleton<HubConnections>();
         builder.Services.AddSingleton(services => new HubPresence(services.GetRequiredService<HubConnections>()));
         builder.Services.AddSingleton(typeof(HubConnectionHandler<>), typeof(PresenceHubConnectionHandler<>));
+        ConnectionHandlerNotice.AddTo(builder.Services);
         return builder;
     }
 }
