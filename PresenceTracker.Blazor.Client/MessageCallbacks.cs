@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.Logging;
+using PresenceTracker.Diagnostics;
 using PresenceTracker.SignalR.Client;
 using PresenceTracker.SignalR.Client.Connections;
 
@@ -96,7 +97,7 @@ internal sealed partial class MessageCallbacks(Func<MessageEvent, Task> callback
         {
             try
             {
-                await callback(next);
+                await CallAsync(next);
                 if (next.Kind == MessageEventKind.Subscribed)
                     _failures = 0;
             }
@@ -115,6 +116,12 @@ internal sealed partial class MessageCallbacks(Func<MessageEvent, Task> callback
             // Lets the page handle input between the messages of a busy topic.
             await Task.Yield();
         }
+    }
+
+    private async Task CallAsync(MessageEvent next)
+    {
+        using var trace = CallbackTraces.Start("presence.message");
+        await callback(next);
     }
 
     // That callback loads the history. It is most likely to fail in the outage that has caused the gap.

@@ -126,7 +126,7 @@ public abstract class PresenceViewBase<TResult> : ComponentBase, IDisposable
         _ = InvokeAsync(() =>
         {
             Volatile.Write(ref _isRenderQueued, false);
-            StateHasChanged();
+            PageUpdates.Run(StateHasChanged);
         });
     }
 }

@@ -217,7 +217,7 @@ public sealed partial class CircuitPresence
 
     // Raised outside the topic's queue, because a handler that waits for another call to this object would deadlock.
     internal void OnRemoved(string topic, string reason) =>
-        Background.Observe(nameof(CircuitPresence), Task.Run(() => Removed?.Invoke(topic, reason)));
+        Background.Observe(nameof(CircuitPresence), Task.Run(() => PageUpdates.Run(() => Removed?.Invoke(topic, reason))));
 
     [LoggerMessage(3401, LogLevel.Warning, "Failed to add the user {Key} of a Blazor page to topic {Topic}")]
     internal partial void NotListed(Exception failure, string key, string topic);

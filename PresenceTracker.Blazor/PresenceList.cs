@@ -191,7 +191,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
             return;
 
         (end, _prerendered) = (ClearList(text), null);
-        StateHasChanged();
+        PageUpdates.Run(StateHasChanged);
         if (code != PresenceErrorCode.Unavailable || !RendererInfo.IsInteractive)
             return;
 
@@ -205,7 +205,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
     {
         if (watchAgain && _room is null && _watched is { } watched)
             await WatchAsync(watched);
-        StateHasChanged();
+        PageUpdates.Run(StateHasChanged);
     }
 
     private TopicView ListVisible(string topic) => _hiddenKeys!.Current.Filter(Circuit.Tracker.List(topic));
@@ -276,7 +276,7 @@ public sealed class PresenceList : ComponentBase, IAsyncDisposable
             return false;
 
         _room = room;
-        StateHasChanged();
+        PageUpdates.Run(StateHasChanged);
         return true;
     }
 

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json;
+using PresenceTracker.Diagnostics;
 using PresenceTracker.Handlers;
 using PresenceTracker.SignalR.Phoenix;
 using PresenceTracker.Subscriptions;
@@ -137,6 +138,7 @@ internal sealed class ClusterEventStream(EventSubscription events, StreamClient 
     // The answer is cached within the session's call, so that a later access change, which rechecks the cached topics, cannot miss it.
     private async Task<bool> AuthorizeAsync(ClientSession session, string topic)
     {
+        using var trace = CallbackTraces.Start("presence.authorize");
         var request = new RequestCall(
             Topic: null,
             async (_, token) => await session.Policy.CheckListAsync(session.Requester, topic, token).ConfigureAwait(false),

@@ -1,3 +1,4 @@
+using PresenceTracker.Diagnostics;
 using PresenceTracker.SignalR.Feeds;
 
 namespace PresenceTracker.SignalR.Sessions;
@@ -154,6 +155,10 @@ internal sealed class SessionDriver(ClientSession session, TimeProvider time)
 
     private async Task RunAsync(SessionEffect.Work work, CancellationToken epoch)
     {
+        // Work without a client's call runs in the connection's context, whose request may still be open.
+        const string Span = "presence.authorize";
+        using var trace = work.Call?.ReplyTo is null ? CallbackTraces.Start(Span) : CallbackTraces.StartUnlessInCall(Span);
+
         // A broken connection cancels the client's calls (those with a ReplyTo), but not repeated access checks, whose failure would end
         // the subscription. waits.On only counts a step as waiting, so that a socket can go on to the client's next frame.
         var (authorizer, waits, call) = (session.Authorizer, session.Waits, work.Call);

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using PresenceTracker.Diagnostics;
 using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Sessions.Inspection;
@@ -186,6 +187,8 @@ internal sealed partial class SocketSession : IPresenceClient
         if (_user.Activity is { } activity && frame.IsUserSend)
             activity.NoteSend();
 
+        var trace = CallbackTraces.Start("presence.socket_frame");
+
         // Apply Supabase access tokens in order of arrival, before queuing by topic. WhenAny leaves a failure for AnswerAsync to report.
         var signIn =
             _closeReason is null && MayHaveToken(frame) ? (await Task.WhenAny(SignInAsync(frame)).ConfigureAwait(false)).Unwrap() : null;
@@ -194,6 +197,7 @@ internal sealed partial class SocketSession : IPresenceClient
         var earlierLeaves = _leaving.IsCompleted ? null : _leaving;
         var handling = _frames.RunAsync(frame.Topic, async () =>
         {
+            using var traceLifetime = trace;
             if (_closeReason is null)
                 await AnswerAsync(frame, signIn, earlierLeaves).ConfigureAwait(false);
             if (_closeReason is { } reason && !_mayRejoin && frame.Event == Join)

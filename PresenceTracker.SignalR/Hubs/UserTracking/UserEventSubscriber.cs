@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using PresenceTracker.Diagnostics;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs.Clients;
 
@@ -151,6 +152,7 @@ internal sealed class UserEventSubscriber(
 
     private async Task InvokeAsync<T>(Func<HubRecipient, T, Task> callback, T argument)
     {
+        using var trace = CallbackTraces.Start("presence.user_event");
         try
         {
             await Recipient.RunInScopeAsync(callback, argument).ConfigureAwait(false);

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.SignalR;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
+using PresenceTracker.Diagnostics;
 using PresenceTracker.SignalR.Feeds;
 using PresenceTracker.SignalR.Hubs.Clients;
 using PresenceTracker.SignalR.Hubs.UserTracking;
@@ -115,6 +116,7 @@ internal sealed class UserTrackingFilter<THub>(
 
     private async Task<Attempt> TryTrackAsync(HubClient client)
     {
+        using var trace = CallbackTraces.StartUnlessInCall("presence.authorize");
         string? topic = null;
         try
         {
