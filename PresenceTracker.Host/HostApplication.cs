@@ -82,6 +82,7 @@ internal static partial class HostApplication
                     .WithExposedHeaders("X-Total-Count", "X-Has-More")
             )
         );
+        ClientScripts.AddTo(builder.Services);
         builder.Services.AddHostedService<StartNotice>().AddHostedService<SecretFiles>();
         if (settings.Tokens is { } tokens)
             TokenAuthentication.AddTo(builder.Services, tokens);
@@ -170,6 +171,7 @@ internal static partial class HostApplication
         {
             OnPrepareResponse = file => PresencePageEndpoints.SetHeaders(file.Context.Response.Headers, hasImages: true),
         };
+        ClientScripts.UseIn(app);
         app.UseDefaultFiles().UseStaticFiles(page);
         app.UseCors().UseMiddleware<OriginMiddleware>();
         if (settings.Tokens is not null)
