@@ -134,7 +134,8 @@ internal sealed record HostOption(string Name, string? Value, string Default = H
             "Let an application's hub filters and overrides run concurrently for different topics",
         [new("hub.wrap-socket-payloads", null, Off)] =
             "Send Phoenix and Supabase clients a payload that is not an object as the `value` of an object",
-        [new("hub.withhold-hidden-messages", null, Off)] = "Withhold all messages of invisible and hidden senders, not only `typing`",
+        [new("hub.withhold-hidden-messages", null, Off)] =
+            "Withhold all messages of invisible and hidden senders, not only typing and cursors",
         [new("hub.replaceable-messages", "NAME,...", "presence-cursor")] =
             "Additional names of messages of which a slow client receives only the latest from each sender",
         [new("hub.compress-websockets", null, Off)] = "Compress WebSockets for clients that support it, which costs CPU time and memory",

@@ -43,8 +43,9 @@ public sealed class PresenceHubOptions
     public bool WrapSocketPayloads { get; set; }
 
     /// <summary>
-    /// Whether clients receive no messages at all from a sender who is invisible or hidden from them. Messages named <c>typing</c> are
-    /// always withheld. An invisible client's withheld messages are not published, so server code does not get them either. Default: false.
+    /// Whether clients receive no messages at all from a sender who is invisible or hidden from them. Messages named <c>typing</c> or
+    /// <c>presence-cursor</c> are always withheld. An invisible client's withheld messages are not published, so server code does not get
+    /// them either. Default: false.
     /// </summary>
     public bool WithholdHiddenMessages { get; set; }
 

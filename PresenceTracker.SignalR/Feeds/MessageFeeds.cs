@@ -7,8 +7,9 @@ namespace PresenceTracker.SignalR.Feeds;
 /// <summary>Subscribes to a topic's messages once for all clients of this node, and queues each for them. Thread-safe.</summary>
 internal sealed class MessageFeeds(Tracker tracker, SendBudget budget, PresenceHubOptions options)
 {
-    // The name that the typing indicator of our clients uses.
+    // The names that the typing indicators and cursors of our clients use.
     private const string Typing = "typing";
+    private const string Cursor = "presence-cursor";
 
     private readonly SharedByKey<string, Feed> _feeds = new();
     private readonly EarlyMessages _early = new();
@@ -18,7 +19,7 @@ internal sealed class MessageFeeds(Tracker tracker, SendBudget budget, PresenceH
     private readonly Dictionary<ulong, Feed[]> _byGroup = [];
 
     /// <summary>Whether a message with this name is withheld from clients to whom its sender appears offline.</summary>
-    public bool RevealsSender(string name) => name == Typing || options.WithholdHiddenMessages;
+    public bool RevealsSender(string name) => name is Typing or Cursor || options.WithholdHiddenMessages;
 
     /// <summary>Lets messages reach their listeners once the node has enforced its bans. Call it once.</summary>
     public async Task StartAsync()

@@ -92,6 +92,10 @@ public class PresenceHub(HubPresence presence) : Hub
     public Task<double?> RenewPresenceToken(string? token) =>
         presence.CallAsync(Context, default, () => Client.Identity.RenewTokenAsync(token));
 
+    /// <summary>Returns the caller's own user ID, which is its key if it joins without one; null if the caller is anonymous.</summary>
+    [HubMethodName(MethodAliasProtocol.Prefix + nameof(GetPresenceUserId))]
+    public virtual Task<string?> GetPresenceUserId() => presence.CallAsync(Context, default, () => Task.FromResult(Context.UserIdentifier));
+
     /// <inheritdoc cref="HubPresence.IsOnlineAsync"/>
     public virtual Task<IReadOnlyDictionary<string, bool>> IsOnline(IReadOnlyList<string> keys) => presence.IsOnlineAsync(Context, keys);
 

@@ -67,6 +67,7 @@ internal static class PresenceMethods
             [nameof(PresenceHub.EnableConcurrentPresenceCalls)] = OfConnection,
             [nameof(PresenceHub.IdentifyPresenceClient)] = OfConnection,
             [nameof(PresenceHub.RenewPresenceToken)] = new(_ => [Subject.Token]) { ManagesConnection = true },
+            [nameof(PresenceHub.GetPresenceUserId)] = new(_ => [Subject.Token]),
             [nameof(PresenceHub.UnwatchPresenceView)] = new(arguments => [(Subject.View, arguments[0])]),
             [nameof(PresenceHub.TrackPresence)] = OfTopic with
             {

@@ -33,6 +33,7 @@ internal static class AccessTable
         "EnableConcurrentPresenceCalls",
         "IdentifyPresenceClient",
         "FlushPresenceMessages",
+        "GetPresenceUserId",
     ];
 
     /// <summary>Routes that serve no presence data.</summary>

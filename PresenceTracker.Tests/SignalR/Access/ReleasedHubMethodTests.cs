@@ -16,6 +16,7 @@ public sealed class ReleasedHubMethodTests
         new("EnablePresenceNotices", _ => [], Accepted, Accepted),
         new("EnableConcurrentPresenceCalls", _ => [], Accepted, Accepted),
         new("IdentifyPresenceClient", _ => ["0123456789abcdef"], Accepted, Accepted),
+        new("GetPresenceUserId", _ => [], Accepted, Accepted),
         new("Watch", name => [name]),
         new("WatchCount", name => [name]),
         new("List", name => [name]),

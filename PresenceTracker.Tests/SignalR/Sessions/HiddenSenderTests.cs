@@ -6,11 +6,17 @@ namespace PresenceTracker.Tests.SignalR.Sessions;
 public sealed class HiddenSenderTests : SessionTest
 {
     [Theory]
-    [InlineData(true, false)]
-    [InlineData(false, false)]
-    [InlineData(true, true)]
-    [InlineData(false, true)]
-    public async Task Typing_is_withheld_on_every_endpoint_and_other_messages_on_request(bool isInvisible, bool withholdsAll)
+    [InlineData("typing", true, false)]
+    [InlineData("typing", false, false)]
+    [InlineData("typing", true, true)]
+    [InlineData("typing", false, true)]
+    [InlineData("presence-cursor", true, false)]
+    [InlineData("presence-cursor", false, false)]
+    public async Task Typing_and_cursors_are_withheld_on_every_endpoint_and_other_messages_on_request(
+        string indicator,
+        bool isInvisible,
+        bool withholdsAll
+    )
     {
         await StartAsync(options => options.WithholdHiddenMessages = withholdsAll);
         Database.Invisible = isInvisible ? ["ann"] : [];
@@ -26,12 +32,12 @@ public sealed class HiddenSenderTests : SessionTest
         foreach (var protocol in protocols)
         {
             var ann = await ConnectAsync(protocol, "ann", A);
-            await ann.SendAsync(A, "typing");
+            await ann.SendAsync(A, indicator);
             await ann.SendAsync(A, "hello");
             await ann.SucceedsAsync(ann.UpdateAsync(A, new { }));
         }
 
-        await Tracker.PublishAsync(A, "typing", 1, sender: "ann");
+        await Tracker.PublishAsync(A, indicator, 1, sender: "ann");
         await Tracker.PublishAsync(A, "last", 1);
 
         List<string> events = [];
@@ -39,9 +45,9 @@ public sealed class HiddenSenderTests : SessionTest
             events.Add((await stream.NextAsync())!.Value.Data);
         await Task.WhenAll(bobs.Append(cat).Select(client => client.UntilAsync("\"last\"")));
         Assert.All(bobs.Select(bob => bob.Frames).Append(events), frames =>
-            Assert.Equal((0, withholdsAll ? 0 : 3), (Count(frames, "typing"), Count(frames, "hello")))
+            Assert.Equal((0, withholdsAll ? 0 : 3), (Count(frames, indicator), Count(frames, "hello")))
         );
-        Assert.Equal(isInvisible ? 0 : 4, Count(cat.Frames, "typing"));
+        Assert.Equal(isInvisible ? 0 : 4, Count(cat.Frames, indicator));
 
         static int Count(List<string> frames, string name) => frames.Count(frame => frame.Contains(name, StringComparison.Ordinal));
     }
