@@ -36,20 +36,19 @@ public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFi
         await Assertions.Expect(blocked.Locator("#people")).ToContainTextAsync("blocked");
         await Assertions.Expect(bob.Locator("#people")).ToContainTextAsync("blocked");
         await Assertions.Expect(ann.Locator("li")).ToContainTextAsync(["ann", "bob"]);
-        await Task.WhenAll(RecordTypingAsync(ann), RecordTypingAsync(bob));
+        await Task.WhenAll(RecordTypingAsync(ann), bob.HasStateAsync("#typing", "active"), blocked.HasStateAsync("#typing", "active"));
 
-        await SayAsync(ann, "<b>hello");
+        await SayWithIndicatorAsync(ann, "ann", "<b>hello", watcher: bob);
         await LogShowsAsync(ann, "ann: <b>hello");
         await LogShowsAsync(bob, "ann: <b>hello");
         await Assertions.Expect(ann.Locator("input")).ToBeEmptyAsync();
-        await SayAsync(blocked, "psst");
+        await SayWithIndicatorAsync(blocked, "blocked", "psst", watcher: bob);
         await LogShowsAsync(ann, "ann: <b>hello blocked: psst");
-        await SayAsync(bob, "hi");
+        await SayWithIndicatorAsync(bob, "bob", "hi", watcher: ann);
         await LogShowsAsync(ann, "ann: <b>hello blocked: psst bob: hi");
 
         // Ann has received the text of the blocked user, which followed their typing.
         await ann.WaitForFunctionAsync("() => window.typingHistory.includes('bob is typing')");
-        await bob.WaitForFunctionAsync("() => ['ann', 'blocked'].every(name => window.typingHistory.includes(`${name} is typing`))");
         Assert.DoesNotContain("blocked", await ann.EvaluateAsync<string>("window.typingHistory"), StringComparison.Ordinal);
 
         Browser.LinkOf(ann).Partition();
@@ -69,6 +68,14 @@ public sealed class BlazorChatTests(Chromium chromium) : WebServerTest, IClassFi
         await Assertions.Expect(ann.GetByRole(AriaRole.Button, new() { Name = "Retry" })).ToBeVisibleAsync();
         await first.Tracker.PublishAsync("lobby", "new_msg", new { text = "the end" }, sender: "server");
         await Assertions.Expect(bob.Locator("#log")).ToContainTextAsync("ann: back server: the end");
+
+        static async Task SayWithIndicatorAsync(IPage page, string user, string text, IPage watcher)
+        {
+            await page.Locator("input").ClickAsync();
+            await RemoteBrowser.TypeAsync(page, text);
+            await Assertions.Expect(watcher.Locator("#typing")).ToContainTextAsync($"{user} is typing");
+            await page.Keyboard.PressAsync("Enter");
+        }
     }
 
     [BrowserFact]

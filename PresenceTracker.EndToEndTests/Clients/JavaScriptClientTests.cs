@@ -115,6 +115,7 @@ public sealed class JavaScriptClientTests
                 "program.mjs",
                 """
                 import { Presence, PresenceClient } from "presence-tracker-client";
+                import "presence-tracker-client/elements";
                 const hub = { on() {}, onclose() {}, onreconnecting() {}, onreconnected() {} };
                 if (new Presence(new PresenceClient(hub), "room:1").topic !== "room:1") process.exit(1);
                 """

@@ -1,6 +1,5 @@
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
-using Microsoft.Extensions.FileProviders;
 using Microsoft.Playwright;
 using PresenceTracker.EndToEndTests.Browser;
 using PresenceTracker.Tests.Docs;
@@ -13,16 +12,20 @@ public sealed class ChatTutorialTests(Chromium chromium) : ChatFormTest(chromium
     private HubApp _server = null!;
 
     [BrowserFact]
-    public async Task Keys_within_two_seconds_send_one_typing_message()
+    public async Task Keys_within_two_seconds_send_one_typing_message_and_the_submit_ends_it()
     {
         await using var browser = NewBrowser();
         var page = await OpenAsync(browser);
         await using var messages = await _server.Tracker.SubscribeMessagesAsync("lobby");
-        await page.Clock.SetFixedTimeAsync(DateTime.UtcNow);
+        await page.HasStateAsync("#typing", "active");
+        await page.EvaluateAsync("() => { const now = performance.now(); performance.now = () => now; }");
 
         await RemoteBrowser.TypeAsync(page, "hello\n");
 
-        Assert.Equal(["typing", "new_msg"], await messages.Messages().Take(2).Select(sent => sent.Name).ToListAsync().AsTask().InTime());
+        Assert.Equal(
+            ["""typing {"isTyping":true}""", """typing {"isTyping":false}""", """new_msg {"text":"hello"}"""],
+            await messages.Messages().Take(3).Select(sent => $"{sent.Name} {sent.As<JsonElement>()}").ToListAsync().AsTask().InTime()
+        );
     }
 
     private protected override async Task<IPage> OpenAsync(RemoteBrowser browser)
@@ -39,9 +42,7 @@ public sealed class ChatTutorialTests(Chromium chromium) : ChatFormTest(chromium
 
     private static void Map(WebApplication app)
     {
-        var scripts = new PhysicalFileProvider(Path.Combine(Repository.Root, "PresenceTracker.SignalR", "wwwroot"));
-        app.Lifetime.ApplicationStopped.Register(scripts.Dispose);
-        app.UseStaticFiles(new StaticFileOptions { FileProvider = scripts, RequestPath = "/_content/PresenceTracker.SignalR" });
+        ElementPages.ServeScripts(app);
         app.MapGet("/", () => Results.Content(Example.All.Single(example => example.File == "Chat/wwwroot/index.html").Text, "text/html"));
     }
 }

@@ -22,9 +22,9 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
         await using var browser = new RemoteBrowser(chromium);
         var ann = await browser.OpenAsync($"{url}/?name=ann");
         var bob = await browser.OpenAsync($"{url}/?name=bob");
-        await Expect(ann.Locator("#users")).ToHaveTextAsync("ann, bob");
+        await ann.ShowsAvatarsAsync("ann, bob");
         await bob.CloseAsync(new() { RunBeforeUnload = true });
-        await Expect(ann.Locator("#users")).ToHaveTextAsync("ann");
+        await ann.ShowsAvatarsAsync("ann");
     }
 
     [BrowserFact]
@@ -78,13 +78,13 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
         var bob = await browser.OpenAsync($"{otherUrl}/?name=bob");
         await Expect(bob.Locator("#log")).ToContainTextAsync("bot: Hello bob!");
         await Expect(bob.Locator("#people")).ToHaveTextAsync("ann, bob, bot");
-        var typingShown = Expect(ann.Locator("#typing")).ToHaveTextAsync("bob is typing");
+        var typingShown = Expect(ann.Locator("#typing [role=status]")).ToHaveTextAsync("bob is typing");
         await bob.Locator("input").PressSequentiallyAsync("hi");
         await typingShown;
-        await Expect(bob.Locator("#typing")).ToBeEmptyAsync();
+        await Expect(bob.Locator("#typing [role=status]")).ToBeEmptyAsync();
         await bob.Locator("button").ClickAsync();
         await Expect(ann.Locator("#log")).ToContainTextAsync("bob: hi");
-        await Expect(ann.Locator("#typing")).ToBeEmptyAsync();
+        await Expect(ann.Locator("#typing [role=status]")).ToBeEmptyAsync();
 
         using var phil = await SocketClient.ConnectAsync(new Uri(url));
 
@@ -103,7 +103,7 @@ public sealed class QuickStartTests(PackageFolder packages, Chromium chromium) :
         await second.KillAsync();
         await Expect(bob.Locator("#people")).ToHaveTextAsync("no connection");
         await Expect(ann.Locator("#people")).ToHaveTextAsync("ann, bot, phil");
-        await Expect(ann.Locator("#typing")).ToBeEmptyAsync();
+        await Expect(ann.Locator("#typing [role=status]")).ToBeEmptyAsync();
         string[] expected = ["ann has Joined", "bob has Joined", "phil has Joined", "bob has Left"];
         Assert.Equal(expected, await LinesAsync(bot, expected.Length));
         await bot.WriteLineAsync("");

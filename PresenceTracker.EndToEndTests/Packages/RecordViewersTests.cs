@@ -7,10 +7,10 @@ namespace PresenceTracker.EndToEndTests.Packages;
 [Collection(UserProgramCollection.Name)]
 public sealed class RecordViewersTests(PackageFolder packages, Chromium chromium) : IClassFixture<Chromium>
 {
-    private const string Viewers = "record-viewers";
+    private const string Viewers = "presence-avatars";
 
     [BrowserAndNpmFact]
-    public async Task A_reader_is_listed_only_in_the_open_record_with_htmx_and_with_full_page_loads()
+    public async Task A_reader_is_listed_only_in_the_open_record_with_htmx_Turbo_and_full_page_loads()
     {
         using var folder = new TestFolder();
         var programs = await RecordViewersApplication.BuildAsync(folder.FullName, await packages.PackedAsync());
@@ -19,20 +19,20 @@ public sealed class RecordViewersTests(PackageFolder packages, Chromium chromium
         var (second, otherUrl, _) = await programs.ServeAsync(RecordViewersApplication.Name, node);
         await using var secondCleanup = second;
 
-        foreach (var htmx in RecordViewersApplication.HtmxPackages.Append(""))
-            await CheckNavigationAsync(url, otherUrl, htmx);
+        foreach (var library in RecordViewersApplication.Libraries.Keys.Append(""))
+            await CheckNavigationAsync(url, otherUrl, library);
+        foreach (var library in RecordViewersApplication.Libraries.Keys)
+            await CheckSwapAndSignInAsync(otherUrl, url, library);
         await CheckAccessAndOutageAsync(url, otherUrl);
     }
 
     private static async Task GoAsync(IPage page, string path)
     {
-        // htmx boosts the links of a new page only when it has settled.
-        await Assertions.Expect(page.Locator(".htmx-settling, .htmx-swapping, .htmx-added")).ToHaveCountAsync(0);
+        // htmx boosts the links of a new page only when it has settled, and Turbo first shows a cached page.
+        await Assertions.Expect(page.Locator(".htmx-settling, .htmx-swapping, .htmx-added, html[aria-busy]")).ToHaveCountAsync(0);
         await page.ClickAsync($"a[href='{path}']");
         await Assertions.Expect(page.Locator("h1")).ToHaveTextAsync(path);
     }
-
-    private static Task ShowsAsync(IPage page, params string[] texts) => Assertions.Expect(page.Locator(Viewers)).ToHaveTextAsync(texts);
 
     private static async Task AnnIsOnlyInAsync(string url, string topic)
     {
@@ -42,34 +42,54 @@ public sealed class RecordViewersTests(PackageFolder packages, Chromium chromium
         );
     }
 
-    private async Task CheckNavigationAsync(string url, string otherUrl, string htmx)
+    private async Task CheckNavigationAsync(string url, string otherUrl, string library)
     {
         await using var browser = new RemoteBrowser(chromium);
-        var ann = await browser.OpenAsync($"{url}/login/Ann?htmx={htmx}");
-        var bob = await browser.OpenAsync($"{otherUrl}/login/Bob?htmx={htmx}");
+        var ann = await browser.OpenAsync($"{url}/login/Ann?library={library}");
+        var bob = await browser.OpenAsync($"{otherUrl}/login/Bob?library={library}");
         await ann.EvaluateAsync("window.isFirstDocument = true");
         await GoAsync(ann, "/view/2");
         await AnnIsOnlyInAsync(otherUrl, "ticket:2");
         await GoAsync(ann, "/view/01");
         await AnnIsOnlyInAsync(otherUrl, "ticket:1");
-        await ShowsAsync(bob, "Ann is viewing", "");
+        await bob.ShowsAvatarsAsync("Ann", "");
 
         await GoAsync(bob, "/view/1");
-        await ShowsAsync(bob, "Ann is viewing");
-        await ShowsAsync(ann, "Bob is viewing");
+        await bob.ShowsAvatarsAsync("Ann");
+        await ann.ShowsAvatarsAsync("Bob");
         await GoAsync(ann, "/edit/1");
-        await ShowsAsync(bob, "Ann is editing");
-        await ShowsAsync(ann, "Bob is viewing");
+        await bob.ShowsAvatarsAsync("Ann is editing");
+        await ann.ShowsAvatarsAsync("Bob");
 
         await GoAsync(ann, "/");
-        await ShowsAsync(bob, "");
-        await ShowsAsync(ann, "Bob is viewing", "");
-        Assert.Equal(htmx != "", await ann.EvaluateAsync<bool>("!!window.isFirstDocument"));
+        await bob.ShowsAvatarsAsync("");
+        await ann.ShowsAvatarsAsync("Bob", "");
+        Assert.Equal(library != "", await ann.EvaluateAsync<bool>("!!window.isFirstDocument"));
 
         await ann.EvaluateAsync("setTimeout(() => history.back())");
-        await ShowsAsync(bob, "Ann is editing");
+        await bob.ShowsAvatarsAsync("Ann is editing");
         await ann.CloseAsync();
-        await ShowsAsync(bob, "");
+        await bob.ShowsAvatarsAsync("");
+    }
+
+    private async Task CheckSwapAndSignInAsync(string mvcUrl, string otherUrl, string library)
+    {
+        await using var browser = new RemoteBrowser(chromium);
+        var traffic = new SocketTraffic();
+        var page = await browser.OpenAsync($"{mvcUrl}/login/Ann?library={library}", prepare: traffic.RecordAsync);
+        var bob = await browser.OpenAsync($"{otherUrl}/login/Bob");
+        await Assertions.Expect(page.Locator("body")).ToHaveClassAsync("mvc");
+        await GoAsync(page, "/view/2");
+        await bob.ShowsAvatarsAsync("", "Ann");
+
+        await GoAsync(page, "/edit/2");
+        await bob.ShowsAvatarsAsync("", "Ann is editing");
+        Assert.Equal((1, 0), (traffic.Sockets, traffic.CallsOf("Leave")));
+
+        await page.GetByText("Sign in as Eve").ClickAsync();
+        await Assertions.Expect(page.Locator("h1")).ToHaveTextAsync("/");
+        await GoAsync(page, "/edit/2");
+        await bob.ShowsAvatarsAsync("", "Eve is editing");
     }
 
     private async Task CheckAccessAndOutageAsync(string url, string otherUrl)
@@ -77,21 +97,22 @@ public sealed class RecordViewersTests(PackageFolder packages, Chromium chromium
         await using var browser = new RemoteBrowser(chromium);
         var (ann, bob) = (await browser.OpenAsync($"{url}/login/Ann"), await browser.OpenAsync($"{otherUrl}/login/Bob"));
         await GoAsync(ann, "/view/1");
-        await ShowsAsync(bob, "Ann is viewing", "");
+        await bob.ShowsAvatarsAsync("Ann", "");
         await GoAsync(bob, "/view/2");
 
         var eve = await browser.OpenAsync($"{otherUrl}/login/Eve");
-        await ShowsAsync(eve, "", "Bob is viewing");
+        await eve.ShowsAvatarsAsync("", "Bob");
         await GoAsync(eve, "/view/1");
-        await Assertions.Expect(eve.Locator(Viewers)).ToContainTextAsync("You cannot open this ticket.");
-        await ann.Locator(Viewers).EvaluateAsync("element => element.dataset.topic = 'ticket:01'");
-        await Assertions.Expect(ann.Locator(Viewers)).ToContainTextAsync("You cannot open this ticket.");
+        await eve.HasStateAsync(Viewers, "rejected", "You cannot open this ticket.");
+        await ann.Locator(Viewers).EvaluateAsync("element => element.topic = 'ticket:01'");
+        await ann.HasStateAsync(Viewers, "rejected", "You cannot open this ticket.");
 
         await GoAsync(eve, "/view/2");
-        await ShowsAsync(eve, "Bob is viewing");
+        await eve.ShowsAvatarsAsync("Bob");
         browser.LinkOf(eve).Partition();
-        await ShowsAsync(eve, "No connection");
+        await eve.HasStateAsync(Viewers, "disconnected");
+        await eve.ShowsAvatarsAsync("");
         browser.LinkOf(eve).Heal();
-        await ShowsAsync(eve, "Bob is viewing");
+        await eve.ShowsAvatarsAsync("Bob");
     }
 }

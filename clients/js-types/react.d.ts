@@ -1,12 +1,12 @@
 import type { ReactElement, ReactNode } from "react";
 import type { AbortableTokenCallback, AnyMeta, ClientOptions, ConnectionStatus, CountsOptions, MessageCallback, PageRange, TokenCallback } from "./common/types.js";
-import { type CountsSnapshot, type GroupedPageSnapshot, type KeysSnapshot, type SubscriptionState } from "./react/hook-views.js";
-import { type TopicSnapshot } from "./react/shared-topic.js";
+import { type CountsSnapshot, type GroupedPageSnapshot, type KeysSnapshot, type SubscriptionState } from "./store/hook-views.js";
+import { type TopicSnapshot } from "./store/shared-topic.js";
 import { PresenceClient } from "./presence-client.js";
 import { type ListContent, type ListOptions } from "./scroll-follower.js";
-export type { CountsSnapshot, GroupedPageSnapshot, KeysSnapshot, PageSnapshot, SubscriptionState, ViewSnapshot, } from "./react/hook-views.js";
+export type { CountsSnapshot, GroupedPageSnapshot, KeysSnapshot, PageSnapshot, SubscriptionState, ViewSnapshot, } from "./store/hook-views.js";
 export type { ListOptions, ListRow } from "./scroll-follower.js";
-export type { PresenceSnapshot, TopicSnapshot } from "./react/shared-topic.js";
+export type { PresenceSnapshot, TopicSnapshot } from "./store/shared-topic.js";
 export type { PresenceUser } from "./common/types.js";
 export interface PresenceProviderProps<TTokenCallback = TokenCallback> {
     /** The URL of the hub. Changing it opens a new connection. */

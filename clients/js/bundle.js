@@ -2,7 +2,7 @@
 // node bundle.js [REPOSITORY_ROOT]
 
 import { cp, mkdir, readFile, rm, writeFile } from "node:fs/promises";
-import { dirname, join, posix } from "node:path";
+import { dirname, join, posix, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 
@@ -44,6 +44,13 @@ function bundleWithFallback(hooks, index) {
   return bundle({ stdin: { contents: hooks.text, resolveDir: here }, plugins, minifyWhitespace: true, lineLimit: 500 });
 }
 
+/** One file with the client and SignalR, so that a page cannot mix releases. It ignores any other SignalR that the page has loaded. */
+function bundleElementsForPages() {
+  const notice = `/*! PresenceTracker ${version}, Apache-2.0. Includes @microsoft/signalr, (c) .NET Foundation and Contributors, MIT. */`;
+  const options = { packages: "bundle", minify: true, define: { "globalThis.signalR": "undefined" } };
+  return bundle({ ...options, entryPoints: ["src/elements/script-tag.ts"], banner: { js: notice } });
+}
+
 /** Copies declarations from dist, with all that they import. */
 async function copyTypes(...entryPoints) {
   const modules = new Set(entryPoints);
@@ -59,19 +66,18 @@ async function copyTypes(...entryPoints) {
 await rm(types, { recursive: true, force: true });
 await mkdir(scripts, { recursive: true });
 
-// The hooks must share classes and state with the client. So they import every module outside src/react from index.js.
+// In npm, the hooks and the elements must share classes and state with the client. So they import its modules from index.js.
 const sharedModules = new Set(["./index.js"]);
-const importFromIndex = ({ path, importer }) => {
-  const module = posix.join(importer.endsWith("react.ts") ? "." : "react", path);
-  if (importer && !module.startsWith("react/")) {
+const importFromIndex = ({ path, importer, resolveDir }) => {
+  const module = relative(join(here, "src"), join(resolveDir, path)).replaceAll(sep, "/");
+  if (importer && !/^(react|elements|store)\//.test(module)) {
     sharedModules.add(`./${module}`);
     return { path: "./index.js", external: true };
   }
 };
-const hooks = await bundle({
-  entryPoints: ["src/react.ts"],
-  plugins: [{ name: "import-from-index", setup: bundler => bundler.onResolve({ filter: /^\./ }, importFromIndex) }],
-});
+const plugins = [{ name: "import-from-index", setup: bundler => bundler.onResolve({ filter: /^\./ }, importFromIndex) }];
+const hooks = await bundle({ entryPoints: ["src/react.ts"], plugins });
+const elements = await bundle({ entryPoints: ["src/elements.ts"], plugins });
 
 // Sorted, because esbuild resolves imports in parallel.
 const contents = [...[...sharedModules].sort().map(module => `export * from "${module}";`), `export const VERSION = "${version}";`];
@@ -79,5 +85,7 @@ const index = await bundle({ stdin: { contents: contents.join("\n"), resolveDir:
 await writeFile(join(scripts, "index.js"), index.text);
 await writeFile(join(scripts, "hooks.js"), hooks.text);
 await writeFile(join(scripts, "react.js"), (await bundleWithFallback(hooks, index)).text);
-await copyTypes("index", "react");
+await writeFile(join(scripts, "elements-npm.js"), elements.text);
+await writeFile(join(scripts, "elements.js"), (await bundleElementsForPages()).text);
+await copyTypes("index", "react", "elements");
 await cp(join(here, "node_modules/@microsoft/signalr/dist/browser/signalr.min.js"), join(wwwroot, "signalr.min.js"));

@@ -19,7 +19,7 @@ import { ConnectionLostError as ConnectionLostError2 } from "./index.js";
 import { logUnknown } from "./index.js";
 import { callTokenCallback } from "./index.js";
 
-// src/react/hook-views.ts
+// src/store/hook-views.ts
 import { NO_GROUPS } from "./index.js";
 var viewIdOf = (request) => request.kind === "page" ? `page ${request.hookId} ${request.topic}` : request.kind === "keys" ? `keys ${request.topic}` : `counts ${request.preview}`;
 function openView(client, request) {
@@ -145,14 +145,14 @@ function changedFields(one, other, path = "") {
   return one === other ? [] : [path];
 }
 
-// src/react/presence-store.ts
+// src/store/presence-store.ts
 import { coalesce } from "./index.js";
 import { ConnectionLostError } from "./index.js";
 import { passive } from "./index.js";
 import { Log } from "./index.js";
 import { retryDelay } from "./index.js";
 
-// src/react/last-seen-times.ts
+// src/store/last-seen-times.ts
 import { Retry } from "./index.js";
 var LastSeenTimes = class {
   retries;
@@ -170,7 +170,11 @@ var LastSeenTimes = class {
     this.#retry = new Retry(reconciler);
     this.retries = [this.#retry];
     friends.addListener("change", (key) => this.#entries.has(key) && this.#entries.set(key, {}));
-    friends.subscription.onState = () => this.reset();
+    const resetOtherStores = friends.subscription.onState;
+    friends.subscription.onState = () => {
+      resetOtherStores();
+      this.reset();
+    };
     reconciler.subscriptions.add(this);
   }
   get(key) {
@@ -221,7 +225,7 @@ var LastSeenTimes = class {
   }
 };
 
-// src/react/resource-pool.ts
+// src/store/resource-pool.ts
 var ResourcePool = class {
   /** Oldest first. A change takes effect at the next `apply`. */
   requests = /* @__PURE__ */ new Set();
@@ -254,7 +258,7 @@ var ResourcePool = class {
   }
 };
 
-// src/react/shared-topic.ts
+// src/store/shared-topic.ts
 import { TopicRequest } from "./index.js";
 var MODES = {
   join: { isPresent: true, feed: "list", sameDataAs: "watch" },
@@ -335,7 +339,7 @@ var SharedTopic = class {
   }
 };
 
-// src/react/presence-store.ts
+// src/store/presence-store.ts
 var PROBE_DELAY_MS = 10;
 var PresenceStore = class {
   /** Undefined until the provider has mounted. */
@@ -453,7 +457,7 @@ var PresenceStore = class {
   }
   #stop() {
     this.client?.stop().catch(this.log.error);
-    this.client?.friends.setHookKeys([]);
+    this.client?.friends.setHookKeys([], this);
     this.lastSeen?.setKeys([]);
     this.#topics.closeAll();
     this.views.closeAll();
@@ -466,7 +470,7 @@ var PresenceStore = class {
     const json = JSON.stringify(requests);
     if (json !== this.#hookKeysJson) {
       this.#hookKeysJson = json;
-      client.friends.setHookKeys(requests.flatMap((request) => request.keys));
+      client.friends.setHookKeys(requests.flatMap((request) => request.keys), this);
       this.lastSeen?.setKeys(requests.flatMap((request) => request.withLastSeen ? request.keys : []));
     }
   }
@@ -508,7 +512,7 @@ var RetriedCallback = class {
   }
 };
 
-// src/react/typing-indicator.ts
+// src/store/typing-indicator.ts
 var REPEAT_AFTER_MS = 2e3;
 var EXPIRE_AFTER_MS = 5e3;
 var TypingIndicator = class {

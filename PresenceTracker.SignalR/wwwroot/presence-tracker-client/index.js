@@ -147,6 +147,30 @@ var Log = class {
   }
 };
 
+// src/common/names.ts
+var NAME_BYTES_MAX = { key: 256, topic: 512 };
+var PART_NAMES_MAX = 1e3;
+var PART_BYTES_MAX = 15e3;
+var RESERVED_KEY = "__proto__";
+var byteLength = (text) => new TextEncoder().encode(text).length;
+var isValidName = (kind, name) => typeof name === "string" && name !== "" && !/\p{Surrogate}/u.test(name) && byteLength(name) <= NAME_BYTES_MAX[kind];
+function splitNames(names, previous = [[]]) {
+  const unplaced = new Set(names);
+  const parts = previous.map((part) => part.filter((name) => unplaced.delete(name)));
+  const sizes = parts.map((part) => part.reduce((sum, name) => sum + sizeOf(name), 0));
+  let index = 0;
+  for (const name of unplaced) {
+    const size = sizeOf(name);
+    while (sizes[index] && (sizes[index] + size > PART_BYTES_MAX || parts[index].length === PART_NAMES_MAX)) {
+      index++;
+    }
+    (parts[index] ??= []).push(name);
+    sizes[index] = (sizes[index] ?? 0) + size;
+  }
+  return parts;
+}
+var sizeOf = (name) => byteLength(JSON.stringify([name]));
+
 // src/common/refused-error.ts
 var HUB_EXCEPTION = /(\w*)HubException: (.*)$/s;
 var CODES_BY_TEXT = [
@@ -212,6 +236,16 @@ function logUnknown(log, others, expected) {
     log.errorOnce(new RefusedError(problem, { code: "InvalidRequest" }));
   }
 }
+
+// src/connections/error-policy.ts
+var CODES = [
+  ["temporary", ["RateLimited", "SlowConsumer", "Overloaded", "Unavailable", "Timeout", "InternalError"]],
+  ["unauthorized", ["Forbidden", void 0]],
+  ["unauthenticated", ["Unauthenticated", "TokenExpired"]],
+  ["final", ["InvalidRequest", "InvalidMeta", "InvalidPayload", "TooLarge", "ReservedName", "AlreadyJoined"]]
+];
+var policyOf = (error) => CODES.find(([, codes]) => codes.includes(error.code))?.[0] ?? "denied";
+var isAboutCredentials = (error) => ["unauthorized", "unauthenticated"].includes(policyOf(error));
 
 // src/connections/retry-delay.ts
 var FIRST_MAX_MS = 500;
@@ -313,30 +347,6 @@ async function statusOf({ url, headers }, signal) {
   const token = /[?&]access_token=([^&#]+)/.exec(url)?.[1];
   return (await (token ? send({ Authorization: `Bearer ${decodeURIComponent(token)}` }).catch(() => send()) : send())).status;
 }
-
-// src/common/names.ts
-var NAME_BYTES_MAX = { key: 256, topic: 512 };
-var PART_NAMES_MAX = 1e3;
-var PART_BYTES_MAX = 15e3;
-var RESERVED_KEY = "__proto__";
-var byteLength = (text) => new TextEncoder().encode(text).length;
-var isValidName = (kind, name) => typeof name === "string" && name !== "" && !/\p{Surrogate}/u.test(name) && byteLength(name) <= NAME_BYTES_MAX[kind];
-function splitNames(names, previous = [[]]) {
-  const unplaced = new Set(names);
-  const parts = previous.map((part) => part.filter((name) => unplaced.delete(name)));
-  const sizes = parts.map((part) => part.reduce((sum, name) => sum + sizeOf(name), 0));
-  let index = 0;
-  for (const name of unplaced) {
-    const size = sizeOf(name);
-    while (sizes[index] && (sizes[index] + size > PART_BYTES_MAX || parts[index].length === PART_NAMES_MAX)) {
-      index++;
-    }
-    (parts[index] ??= []).push(name);
-    sizes[index] = (sizes[index] ?? 0) + size;
-  }
-  return parts;
-}
-var sizeOf = (name) => byteLength(JSON.stringify([name]));
 
 // src/common/well-formed.ts
 var wellFormed = (text) => typeof text === "string" ? text.replace(/\p{Surrogate}/gu, "\uFFFD") : text;
@@ -552,16 +562,6 @@ var Unproxied = class {
     return this.constructor.name;
   }
 };
-
-// src/connections/error-policy.ts
-var CODES = [
-  ["temporary", ["RateLimited", "SlowConsumer", "Overloaded", "Unavailable", "Timeout", "InternalError"]],
-  ["unauthorized", ["Forbidden", void 0]],
-  ["unauthenticated", ["Unauthenticated", "TokenExpired"]],
-  ["final", ["InvalidRequest", "InvalidMeta", "InvalidPayload", "TooLarge", "ReservedName", "AlreadyJoined"]]
-];
-var policyOf = (error) => CODES.find(([, codes]) => codes.includes(error.code))?.[0] ?? "denied";
-var isAboutCredentials = (error) => ["unauthorized", "unauthenticated"].includes(policyOf(error));
 
 // src/subscriptions/topic-request.ts
 var TopicRequest = class {
@@ -2978,8 +2978,8 @@ var FriendsList = class extends Unproxied {
   #log;
   #listeners;
   #addedKeys = /* @__PURE__ */ new Set();
-  // Kept apart, so that the application and its React hooks cannot remove each other's keys.
-  #hookKeys = [];
+  // Kept apart, so that the application, its React hooks and its elements cannot remove each other's keys.
+  #keysByStore = /* @__PURE__ */ new Map();
   /** @internal */
   constructor(connection, reconciler, log) {
     super();
@@ -3043,8 +3043,12 @@ var FriendsList = class extends Unproxied {
     return times;
   }
   /** @internal */
-  setHookKeys(keys) {
-    this.#hookKeys = this.#validKeys(keys);
+  setHookKeys(keys, store = this) {
+    if (keys.length > 0) {
+      this.#keysByStore.set(store, this.#validKeys(keys));
+    } else {
+      this.#keysByStore.delete(store);
+    }
     this.#keysChanged();
   }
   /** @param others The other events that report this error. */
@@ -3053,7 +3057,7 @@ var FriendsList = class extends Unproxied {
     this.#listeners.emit("error", error);
   }
   #keysChanged() {
-    this.subscription.setKeys(/* @__PURE__ */ new Set([...this.#addedKeys, ...this.#hookKeys]));
+    this.subscription.setKeys(/* @__PURE__ */ new Set([...this.#addedKeys, ...[...this.#keysByStore.values()].flat()]));
   }
   /** The server would reject the whole list for one invalid key, without naming it. */
   #validKeys(keys) {
@@ -3919,10 +3923,12 @@ export {
   Listeners,
   Log,
   LookupView,
+  NAME_BYTES_MAX,
   NO_GROUPS,
   PageView,
   Presence,
   PresenceClient,
+  RESERVED_KEY,
   RefusedError,
   Retry,
   ScrollFollower,
@@ -3933,18 +3939,23 @@ export {
   VERSION,
   View,
   ViewContent,
+  byteLength,
   callTokenCallback,
   checkRowHeight,
   coalesce,
   describeUnknown,
+  isAboutCredentials,
+  isValidName,
   layOut,
   logUnknown,
   namesIn,
   onDeadline,
   passive,
+  policyOf,
   previewOf,
   requireArray,
   retryDelay,
+  splitNames,
   statusAfter,
   withConnectTimeout,
   withDeadline

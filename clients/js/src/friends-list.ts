@@ -24,8 +24,8 @@ export class FriendsList extends Unproxied {
   readonly #listeners: Listeners<FriendsEvents>;
   readonly #addedKeys = new Set<string>();
 
-  // Kept apart, so that the application and its React hooks cannot remove each other's keys.
-  #hookKeys: readonly string[] = [];
+  // Kept apart, so that the application, its React hooks and its elements cannot remove each other's keys.
+  readonly #keysByStore = new Map<object, readonly string[]>();
 
   /** @internal */
   constructor(connection: Connection, reconciler: Reconciler, log: Log) {
@@ -101,8 +101,13 @@ export class FriendsList extends Unproxied {
   }
 
   /** @internal */
-  setHookKeys(keys: readonly string[]): void {
-    this.#hookKeys = this.#validKeys(keys);
+  setHookKeys(keys: readonly string[], store: object = this): void {
+    if (keys.length > 0) {
+      this.#keysByStore.set(store, this.#validKeys(keys));
+    } else {
+      this.#keysByStore.delete(store);
+    }
+
     this.#keysChanged();
   }
 
@@ -113,7 +118,7 @@ export class FriendsList extends Unproxied {
   }
 
   #keysChanged(): void {
-    this.subscription.setKeys(new Set([...this.#addedKeys, ...this.#hookKeys]));
+    this.subscription.setKeys(new Set([...this.#addedKeys, ...[...this.#keysByStore.values()].flat()]));
   }
 
   /** The server would reject the whole list for one invalid key, without naming it. */

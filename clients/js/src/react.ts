@@ -14,13 +14,13 @@ import { callTokenCallback } from "./connections/token-source.js";
 import {
   type CountsSnapshot, type GroupedPageSnapshot, type KeysSnapshot, reuseIfEqual, snapshotOfView, type SubscriptionState,
   type ViewRequest,
-} from "./react/hook-views.js";
+} from "./store/hook-views.js";
 import { watchIdle } from "./react/idle.js";
 import { MetaFilter } from "./react/meta-filter.js";
-import { PresenceStore } from "./react/presence-store.js";
+import { PresenceStore } from "./store/presence-store.js";
 import { RetriedCallback } from "./react/retried-callback.js";
-import { type HookRequest, LOADING, type Mode, type TopicSnapshot } from "./react/shared-topic.js";
-import { TypingIndicator, type TypingPayload } from "./react/typing-indicator.js";
+import { type HookRequest, LOADING, type Mode, type TopicSnapshot } from "./store/shared-topic.js";
+import { TypingIndicator, type TypingPayload } from "./store/typing-indicator.js";
 import { statusAfter } from "./subscriptions/retry.js";
 import { PresenceClient } from "./presence-client.js";
 import { checkRowHeight, FIRST_RANGE, layOut, type ListContent, type ListOptions, ScrollFollower } from "./scroll-follower.js";
@@ -28,9 +28,9 @@ import { previewOf, requireArray } from "./views.js";
 
 export type {
   CountsSnapshot, GroupedPageSnapshot, KeysSnapshot, PageSnapshot, SubscriptionState, ViewSnapshot,
-} from "./react/hook-views.js";
+} from "./store/hook-views.js";
 export type { ListOptions, ListRow } from "./scroll-follower.js";
-export type { PresenceSnapshot, TopicSnapshot } from "./react/shared-topic.js";
+export type { PresenceSnapshot, TopicSnapshot } from "./store/shared-topic.js";
 export type { PresenceUser } from "./common/types.js";
 
 // A render this soon after a presence event may be its result, through a parent component or an effect.

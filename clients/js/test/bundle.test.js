@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
+import { gzipSync } from "node:zlib";
 import { build } from "esbuild";
 import * as client from "../dist/index.js";
 import * as hooks from "../dist/react.js";
@@ -22,6 +23,13 @@ test("hooks.js has every hook, and imports the client from index.js instead of c
   const options = { bundle: true, format: "esm", packages: "external", write: false, metafile: true };
   const { metafile } = await build({ ...options, entryPoints: [fileURLToPath(new URL("hooks.js", FOLDER))] });
   assert.deepEqual(Object.values(metafile.outputs)[0].exports.sort(), Object.keys(hooks));
-  assert.deepEqual(react.match(/^\/\/ src\/.*/gm).filter(source => !source.startsWith("// src/react")), []);
+  assert.deepEqual(react.match(/^\/\/ src\/.*/gm).filter(source => !/^\/\/ src\/(react|store)/.test(source)), []);
   assert.match(react, /^"use client";/);
+});
+
+test("elements.js imports nothing, loads without a DOM, and has at most 50 KB gzipped", async () => {
+  const text = readFileSync(new URL("elements.js", FOLDER), "utf8");
+  assert.doesNotMatch(text, /\bimport\s*[("{*]/);
+  assert.deepEqual(Object.keys(await import(new URL("elements.js", FOLDER))), [...Object.keys(client), "configure"].sort());
+  assert.ok(gzipSync(text).length <= 50_000, `${gzipSync(text).length} bytes`);
 });

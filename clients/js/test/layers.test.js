@@ -8,9 +8,9 @@ import { test } from "node:test";
 const SOURCES = new URL("../src/", import.meta.url);
 
 // Lowest first. The public classes are in the root folder.
-const LAYERS = ["common", "connections", "subscriptions", ".", "react"];
+const LAYERS = ["common", "connections", "subscriptions", ".", "store", "react", "elements"];
 
-const layerOf = file => LAYERS.indexOf(file === "react.ts" ? "react" : posix.dirname(file));
+const layerOf = file => LAYERS.indexOf(["react.ts", "elements.ts"].includes(file) ? posix.basename(file, ".ts") : posix.dirname(file));
 const files = readdirSync(SOURCES, { recursive: true }).filter(file => file.endsWith(".ts")).map(file => file.replaceAll("\\", "/"));
 const imports = new Map(files.map(file => [file, importsOf(file)]));
 

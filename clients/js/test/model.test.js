@@ -20,7 +20,7 @@ Error.stackTraceLimit = 2;
 
 async function convergence(folder) {
   const load = file => import(pathToFileURL(join(folder, file)));
-  const library = Object.assign({}, ...(await Promise.all(["index.js", "react/presence-store.js", "react/hook-views.js"].map(load))));
+  const library = Object.assign({}, ...(await Promise.all(["index.js", "store/presence-store.js", "store/hook-views.js"].map(load))));
   const jitters = fc.noShrink(fc.array(fc.integer({ min: 1, max: 99 }), { minLength: 7, maxLength: 7 }));
 
   // Most tokens outlast the history, because a renewal or an expiry would repair a client that has diverged.

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { createElement } from "react";
 import { renderToString } from "react-dom/server";
 import { PresenceClient } from "../dist/index.js";
-import { PresenceStore } from "../dist/react/presence-store.js";
+import { PresenceStore } from "../dist/store/presence-store.js";
 import { RetriedCallback } from "../dist/react/retried-callback.js";
 import { PresenceProvider, useIdle, usePresence, usePresenceCounts, usePresenceKeys, usePresencePage, useTyping } from "../dist/react.js";
 import { FakeHub } from "./support/fake-hub.js";

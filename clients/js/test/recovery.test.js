@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { randomUUID } from "node:crypto";
 import { test } from "node:test";
 import { Presence, PresenceClient } from "../dist/index.js";
-import { PresenceStore } from "../dist/react/presence-store.js";
+import { PresenceStore } from "../dist/store/presence-store.js";
 import { sleep } from "./support/network.js";
 import { record, setUp } from "./support/scenario.js";
 

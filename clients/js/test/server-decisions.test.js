@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SharedTopic } from "../dist/react/shared-topic.js";
+import { SharedTopic } from "../dist/store/shared-topic.js";
 import { record, setUp } from "./support/scenario.js";
 
 test("a slow call of the application completes while an update waits behind it", async t => {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { TypingIndicator } from "../dist/react/typing-indicator.js";
+import { TypingIndicator } from "../dist/store/typing-indicator.js";
 import { useVirtualTime } from "./support/model-server.js";
 
 function setUp(t) {

@@ -6,9 +6,9 @@ import { randomUUID } from "node:crypto";
 import { createRequire } from "node:module";
 import { HttpTransportType, HubConnectionBuilder, LogLevel } from "@microsoft/signalr";
 import fc from "fast-check";
-import { snapshotOfView } from "../../dist/react/hook-views.js";
+import { snapshotOfView } from "../../dist/store/hook-views.js";
 import { Presence, PresenceClient } from "../../dist/index.js";
-import { PresenceStore } from "../../dist/react/presence-store.js";
+import { PresenceStore } from "../../dist/store/presence-store.js";
 import { histories, History } from "./history.js";
 import { decode, encode, signToken, sleep } from "./network.js";
 

@@ -3,7 +3,7 @@ import type { FriendsList } from "../friends-list.js";
 import type { Reconciler, Step, Subscription } from "../subscriptions/reconciler.js";
 import { Retry } from "../subscriptions/retry.js";
 
-// Keeps the last-seen times of offline friends up to date for the React hooks, with one query for all the keys that lack one. The client's
+// Keeps the last-seen times of offline friends up to date for one store, with one query for all the keys that lack one. The client's
 // sync loop, `Reconciler`, calls `nextStep` for the next server call, `reset` on a disconnect, and `publish` to report to the application.
 export class LastSeenTimes implements Subscription {
   readonly retries: readonly Retry[];
@@ -25,7 +25,11 @@ export class LastSeenTimes implements Subscription {
     friends.addListener("change", key => this.#entries.has(key) && this.#entries.set(key, {}));
 
     // The server resends the whole friends list when it hides or reveals an offline key, which then loses or regains its time.
-    friends.subscription.onState = () => this.reset();
+    const resetOtherStores = friends.subscription.onState;
+    friends.subscription.onState = () => {
+      resetOtherStores();
+      this.reset();
+    };
     reconciler.subscriptions.add(this);
   }
 

@@ -13,8 +13,8 @@ import { type HookRequest, LOADING, type Mode, MODES, SharedTopic, type TopicSna
 const PROBE_DELAY_MS = 10;
 
 /**
- * Records what the mounted React components need, and makes that the desired state of one client in a microtask. StrictMode and changed
- * props remove a request and add it back synchronously, so the server sees neither. Creating a store has no side effects.
+ * Records what React components or custom elements need, and makes that the desired state of one client in a microtask. StrictMode and
+ * changed props remove a request and add it back synchronously, so the server sees neither. Creating a store has no side effects.
  */
 export class PresenceStore {
   /** Undefined until the provider has mounted. */
@@ -159,7 +159,7 @@ export class PresenceStore {
 
   #stop(): void {
     this.client?.stop().catch(this.log.error);
-    this.client?.friends.setHookKeys([]);
+    this.client?.friends.setHookKeys([], this);
     this.lastSeen?.setKeys([]);
     this.#topics.closeAll();
     this.views.closeAll();
@@ -173,7 +173,7 @@ export class PresenceStore {
     const json = JSON.stringify(requests);
     if (json !== this.#hookKeysJson) {
       this.#hookKeysJson = json;
-      client.friends.setHookKeys(requests.flatMap(request => request.keys));
+      client.friends.setHookKeys(requests.flatMap(request => request.keys), this);
       this.lastSeen?.setKeys(requests.flatMap(request => (request.withLastSeen ? request.keys : [])));
     }
   }

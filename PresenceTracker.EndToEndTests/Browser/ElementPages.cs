@@ -1,0 +1,50 @@
+using System.Security.Claims;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.FileProviders;
+using Microsoft.Playwright;
+
+namespace PresenceTracker.EndToEndTests.Browser;
+
+/// <summary>Serves and inspects pages with the custom elements.</summary>
+internal static class ElementPages
+{
+    public static void ServeScripts(WebApplication app)
+    {
+        var scripts = new PhysicalFileProvider(Path.Combine(Repository.Root, "PresenceTracker.SignalR", "wwwroot"));
+        app.Lifetime.ApplicationStopped.Register(scripts.Dispose);
+        app.UseStaticFiles(new StaticFileOptions { FileProvider = scripts, RequestPath = "/_content/PresenceTracker.SignalR" });
+    }
+
+    /// <summary>Reads the user ID from the cookie that <see cref="RemoteBrowser"/> sets.</summary>
+    public static void AuthenticateByCookie(WebApplication app) =>
+        app.Use(
+            (context, next) =>
+            {
+                if (context.Request.Cookies["user"] is { } user)
+                    context.User = new(new ClaimsIdentity([new Claim(ClaimTypes.NameIdentifier, user)], "cookie"));
+                return next(context);
+            }
+        );
+
+    /// <param name="labels">For each element of the page, its avatars' labels, separated by commas.</param>
+    public static Task ShowsAvatarsAsync(this IPage page, params string[] labels)
+    {
+        const string Read = """
+            [...document.querySelectorAll("presence-avatars")]
+              .map(element => [...element.shadowRoot?.querySelectorAll("[role=img]") ?? []].map(avatar => avatar.ariaLabel).join(", "))
+              .join(" | ")
+            """;
+        var expected = string.Join(" | ", labels);
+        return Eventually.HoldsAsync($"the avatars '{expected}'", Expect.WaitTimeout, async () =>
+            await page.EvaluateAsync<string>(Read) is var shown && shown == expected ? null : $"'{shown}'"
+        );
+    }
+
+    /// <param name="error">A part of the error's message.</param>
+    public static async Task HasStateAsync(this IPage page, string selector, string state, string error = "")
+    {
+        var element = page.Locator(selector);
+        await Assertions.Expect(element).ToHaveJSPropertyAsync("state", state);
+        Assert.Contains(error, await element.EvaluateAsync<string>("element => element.error?.message ?? ''"), StringComparison.Ordinal);
+    }
+}

@@ -1,0 +1,1638 @@
+// src/elements/attributes.ts
+import { isValidName, NAME_BYTES_MAX, RESERVED_KEY } from "./index.js";
+function invalidAttribute(element, name, expected) {
+  const value = element.getAttribute(name);
+  const problem = value === null ? `Missing attribute ${name}` : `Invalid attribute ${name}=${JSON.stringify(value.slice(0, 100))}`;
+  return new TypeError(`${problem} on <${element.localName}>. Expected ${expected}.`);
+}
+function readName(element, name, kind) {
+  const value = element.getAttribute(name) ?? "";
+  if (!isValidName(kind, value) || value === RESERVED_KEY) {
+    throw invalidAttribute(element, name, `a ${kind} of 1 to ${NAME_BYTES_MAX[kind]} bytes, other than ${RESERVED_KEY}`);
+  }
+  return value;
+}
+var isSet = (element, name) => !/^\s*false\s*$/i.test(element.getAttribute(name) ?? "false");
+function readFlag(element, name) {
+  if (!["", "true", "false", name].includes(element.getAttribute(name)?.trim().toLowerCase() ?? "")) {
+    throw invalidAttribute(element, name, '"true", "false" or no value');
+  }
+  return isSet(element, name);
+}
+function readInteger(element, name, max) {
+  const text = element.getAttribute(name)?.trim();
+  if (text && !(/^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= max)) {
+    throw invalidAttribute(element, name, `an integer from 1 to ${max}`);
+  }
+  return text ? Number(text) : void 0;
+}
+function readObject(element, name) {
+  try {
+    const value = JSON.parse(element.getAttribute(name)?.trim() || "null");
+    if (typeof value === "object" && !Array.isArray(value)) {
+      return value ?? void 0;
+    }
+  } catch {
+  }
+  throw invalidAttribute(element, name, 'a JSON object, such as {"name":"Ann"}');
+}
+
+// src/elements/dom.ts
+var styleSheets = /* @__PURE__ */ new Map();
+function styleSheetOf(css) {
+  if (!styleSheets.has(css)) {
+    styleSheets.set(css, new CSSStyleSheet()).get(css).replaceSync(css);
+  }
+  return styleSheets.get(css);
+}
+function createPart(name, attributes = {}, ...children) {
+  const part = document.createElement("span");
+  Object.entries({ part: name, class: name, ...attributes }).forEach(([attribute, value]) => part.setAttribute(attribute, value));
+  part.append(...children);
+  return part;
+}
+function setText(node, text) {
+  if (node.textContent !== text) {
+    node.textContent = text;
+  }
+}
+function setChildren(parent, children) {
+  Array.from(parent.children).forEach((child) => children.includes(child) || child.remove());
+  children.forEach((child, index) => parent.children[index] === child || parent.insertBefore(child, parent.children[index] ?? null));
+}
+
+// src/elements/language.ts
+var RIGHT_TO_LEFT = /[\p{sc=Arabic}\p{sc=Hebrew}\p{sc=Syriac}\p{sc=Thaana}\p{sc=Nko}\p{sc=Adlam}]/u;
+var ALPHABETIC = /^[\d\p{Cased}\p{sc=Arabic}\p{sc=Hebrew}]/u;
+var UNITS = [["year", 31536e3], ["month", 2628e3], ["day", 86400], ["hour", 3600], ["minute", 60]];
+function localeOf(element) {
+  const tag = element.closest("[lang]")?.getAttribute("lang");
+  const root = element.getRootNode();
+  try {
+    return tag ? Intl.getCanonicalLocales(tag.replace("_", "-"))[0] : root instanceof ShadowRoot ? localeOf(root.host) : "en";
+  } catch {
+    return "en";
+  }
+}
+var formatList = (items, locale) => new Intl.ListFormat(locale).format(items);
+function formatAgo(time, locale) {
+  const seconds = (Date.now() - time.getTime()) / 1e3;
+  const unit = UNITS.find(([, length]) => seconds >= length);
+  return unit && new Intl.RelativeTimeFormat(locale).format(-Math.floor(seconds / unit[1]), unit[0]);
+}
+function withNames(names, toSentence) {
+  const sentence = toSentence(names);
+  return RIGHT_TO_LEFT.test(sentence) ? toSentence(names.map((name) => `\u2068${name}\u2069`)) : sentence;
+}
+function initialsOf(name, locale) {
+  const words = name.replace(/(?!^)\(.*\)/, "").match(/[\p{L}\p{N}]\S*/gu) ?? [name];
+  const [first = "", last = ""] = [words[0], words.slice(1).at(-1)].map((word) => word && firstCharacterOf(word.toLocaleUpperCase(locale)));
+  return ALPHABETIC.test(first) && ALPHABETIC.test(last) ? `${first}${RIGHT_TO_LEFT.test(first) ? "\u200C" : ""}${last}` : first;
+}
+var firstCharacterOf = (word) => new Intl.Segmenter().segment(word).containing(0).segment;
+
+// src/elements/page.ts
+import { coalesce as coalesce2 } from "./index.js";
+import { Log as Log2 } from "./index.js";
+
+// src/elements/connector.ts
+import { PresenceClient } from "./index.js";
+
+// src/elements/shared-connection.ts
+import { ConnectionLostError as ConnectionLostError2 } from "./index.js";
+
+// src/store/presence-store.ts
+import { coalesce } from "./index.js";
+import { ConnectionLostError } from "./index.js";
+import { passive } from "./index.js";
+import { Log } from "./index.js";
+import { retryDelay } from "./index.js";
+
+// src/store/hook-views.ts
+import { NO_GROUPS } from "./index.js";
+var viewIdOf = (request) => request.kind === "page" ? `page ${request.hookId} ${request.topic}` : request.kind === "keys" ? `keys ${request.topic}` : `counts ${request.preview}`;
+function openView(client, request) {
+  if (request.kind === "page") {
+    return client.watchPage(request.topic, request.range);
+  }
+  return request.kind === "keys" ? client.watchKeys(request.topic, []) : client.watchCounts([], { preview: request.preview });
+}
+function updateView(view, requests) {
+  const request = requests[0];
+  const names = requests.flatMap((each) => each.kind === "page" ? [] : each.names);
+  if (request.kind === "page") {
+    view.setRange(request.range);
+  } else if (request.kind === "keys") {
+    view.setKeys(names);
+  } else {
+    view.setTopics(names);
+  }
+}
+
+// src/store/last-seen-times.ts
+import { Retry } from "./index.js";
+var LastSeenTimes = class {
+  retries;
+  error;
+  #friends;
+  #reconciler;
+  #notify;
+  #retry;
+  // `isConfirmed`: no query is needed. An outdated entry is replaced by a new object, so a reply that was in flight then has no effect.
+  #entries = /* @__PURE__ */ new Map();
+  constructor(friends, reconciler, notify) {
+    this.#friends = friends;
+    this.#reconciler = reconciler;
+    this.#notify = notify;
+    this.#retry = new Retry(reconciler);
+    this.retries = [this.#retry];
+    friends.addListener("change", (key) => this.#entries.has(key) && this.#entries.set(key, {}));
+    const resetOtherStores = friends.subscription.onState;
+    friends.subscription.onState = () => {
+      resetOtherStores();
+      this.reset();
+    };
+    reconciler.subscriptions.add(this);
+  }
+  get(key) {
+    return this.#entries.get(key)?.time;
+  }
+  /** @param keys Keys that are also on the friends list. */
+  setKeys(keys) {
+    if (keys.some((key) => !this.#entries.has(key))) {
+      this.#retry.restart();
+    }
+    this.#entries = new Map(keys.map((key) => [key, this.#entries.get(key) ?? {}]));
+  }
+  reset() {
+    this.#entries.forEach(({ time }, key) => this.#entries.set(key, { time }));
+  }
+  /** Servers before 0.5 send no event when they hide or reveal an offline key. */
+  accessMayHaveChanged() {
+    this.reset();
+  }
+  nextStep() {
+    const keys = this.#missingKeys;
+    const run = async () => {
+      const entries = new Map(this.#entries);
+      const times = await this.#friends.lastSeen(...keys);
+      keys.forEach((key) => Object.assign(entries.get(key), { time: times.get(key), isConfirmed: true }));
+      this.#notify();
+    };
+    const isDue = keys.length > 0 && this.#retry.isDue && this.#friends.subscription.hasState;
+    return isDue ? { kind: "change", run, rejected: (error) => this.#retry.revoked(error) } : void 0;
+  }
+  /** Also drops the times of keys that the server now rejects, except while disconnected or resubscribing on another node. */
+  publish() {
+    if (this.#missingKeys.length === 0) {
+      this.#retry.clear();
+    }
+    const hasRejections = this.#reconciler.session && !this.#reconciler.isRestoring && this.#friends.error;
+    const denied = hasRejections ? [...this.#entries.keys()].filter((key) => this.get(key) && !this.#friends.subscription.serves(key)) : [];
+    denied.forEach((key) => this.#entries.set(key, {}));
+    if (denied.length > 0 || this.error !== this.#retry.error) {
+      this.error = this.#retry.error;
+      this.#notify();
+    }
+  }
+  /** Omits keys that the server does not let this client watch, because one of them would fail the whole query. */
+  get #missingKeys() {
+    const { online, subscription } = this.#friends;
+    return [...this.#entries.keys()].filter((key) => !this.#entries.get(key).isConfirmed && !online.has(key) && subscription.serves(key));
+  }
+};
+
+// src/store/resource-pool.ts
+var ResourcePool = class {
+  /** Oldest first. A change takes effect at the next `apply`. */
+  requests = /* @__PURE__ */ new Set();
+  #idOf;
+  #resources = /* @__PURE__ */ new Map();
+  constructor(idOf) {
+    this.#idOf = idOf;
+  }
+  get(request) {
+    return this.#resources.get(this.#idOf(request));
+  }
+  /** Opens the missing resources, updates each with its requests (oldest first), and then closes those that have none. */
+  apply(open, update) {
+    const groups = /* @__PURE__ */ new Map();
+    for (const request of this.requests) {
+      const id = this.#idOf(request);
+      this.#resources.set(id, this.#resources.get(id) ?? open(request));
+      groups.set(id, groups.get(id) ?? []).get(id).push(request);
+    }
+    groups.forEach((requests, id) => update(this.#resources.get(id), requests));
+    this.closeAll({ except: groups });
+  }
+  closeAll({ except } = {}) {
+    for (const [id, resource] of this.#resources) {
+      if (!except?.has(id)) {
+        this.#resources.delete(id);
+        resource.close();
+      }
+    }
+  }
+};
+
+// src/store/shared-topic.ts
+import { TopicRequest } from "./index.js";
+var MODES = {
+  join: { isPresent: true, feed: "list", sameDataAs: "watch" },
+  joinCount: { isPresent: true, feed: "count", sameDataAs: "watchCount" },
+  track: { isPresent: true, feed: void 0, sameDataAs: "track" },
+  watch: { isPresent: false, feed: "list", sameDataAs: "join" },
+  watchCount: { isPresent: false, feed: "count", sameDataAs: "joinCount" },
+  listen: { isPresent: false, feed: void 0, sameDataAs: "listen" }
+};
+var LOADING = { users: [], count: 0, isLoading: true, error: void 0, status: "pending" };
+var SharedTopic = class {
+  snapshot = LOADING;
+  #topic;
+  #log;
+  #request;
+  #notify;
+  #hooks = [];
+  #users = LOADING.users;
+  #isDenied = false;
+  constructor({ topics, internalLog: log }, { topic: name, mode }, notify) {
+    const topic = this.#topic = topics.getOrAdd(name);
+    this.#log = log;
+    this.#notify = notify;
+    this.#request = new TopicRequest(
+      { ...MODES[mode], isDeclarative: true },
+      // Retry after a rejection, because a hook has no promise to reject.
+      {
+        synced: () => this.#synced(),
+        statusChanged: () => {
+          log.failure(`The subscription to ${JSON.stringify(name)}`, this.#request.error, { isObserved: false });
+          this.#isDenied = this.#request.error !== void 0 && !topic.serves(this.#request);
+          this.#publish();
+        },
+        message: (message) => this.#hooks.forEach((hook) => log.guard(() => hook.onMessage?.(message))),
+        messagesMissed: () => this.#hooks.forEach((hook) => log.guard(() => hook.onMissed?.())),
+        subscribed: () => this.#reportSubscribed(this.#hooks)
+      }
+    );
+    this.#request.wantsMessages = mode === "listen";
+  }
+  /** Subscribes, or sends a changed key or meta, unless the request has ended (`closedBy`). `hooks` is newest first; the newest wins. */
+  apply(hooks) {
+    const key = hooks.find((hook) => hook.key !== void 0)?.key;
+    const metaJson = hooks.find((hook) => hook.metaJson !== void 0)?.metaJson;
+    const isChanged = this.#hooks.length === 0 || key !== this.#request.key || metaJson !== this.#request.metaJson;
+    const added = hooks.filter((hook) => hook.onSubscribed && !this.#hooks.includes(hook));
+    this.#hooks = hooks;
+    if (this.#request.isSubscribed) {
+      this.#reportSubscribed(added);
+    }
+    if (isChanged && !this.#request.closedBy) {
+      this.#topic.put(Object.assign(this.#request, { key, metaJson }));
+    }
+  }
+  close() {
+    if (!this.#request.closedBy) {
+      this.#topic.remove(this.#request, new Error("The component was unmounted.")).catch(this.#log.error);
+    }
+  }
+  #reportSubscribed(hooks) {
+    hooks.forEach((hook) => this.#log.guard(() => hook.onSubscribed?.()));
+  }
+  #synced() {
+    if (this.#request.feed === "list") {
+      const { entries } = this.#topic.data;
+      this.#users = Object.keys(entries).sort().map((key) => ({ ...entries[key], key }));
+    }
+    this.#publish();
+  }
+  #publish() {
+    const { status, error, hasData } = this.#request;
+    const { users, count } = hasData && !this.#isDenied ? { users: this.#users, count: this.#topic.data.count } : LOADING;
+    const next = { users, count, isLoading: !hasData && !error, error, status };
+    if (Object.keys(next).some((field) => next[field] !== this.snapshot[field])) {
+      this.snapshot = next;
+      this.#notify();
+    }
+  }
+};
+
+// src/store/presence-store.ts
+var PROBE_DELAY_MS = 10;
+var PresenceStore = class {
+  /** Undefined until the provider has mounted. */
+  client;
+  lastSeen;
+  views = new ResourcePool(viewIdOf);
+  /** When the components were last notified, by performance.now(). `usePresence` takes a render soon after as caused by the store. */
+  notifiedAt = -Infinity;
+  /** Counts the extra renders that `requestProbe` has caused, so that `usePresence` can recognize them. */
+  probes = 0;
+  /** The log of the latest client. */
+  log = new Log();
+  #createClient;
+  #listeners = /* @__PURE__ */ new Set();
+  // What the components need, oldest first. A pool opens one resource for all requests with the same id, and closes it after the last.
+  #providers = /* @__PURE__ */ new Set();
+  #topics = new ResourcePool(({ topic, mode }) => `${mode} ${topic}`);
+  #keyRequests = /* @__PURE__ */ new Set();
+  #hookKeysJson = "[]";
+  #schedule = coalesce(() => this.#apply());
+  #tokenTimer;
+  #tokenAttempts = 0;
+  constructor(createClient) {
+    this.#createClient = createClient;
+  }
+  subscribe = (listener) => {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  };
+  /** Keeps the client running until the returned function is called. */
+  open() {
+    return this.#add(this.#providers, {});
+  }
+  /** Joins, watches or listens to the topic until the returned function is called. */
+  addTopic(request) {
+    return this.#add(this.#topics.requests, request);
+  }
+  /** Keeps the request in a view until the returned function is called. */
+  addView(request) {
+    return this.#add(this.views.requests, request);
+  }
+  /** Tracks whether the keys (user IDs) are online, until the returned function is called. */
+  addKeys(keys, { withLastSeen = false } = {}) {
+    return this.#add(this.#keyRequests, { keys, withLastSeen });
+  }
+  snapshotOf(topic, mode) {
+    const counterpart = this.#topics.get({ topic, mode: MODES[mode].sameDataAs })?.snapshot;
+    return this.#topics.get({ topic, mode })?.snapshot ?? (counterpart && !counterpart.error ? counterpart : LOADING);
+  }
+  isOnline(key) {
+    return this.client?.friends.online.has(key) ?? false;
+  }
+  async send(topic, name, payload) {
+    await void 0;
+    if (!this.client) {
+      throw new ConnectionLostError("The client is not connected.");
+    }
+    await this.client.topics.send(topic, name, payload ?? null);
+  }
+  // Publishing a meta causes a render, so a meta like `{ at: Date.now() }` would be published forever. If a meta changes in such a render,
+  // `usePresence` first asks here for an extra render (a probe). A real change keeps its value in that one, while a timestamp does not.
+  requestProbe = coalesce(() => {
+    this.probes++;
+    this.#notify();
+  }, (run) => setTimeout(run, PROBE_DELAY_MS));
+  /** Tries a new access token callback if a subscription lacks access. Backs off, because an inline callback changes in every render. */
+  tokenCallbackChanged() {
+    if (!this.client?.reconciler.needsCredentials) {
+      this.#tokenAttempts = 0;
+      return;
+    }
+    this.#tokenTimer ??= setTimeout(() => {
+      this.#tokenTimer = void 0;
+      this.client?.checkForNewToken();
+    }, retryDelay(this.#tokenAttempts++, Math.random()));
+  }
+  #add(requests, request) {
+    requests.add(request);
+    this.#schedule();
+    return () => {
+      requests.delete(request);
+      this.#schedule();
+    };
+  }
+  /** `run` holds back hub calls until all changes are made. `hooks` are a topic's requests, which `shared` needs newest first. */
+  #apply() {
+    if (this.#providers.size === 0) {
+      this.#stop();
+      return;
+    }
+    const client = this.client ??= this.#start();
+    client.reconciler.run(() => {
+      this.#topics.apply((request) => new SharedTopic(client, request, this.#notify), (shared, hooks) => shared.apply(hooks.reverse()));
+      this.#applyKeys(client);
+      this.views.apply((request) => this.#observe(openView(client, request)), updateView);
+    });
+  }
+  /** `passive` marks a listener as the library's own, so that it does not count as the application handling errors. */
+  #start() {
+    const client = this.#createClient();
+    this.log = client.internalLog;
+    this.lastSeen = new LastSeenTimes(client.friends, client.reconciler, this.#notify);
+    client.addListener("status", passive(this.#notify));
+    this.#observe(client.friends);
+    if (client.status === "stopped") {
+      client.start();
+    }
+    this.#notify();
+    return client;
+  }
+  #observe(source) {
+    source.addListener("change", this.#notify);
+    source.addListener("status", passive(this.#notify));
+    return source;
+  }
+  #stop() {
+    this.client?.stop().catch(this.log.error);
+    this.client?.friends.setHookKeys([], this);
+    this.lastSeen?.setKeys([]);
+    this.#topics.closeAll();
+    this.views.closeAll();
+    this.#hookKeysJson = "[]";
+    clearTimeout(this.#tokenTimer);
+    this.client = this.lastSeen = this.#tokenTimer = void 0;
+  }
+  #applyKeys(client) {
+    const requests = [...this.#keyRequests];
+    const json = JSON.stringify(requests);
+    if (json !== this.#hookKeysJson) {
+      this.#hookKeysJson = json;
+      client.friends.setHookKeys(requests.flatMap((request) => request.keys), this);
+      this.lastSeen?.setKeys(requests.flatMap((request) => request.withLastSeen ? request.keys : []));
+    }
+  }
+  /** Notifies once for all the changes of an event. Otherwise a state with n friends would evaluate n hooks n times. */
+  #notify = coalesce(() => {
+    this.notifiedAt = performance.now();
+    this.#listeners.forEach((listener) => listener());
+  });
+};
+
+// src/elements/own-user-id.ts
+import { policyOf } from "./index.js";
+import { Retry as Retry2 } from "./index.js";
+var OwnUserId = class {
+  retries;
+  /** Undefined until the first reply; null for an anonymous user. */
+  value;
+  #log;
+  #notify;
+  #isConfirmed = false;
+  constructor(reconciler, log, notify) {
+    this.retries = [new Retry2(reconciler)];
+    this.#log = log;
+    this.#notify = notify;
+    reconciler.run(() => reconciler.subscriptions.add(this));
+  }
+  nextStep() {
+    const [retry] = this.retries;
+    const step = {
+      kind: "change",
+      run: async (session) => this.#confirm(await session.invoke("GetPresenceUserId")),
+      rejected: (error) => {
+        this.#log.failure("Looking up the current user (set the user attribute to avoid that)", error, { isObserved: false });
+        this.#confirm(this.value);
+        if (policyOf(error) === "temporary") {
+          this.reset();
+          retry.revoked(error);
+        }
+      }
+    };
+    return !this.#isConfirmed && retry.isDue ? step : void 0;
+  }
+  reset() {
+    this.#isConfirmed = false;
+  }
+  publish() {
+    if (this.#isConfirmed) {
+      this.retries[0].clear();
+    }
+  }
+  #confirm(id) {
+    this.value = id ?? null;
+    this.#isConfirmed = true;
+    this.#notify();
+  }
+};
+
+// src/elements/shared-connection.ts
+var LEAVE_TIMEOUT_MS = 5e3;
+var SharedConnection = class {
+  client;
+  store;
+  observer;
+  #closeStore;
+  #requests = /* @__PURE__ */ new Map();
+  #ownUserId;
+  constructor(client, observer) {
+    this.client = client;
+    this.observer = observer;
+    this.store = new PresenceStore(() => client);
+    this.#closeStore = this.store.open();
+    this.store.subscribe(() => {
+      if (!this.isOpen) {
+        this.#requests.forEach((request) => request.isCurrent = false);
+      }
+      observer.changed();
+    });
+  }
+  /** Not the client's status, which stays `connected` in the back/forward cache. */
+  get isOpen() {
+    return this.client.reconciler.session !== void 0;
+  }
+  /** Why the connection is not open. Undefined during the first attempt. */
+  get error() {
+    const isFirstAttempt = !this.store.client || this.client.status === "connecting";
+    const closed = () => isFirstAttempt ? void 0 : new ConnectionLostError2("The client is not connected.");
+    return this.isOpen ? void 0 : this.client.error ?? closed();
+  }
+  /** Undefined until the server has replied; null for an anonymous user. */
+  requestUserId() {
+    return (this.#ownUserId ??= new OwnUserId(this.client.reconciler, this.client.internalLog, this.observer.changed)).value;
+  }
+  /** Returns the request with this ID. Calls `add` if there is none, or if its version differs. */
+  request(id, add, version) {
+    const previous = this.#requests.get(id);
+    if (previous && previous.version === version) {
+      return previous;
+    }
+    previous?.remove();
+    const request = { version, remove: add(), isCurrent: previous?.isCurrent ?? false };
+    this.#requests.set(id, request);
+    return request;
+  }
+  keepOnly(ids) {
+    for (const [id, request] of this.#requests) {
+      if (!ids.has(id)) {
+        this.#requests.delete(id);
+        request.remove();
+      }
+    }
+  }
+  /** Resolves with the server's reply, and logs a rejection. The elements' state already reports a lost connection. */
+  send(topic, name, payload) {
+    return this.store.send(topic, name, payload).catch((error) => {
+      const isObserved = error.name === "ConnectionLostError";
+      this.client.internalLog.failure(`Sending "${name}" to ${JSON.stringify(topic)}`, error, { isObserved });
+    });
+  }
+  /** Resolves when the server has confirmed the leaves, or has taken too long. */
+  async leaveAll() {
+    const { reconciler } = this.client;
+    this.keepOnly(/* @__PURE__ */ new Set());
+    await void 0;
+    const hasLeft = () => reconciler.isIdle && ![...reconciler.subscriptions].some((each) => each.nextStep()?.kind === "remove");
+    await reconciler.until(() => !this.isOpen || hasLeft(), LEAVE_TIMEOUT_MS);
+  }
+  /** Leaves first, or the user would stay listed for the leave grace. */
+  close() {
+    void this.leaveAll().then(this.#closeStore);
+  }
+};
+
+// src/elements/connector.ts
+var Connector = class {
+  current;
+  #observer;
+  // Closing one would stop the application's client, so they are kept for reuse.
+  #borrowed = /* @__PURE__ */ new WeakMap();
+  #settings;
+  #user;
+  #pendingRenewals = 0;
+  constructor(observer) {
+    this.#observer = observer;
+  }
+  /** Returns undefined while the application's client is reconnecting as the new user. */
+  connect(settings, defaultUrl, user) {
+    const { client, url, getToken } = settings;
+    const [previous, isOtherUser] = [this.#settings, user !== this.#user];
+    [this.#settings, this.#user] = [settings, user];
+    if (isOtherUser || client !== previous?.client || url !== previous?.url || !getToken !== !previous?.getToken) {
+      this.release();
+    } else if (getToken !== previous?.getToken) {
+      this.current?.store.tokenCallbackChanged();
+    }
+    if (client) {
+      this.current = this.#borrowed.get(client) ?? new SharedConnection(client, this.#observer);
+      this.#borrowed.set(client, this.current);
+      if (isOtherUser && client === previous?.client) {
+        void this.#renew(this.current);
+      }
+    } else {
+      const getLatestToken = getToken && (() => this.#settings?.getToken?.());
+      this.current ??= new SharedConnection(new PresenceClient(url ?? defaultUrl, getLatestToken), this.#observer);
+    }
+    return client && this.#pendingRenewals > 0 ? void 0 : this.current;
+  }
+  release() {
+    if (this.current && this.#borrowed.has(this.current.client)) {
+      void this.current.leaveAll();
+    } else {
+      this.current?.close();
+    }
+    this.current = void 0;
+  }
+  async #renew(connection) {
+    this.#pendingRenewals++;
+    await connection.leaveAll();
+    await connection.client.renewToken().catch(() => {
+    });
+    this.#pendingRenewals--;
+    this.#observer.changed();
+  }
+};
+
+// src/elements/reader.ts
+import { RefusedError } from "./index.js";
+var Reader = class {
+  requestIds = /* @__PURE__ */ new Set();
+  isLoading = false;
+  error;
+  #connection;
+  #user;
+  constructor(connection, user) {
+    this.#connection = connection;
+    this.#user = user;
+  }
+  join(topic, meta) {
+    this.#topic({ topic, mode: "track", key: this.#user, metaJson: JSON.stringify(meta) });
+  }
+  listen(topic) {
+    this.#topic({ topic, mode: "listen", onMessage: (message) => this.#connection.observer.received(topic, message) });
+  }
+  list(topic) {
+    return this.#topic({ topic, mode: "watch" });
+  }
+  /** The key of the page's user in the topic. The application may have joined with one, if the client is its own. */
+  ownKey(topic) {
+    const joinedAs = () => this.#connection.client.topics.getOrAdd(topic).requests.find((request) => request.key !== void 0)?.key;
+    const key = this.#user ?? joinedAs() ?? this.#connection.requestUserId();
+    this.isLoading ||= key === void 0;
+    return key ?? void 0;
+  }
+  /** Has a view of its own, which is updated immediately. */
+  page(topic, limit) {
+    const [request, view] = this.#view({ kind: "page", topic, range: { limit }, hookId: `${limit}` });
+    this.#record(request, view?.status === "active", view?.error);
+    const { users = [], total = 0 } = view ?? {};
+    return { users, count: users.length < limit ? users.length : Math.max(total, limit) };
+  }
+  /** Shares one view with all other topics, which is updated once per second. */
+  preview(topic, preview) {
+    const [request, view] = this.#view({ kind: "counts", preview, names: [topic] });
+    const [isLoaded, summary] = [view?.hasLoaded(topic), view?.select([topic]).get(topic)];
+    const denied = () => new RefusedError(`The server does not allow listing the topic ${JSON.stringify(topic)}.`, { code: "Forbidden" });
+    this.#record(request, isLoaded && view?.status !== "pending", !isLoaded ? view?.error : summary ? void 0 : denied());
+    return { users: summary?.users ?? [], count: summary?.keys ?? 0 };
+  }
+  /** Returns null if the user is not listed, and undefined until that is known. The element does not wait for it. */
+  find(topic, key) {
+    const [, view] = this.#view({ kind: "keys", topic, names: [key] });
+    this.error ??= view?.error;
+    return view?.hasLoaded(key) ? view.select([key]).get(key) ?? null : void 0;
+  }
+  status(key) {
+    const { store, client: { friends, reconciler } } = this.#connection;
+    const request = this.#request(["status", key], () => store.addKeys([key], { withLastSeen: true }));
+    const isServed = friends.subscription.serves(key);
+    const isMoving = request.isCurrent && reconciler.isRestoring;
+    this.#record(request, isServed && friends.subscription.hasState, isServed || isMoving ? void 0 : friends.error);
+    return { isOnline: store.isOnline(key), lastSeen: store.lastSeen?.get(key) };
+  }
+  #topic(wanted) {
+    const { store } = this.#connection;
+    const request = this.#request([wanted.mode, wanted.topic], () => store.addTopic(wanted), wanted.metaJson);
+    const { status, error, users } = store.snapshotOf(wanted.topic, wanted.mode);
+    this.#record(request, status === "active", error);
+    return users;
+  }
+  #view(wanted) {
+    const { store } = this.#connection;
+    return [this.#request(wanted, () => store.addView(wanted)), store.views.get(wanted)];
+  }
+  #request(identity, add, version) {
+    const id = JSON.stringify(identity);
+    this.requestIds.add(id);
+    return this.#connection.request(id, add, version);
+  }
+  /** A shared view is pending whenever another element is added to it, so a request stays current until an error or a disconnect. */
+  #record(request, isActive, error) {
+    request.isCurrent = this.#connection.isOpen && !error && (isActive || request.isCurrent);
+    this.isLoading ||= !request.isCurrent;
+    this.error ??= error;
+  }
+};
+
+// src/elements/settings.ts
+import { describeUnknown } from "./index.js";
+import { requireArray } from "./index.js";
+var ENGLISH = {
+  avatars: "Users here",
+  activity: (name, activities) => `${name} is ${activities}`,
+  more: (number) => `+${number}`,
+  moreLabel: (number) => `${number} more`,
+  online: "Online",
+  offline: "Offline",
+  lastSeen: (ago) => `Last seen ${ago}`,
+  justSeen: "Last seen just now",
+  typing: (names, count) => `${names} ${count === 1 ? "is" : "are"} typing`,
+  manyTyping: "Several people are typing"
+};
+function toSettings({ url, getToken, client, imageOrigins = [], strings = {}, ...others }) {
+  const unknown = describeUnknown(others, "url, getToken, client, imageOrigins or strings");
+  check(!unknown, unknown);
+  check(url === void 0 || url instanceof URL || typeof url === "string" && url, `Invalid url '${url}'. Expected the hub's URL.`);
+  check(!getToken || typeof getToken === "function", `Invalid getToken (${typeof getToken}). Expected a function that returns the token.`);
+  check(!client || client.reconciler, "Invalid client. Expected a PresenceClient.");
+  check(!client || !(url || getToken), "The client option cannot be combined with url or getToken. Pass them to your PresenceClient.");
+  requireArray("imageOrigins", imageOrigins);
+  for (const [name, value] of Object.entries(strings)) {
+    const expected = typeof ENGLISH[name];
+    check(expected !== "undefined", `Unknown string "${name}". Expected one of: ${Object.keys(ENGLISH).join(", ")}.`);
+    check(typeof value === expected, `Invalid strings.${name} (${typeof value}). Expected a ${expected}.`);
+  }
+  return { url: url?.toString(), getToken, client, imageOrigins: imageOrigins.map(toOrigin), strings: { ...ENGLISH, ...strings } };
+}
+function toOrigin(text) {
+  const expectation = 'Expected a scheme and a host, such as https://cdn.example.com, or "*".';
+  check(/^(\*|\s*https?:\/\/[^/*?#]+\/?\s*)$/i.test(text), `Invalid image origin '${text}'. ${expectation}`);
+  return text === "*" ? text : new URL(text).origin;
+}
+function check(condition, problem) {
+  if (!condition) {
+    throw new TypeError(problem);
+  }
+}
+
+// src/elements/viewport.ts
+var Viewport = class {
+  #changed;
+  #isNear = /* @__PURE__ */ new Map();
+  #observer;
+  constructor(changed) {
+    this.#changed = changed;
+  }
+  /** Starts observing the element. Returns undefined until the browser has laid it out. */
+  isNear(element) {
+    if (!this.#isNear.has(element)) {
+      this.#isNear.set(element, void 0);
+      (this.#observer ??= new IntersectionObserver((entries) => this.#update(entries), { rootMargin: "100%" })).observe(element);
+    }
+    return this.#isNear.get(element);
+  }
+  forget(element) {
+    this.#isNear.delete(element);
+    this.#observer?.unobserve(element);
+  }
+  #update(entries) {
+    entries.forEach(({ target, isIntersecting }) => this.#isNear.has(target) && this.#isNear.set(target, isIntersecting));
+    this.#changed();
+  }
+};
+
+// src/elements/page.ts
+var SWAP_MS = 500;
+var EAGER_ELEMENTS_MAX = 400;
+var Page = class {
+  defaultUrl = "/hubs/presence";
+  settings = toSettings({});
+  log = new Log2();
+  scheduleUpdate = coalesce2(() => this.#update());
+  #updateAfterTimers = coalesce2(this.scheduleUpdate, (run) => setTimeout(run));
+  #viewport = new Viewport(this.scheduleUpdate);
+  #connector = new Connector({
+    changed: this.scheduleUpdate,
+    received: (topic, message) => this.#participants.forEach((each) => each.membership?.topic === topic && each.receive(message))
+  });
+  // The most recently added or changed element is last.
+  #participants = /* @__PURE__ */ new Map();
+  // The latest reader of each element, and of those that were just removed.
+  #readers = /* @__PURE__ */ new Map();
+  #departed = /* @__PURE__ */ new Set();
+  #user;
+  configure(options) {
+    this.settings = toSettings({ ...this.settings, ...options });
+    this.scheduleUpdate();
+  }
+  put(element, participant) {
+    this.#participants.delete(element);
+    this.#participants.set(element, participant);
+    this.scheduleUpdate();
+  }
+  remove(element) {
+    const reader = this.#readers.get(element);
+    this.#participants.delete(element);
+    this.#readers.delete(element);
+    this.#viewport.forget(element);
+    if (reader) {
+      this.#departed.add(reader);
+      setTimeout(() => this.#departed.delete(reader) && this.#updateAfterTimers(), SWAP_MS);
+    }
+    this.scheduleUpdate();
+  }
+  async send(topic, name, payload) {
+    await this.#connector.current?.send(topic, name, payload);
+  }
+  #update() {
+    if (this.#participants.size > 0) {
+      this.#updateElements();
+    } else if (this.#departed.size === 0) {
+      this.#connector.release();
+    }
+    const readers = [...this.#readers.values(), ...this.#departed];
+    this.#connector.current?.keepOnly(new Set(readers.flatMap((reader) => [...reader.requestIds])));
+  }
+  #updateElements() {
+    const memberships = [...this.#participants.values()].flatMap(({ membership }) => membership ?? []);
+    const metas = mergeMetas(memberships);
+    this.#user = memberships.length > 0 ? this.#userOf(memberships) : this.#user;
+    const connection = this.#connector.connect(this.settings, this.defaultUrl, this.#user);
+    const error = connection?.error;
+    for (const [element, participant] of this.#participants) {
+      const { membership } = participant;
+      const reader = connection && (membership?.join || this.#shouldLoad(element)) ? new Reader(connection, this.#user) : void 0;
+      if (reader) {
+        this.#readers.set(element, reader);
+      } else {
+        this.#readers.delete(element);
+      }
+      if (membership?.join) {
+        reader?.join(membership.topic, metas.get(membership.topic));
+      }
+      this.log.guard(() => participant.update(reader, error));
+    }
+  }
+  #shouldLoad(element) {
+    return this.#participants.size <= EAGER_ELEMENTS_MAX || (this.#viewport.isNear(element) ?? this.#readers.has(element));
+  }
+  /** After a sign-in, a part of the page that was not swapped can still name the previous user. So the newest element wins. */
+  #userOf(memberships) {
+    const users = memberships.flatMap(({ user }) => user ?? []);
+    const newest = users.at(-1);
+    const other = users.find((user) => user !== newest);
+    if (other !== void 0) {
+      this.log.errorOnce(new TypeError(`A page has one user, but its elements name "${other}" and "${newest}". Using the latter.`));
+    }
+    return newest || void 0;
+  }
+};
+function mergeMetas(memberships) {
+  const metas = /* @__PURE__ */ new Map();
+  memberships.forEach(({ topic, join, meta }) => join && meta && metas.set(topic, { ...metas.get(topic), ...meta }));
+  return metas;
+}
+var page = globalThis[/* @__PURE__ */ Symbol.for("presence-tracker-client/elements")] ??= new Page();
+
+// src/elements/avatar.ts
+var Avatar = class {
+  #initials = createPart("initials");
+  #face = createPart("face", {}, this.#initials);
+  #badge = createPart("activity");
+  element = createPart("avatar", { role: "img", tabindex: "0" }, this.#face, this.#badge);
+  #url;
+  update({ name, avatar, activities, color }, locale) {
+    const describe = ([shownName]) => page.settings.strings.activity(shownName, formatList(activities, locale));
+    this.element.ariaLabel = activities.length > 0 ? withNames([name], describe) : name;
+    this.element.style.setProperty("--presence-user-color", color);
+    this.#badge.hidden = activities.length === 0;
+    setText(this.#initials, initialsOf(name, locale));
+    if (avatar !== this.#url) {
+      this.#load(this.#url = avatar);
+    }
+    return this;
+  }
+  #load(url) {
+    this.#face.replaceChildren(this.#initials);
+    if (url) {
+      const picture = Object.assign(new Image(), { alt: "", part: "picture", referrerPolicy: "no-referrer", draggable: false, src: url });
+      const show = () => url === this.#url && picture.complete && picture.naturalWidth > 0 && this.#face.replaceChildren(picture);
+      picture.addEventListener("load", show);
+      show();
+    }
+  }
+};
+
+// src/elements/profile.ts
+var COLORS = [
+  "#0b7ba5",
+  "#2563eb",
+  "#cc2b7a",
+  "#15803d",
+  "#8b45e0",
+  "#c2500f",
+  "#0d8073",
+  "#d1344b",
+  "#9a6a04",
+  "#4d7c0f",
+  "#b52fc4",
+  "#5b57e6"
+];
+function toElementUser(user) {
+  const { key, metas } = user;
+  const valuesOf = (field) => isText(user[field]) ? [user[field]] : metas.map((meta) => meta[field]).filter(isText);
+  return {
+    key,
+    name: toLabel(valuesOf("name")[0] ?? "") || toLabel(key) || "?",
+    avatar: allowedUrlOf(valuesOf("avatar")[0]),
+    activities: [...new Set(valuesOf("activity").map(toLabel))].filter(isText).sort(),
+    color: colorOf(key),
+    metas
+  };
+}
+var isText = (value) => typeof value === "string" && value.trim() !== "";
+var toLabel = (text) => /^.{0,100}/u.exec(text.replace(/\p{Bidi_Control}/gu, "").replace(/\s+/g, " ").trim())[0];
+function colorOf(key) {
+  const hash = Array.from(key).reduce((sum, character) => Math.imul(sum ^ character.codePointAt(0), 16777619), 2166136261);
+  return COLORS[((hash ^ hash >>> 16) >>> 0) % COLORS.length];
+}
+function allowedUrlOf(text) {
+  if (text === void 0 || !URL.canParse(text, document.baseURI)) {
+    return void 0;
+  }
+  const { href, origin, protocol } = new URL(text, document.baseURI);
+  if (origin !== "null" && [location.origin, ...page.settings.imageOrigins].some((allowed) => allowed === origin || allowed === "*")) {
+    return href;
+  }
+  const advice = origin === "null" ? `Expected an http or https URL, not ${protocol}` : `To allow ${origin}, add it to imageOrigins.`;
+  page.log.failure("Loading an avatar", new Error(advice), { isObserved: false });
+  return void 0;
+}
+
+// src/elements/tooltip.ts
+var MARGIN_PX = 6;
+var TOOLTIP_STYLES = `
+  .tooltip {
+    inset: 0 auto auto 0; width: max-content; max-width: min(20rem, 100vw - 2rem); margin: 0; padding: 4px 8px; overflow: hidden;
+    border: 1px solid #fff3; border-radius: 6px; background: #1f2430; color: #fff; box-shadow: 0 2px 8px #0004;
+    font-size: 13px; font-weight: 500; line-height: 1.35; white-space: normal; overflow-wrap: anywhere; unicode-bidi: plaintext;
+  }`;
+var Tooltip = class {
+  element = createPart("tooltip", { popover: "manual", "aria-hidden": "true" });
+  #target;
+  #whileShown;
+  constructor(group) {
+    const show = ({ target }) => this.#showFor(target.closest("[role=img]") ?? void 0);
+    group.addEventListener("pointerover", show);
+    group.addEventListener("focusin", show);
+    group.addEventListener("pointerleave", () => this.#showFor(group.querySelector(":focus-visible") ?? void 0));
+    group.addEventListener("focusout", () => this.#showFor(void 0));
+  }
+  /** Follows a target that has moved, changed or gone. */
+  refresh = () => this.#target && this.#showFor(this.#target.isConnected ? this.#target : void 0);
+  #showFor(target) {
+    this.#target = target;
+    this.#whileShown?.abort();
+    if (this.element.isConnected) {
+      this.element.togglePopover(target !== void 0);
+    }
+    if (target) {
+      const options = { capture: true, signal: (this.#whileShown = new AbortController()).signal };
+      addEventListener("keydown", ({ key }) => key === "Escape" && this.#showFor(void 0), options);
+      addEventListener("scroll", this.refresh, options);
+      setText(this.element, target.ariaLabel ?? "");
+      this.#placeAt(target.getBoundingClientRect());
+    }
+  }
+  #placeAt({ left, width, top, bottom }) {
+    const { offsetWidth, offsetHeight, style } = this.element;
+    const x = Math.min(left + (width - offsetWidth) / 2, document.documentElement.clientWidth - offsetWidth - MARGIN_PX);
+    const above = top - offsetHeight - MARGIN_PX;
+    style.translate = `${Math.round(Math.max(x, MARGIN_PX))}px ${Math.round(above < 0 ? bottom + MARGIN_PX : above)}px`;
+  }
+};
+
+// src/elements/presence-element.ts
+import { coalesce as coalesce3 } from "./index.js";
+var LOADING2 = { state: "loading", error: void 0, users: [], count: 0 };
+var ALL_ATTRIBUTES = ["topic", "join", "user", "meta", "max", "exclude-self", "for"];
+var STYLES = ":host([hidden]) { display: none } * { box-sizing: border-box }";
+var Base = globalThis.HTMLElement ?? Object;
+var PresenceElement = class extends Base {
+  static observedAttributes = [...ALL_ATTRIBUTES, "lang"];
+  /** @internal */
+  root = this.attachShadow({ mode: "open" });
+  #states = CSS.supports("selector(:state(active))") ? this.attachInternals().states : void 0;
+  #attributes;
+  #shown = LOADING2;
+  #shownJson = toJson(LOADING2);
+  #renderedWith = {};
+  /** @internal */
+  constructor(styles, attributes) {
+    super();
+    this.#attributes = attributes;
+    this.root.adoptedStyleSheets = [STYLES, styles].map(styleSheetOf);
+    this.#states?.add(this.state);
+  }
+  /** Also available in CSS, as in `presence-avatars:state(disconnected)`. */
+  get state() {
+    return this.#shown.state;
+  }
+  /** Why the state is `disconnected`, `rejected` or `invalid`. */
+  get error() {
+    return this.#shown.error;
+  }
+  /** The users that the element shows. */
+  get users() {
+    return this.#shown.users;
+  }
+  /** The number of users, including those that `presence-avatars` only counts. */
+  get count() {
+    return this.#shown.count;
+  }
+  /** The key of the page's user or, for `presence-status`, of the user to show. */
+  get user() {
+    return this.getAttribute("user");
+  }
+  set user(value) {
+    this.reflect("user", value);
+  }
+  /** @internal */
+  connectedCallback() {
+    for (const name of this.#attributes.map((attribute) => attribute.replace(/-(.)/, (_, letter) => letter.toUpperCase()))) {
+      if (Object.hasOwn(this, name)) {
+        const value = Reflect.get(this, name);
+        Reflect.deleteProperty(this, name);
+        Reflect.set(this, name, value);
+      }
+    }
+    this.#register();
+  }
+  /** @internal */
+  disconnectedCallback() {
+    this.#register();
+  }
+  /** @internal */
+  attributeChangedCallback(_name, previous, value) {
+    if (value !== previous) {
+      this.#register();
+    }
+  }
+  /** @internal */
+  receive(_message) {
+  }
+  /** @internal */
+  reflect(attribute, value) {
+    if (value === void 0 || value === null || value === false) {
+      this.removeAttribute(attribute);
+    } else {
+      this.setAttribute(attribute, value === true ? "" : String(value));
+    }
+  }
+  // In a microtask, because a framework sets attributes one by one, and a morph moves an element by removing it.
+  #register = coalesce3(() => {
+    if (!this.isConnected) {
+      page.remove(this);
+      this.#show(LOADING2);
+      return;
+    }
+    try {
+      this.#rejectUnsupportedAttributes();
+      const membership = this.readAttributes();
+      page.put(this, { membership, update: (reader, error) => this.#update(reader, error), receive: (message) => this.receive(message) });
+    } catch (error) {
+      page.remove(this);
+      page.log.errorOnce(error);
+      this.#show({ ...LOADING2, state: "invalid", error });
+    }
+  });
+  #rejectUnsupportedAttributes() {
+    const name = ALL_ATTRIBUTES.find((each) => this.hasAttribute(each) && !this.#attributes.includes(each));
+    if (name) {
+      throw new TypeError(`<${this.localName}> does not support the attribute ${name}. Expected only: ${this.#attributes.join(", ")}.`);
+    }
+  }
+  #update(reader, connectionError) {
+    const content = reader && this.read(reader);
+    const error = connectionError ?? reader?.error;
+    if (error) {
+      const isDenied = !connectionError || ["Unauthenticated", "Forbidden", "Banned"].includes(connectionError.code ?? "");
+      this.#show({ ...LOADING2, state: isDenied ? "rejected" : "disconnected", error });
+    } else {
+      this.#show(content && !reader.isLoading ? { ...content, state: "active", error } : LOADING2);
+    }
+  }
+  #show(next) {
+    const [json, locale] = [toJson(next), localeOf(this)];
+    const hasChanged = json !== this.#shownJson;
+    if (next.state !== this.state) {
+      this.#states?.clear();
+      this.#states?.add(next.state);
+    }
+    [this.#shown, this.#shownJson] = [next, json];
+    if (hasChanged || locale !== this.#renderedWith.locale || page.settings !== this.#renderedWith.settings) {
+      this.#renderedWith = { locale, settings: page.settings };
+      page.log.guard(() => this.render(next, locale));
+    }
+    if (hasChanged && this.isConnected) {
+      this.dispatchEvent(new CustomEvent("presence-change", { detail: next, bubbles: true, composed: true }));
+    }
+  }
+};
+var toJson = (change) => JSON.stringify({ ...change, error: change.error?.message });
+
+// src/elements/topic-element.ts
+var TopicElement = class extends PresenceElement {
+  /** @internal */
+  constructor(styles, ...attributes) {
+    super(styles, ["topic", "join", "user", "meta", ...attributes]);
+  }
+  get topic() {
+    return this.getAttribute("topic") ?? "";
+  }
+  set topic(value) {
+    this.reflect("topic", value);
+  }
+  /** Whether the page's user is listed in the topic. Otherwise the element only watches. */
+  get join() {
+    return isSet(this, "join");
+  }
+  set join(value) {
+    this.reflect("join", value);
+  }
+  /** The meta to join with, as JSON. You can also assign an object. */
+  get meta() {
+    return this.getAttribute("meta");
+  }
+  set meta(value) {
+    this.reflect("meta", value && (typeof value === "string" ? value : JSON.stringify(value)));
+  }
+  /** @internal */
+  readAttributes() {
+    const user = this.user ? readName(this, "user", "key") : this.user ?? void 0;
+    return { topic: readName(this, "topic", "topic"), join: readFlag(this, "join"), user, meta: readObject(this, "meta") };
+  }
+};
+
+// src/elements/avatars.ts
+var DEFAULT_MAX = 5;
+var AVATARS_MAX = 100;
+var PREVIEW_MAX = 10;
+var STYLES2 = `
+  :host { display: inline-flex; vertical-align: middle; max-width: 100% }
+  .list {
+    --size: var(--presence-size, 32px); --overlap: var(--presence-overlap, calc(var(--size) / 7)); --next: calc(150% - var(--overlap));
+    display: flex; flex-wrap: wrap; row-gap: 2px; min-height: var(--size); padding-inline-end: var(--overlap);
+    font-style: normal; font-weight: 600; line-height: 1; letter-spacing: 0; white-space: nowrap; cursor: default; user-select: none;
+  }
+  .list:dir(rtl) { --next: calc(var(--overlap) - 50%) }
+  .avatar, .more {
+    position: relative; display: grid; place-items: center; min-width: var(--size); height: var(--size);
+    margin-inline-end: calc(-1 * var(--overlap)); border-radius: var(--size);
+  }
+  .face {
+    display: flex; align-items: center; justify-content: center; width: var(--size); height: var(--size); overflow: hidden;
+    border-radius: inherit; background: var(--presence-user-color); color: #fff; forced-color-adjust: none;
+  }
+  .avatar:not(:last-child, :focus-visible) .face {
+    mask: radial-gradient(circle at var(--next) 50%, #0000 calc(var(--size) / 2 + 1.5px), #000 calc(var(--size) / 2 + 2.25px));
+  }
+  .avatar:not(:last-child) .initials { margin-inline-end: calc(var(--overlap) * .8) }
+  .initials, .count { font-size: calc(var(--size) * .375); unicode-bidi: plaintext }
+  img { width: 100%; height: 100%; object-fit: cover }
+  .more { padding-inline: calc(var(--size) / 7); background: color-mix(in srgb, currentColor 14%, transparent) }
+  .activity {
+    position: absolute; inset-inline-start: 0; bottom: -2%; width: 34%; height: 34%; border: 1.5px solid #fff; border-radius: 50%;
+    background: var(--presence-activity-color, #f59e0b); forced-color-adjust: none;
+  }
+  :focus-visible { z-index: 1; outline: 2px solid; outline-offset: 1px }
+  ${TOOLTIP_STYLES}`;
+var PresenceAvatarsElement = class extends TopicElement {
+  #list = createPart("list", { role: "group" });
+  #count = createPart("count");
+  #more = createPart("more", { role: "img", tabindex: "0" }, this.#count);
+  #tooltip = new Tooltip(this.#list);
+  #avatars = /* @__PURE__ */ new Map();
+  constructor() {
+    super(STYLES2, "max", "exclude-self");
+    this.root.append(this.#list, this.#tooltip.element);
+  }
+  /** The number of avatars to show, from 1 to 100. Default: 5. */
+  get max() {
+    return Number(this.getAttribute("max")) || DEFAULT_MAX;
+  }
+  set max(value) {
+    this.reflect("max", value);
+  }
+  /** Whether to omit the page's own user. */
+  get excludeSelf() {
+    return isSet(this, "exclude-self");
+  }
+  set excludeSelf(value) {
+    this.reflect("exclude-self", value);
+  }
+  /** @internal */
+  readAttributes() {
+    readInteger(this, "max", AVATARS_MAX);
+    readFlag(this, "exclude-self");
+    return super.readAttributes();
+  }
+  /** @internal */
+  read(reader) {
+    const { topic, join, max, excludeSelf } = this;
+    const limit = excludeSelf ? max + 1 : max;
+    const { users, count } = join || max > PREVIEW_MAX ? reader.page(topic, limit) : reader.preview(topic, Math.min(limit, PREVIEW_MAX));
+    const self = excludeSelf ? reader.ownKey(topic) : void 0;
+    const others = users.filter((user) => user.key !== self);
+    const isSelfCounted = others.length < users.length || self && join && count > users.length && reader.find(topic, self) !== null;
+    return { users: others.slice(0, max).map(toElementUser), count: isSelfCounted ? count - 1 : count };
+  }
+  /** @internal */
+  render({ users, count }, locale) {
+    const { strings } = page.settings;
+    const rest = count - users.length;
+    this.#avatars = new Map(users.map((user) => [user.key, (this.#avatars.get(user.key) ?? new Avatar()).update(user, locale)]));
+    const children = Array.from(this.#avatars.values(), (avatar) => avatar.element);
+    if (rest > 0) {
+      setText(this.#count, strings.more(rest.toLocaleString(locale), rest));
+      this.#more.ariaLabel = strings.moreLabel(rest.toLocaleString(locale), rest);
+      children.push(this.#more);
+    }
+    this.#list.ariaLabel = count > 0 ? strings.avatars : null;
+    setChildren(this.#list, children);
+    this.#tooltip.refresh();
+  }
+};
+
+// src/elements/cursor-sender.ts
+var INTERVAL_MS = 50;
+var REPEAT_MS = 5e3;
+var IDLE_MS = 6e4;
+var CursorSender = class {
+  #send;
+  #position = null;
+  #movedAt = 0;
+  #isDue = false;
+  #isSending = false;
+  #repeatTimer;
+  /** @param send Must not reject. */
+  constructor(send) {
+    this.#send = send;
+  }
+  moveTo(position) {
+    if (position?.x !== this.#position?.x || position?.y !== this.#position?.y) {
+      this.#position = position;
+      this.#movedAt = performance.now();
+      void this.#flush();
+    }
+  }
+  repeat = () => {
+    if (this.#position && performance.now() - this.#movedAt < IDLE_MS) {
+      void this.#flush();
+    }
+  };
+  async #flush() {
+    this.#isDue = true;
+    while (this.#isDue && !this.#isSending) {
+      [this.#isDue, this.#isSending] = [false, true];
+      clearTimeout(this.#repeatTimer);
+      this.#repeatTimer = setTimeout(this.repeat, REPEAT_MS);
+      await Promise.all([this.#send(this.#position), new Promise((resolve) => setTimeout(resolve, INTERVAL_MS))]);
+      this.#isSending = false;
+    }
+  }
+};
+
+// src/elements/cursor.ts
+var SVG = "http://www.w3.org/2000/svg";
+var GLIDE_MS = { min: 80, max: 400 };
+var EXPIRE_MS = 3 * REPEAT_MS;
+var CURSOR_STYLES = `
+  .cursor { position: absolute; left: 0; top: 0; translate: var(--x) var(--y); forced-color-adjust: none }
+  svg {
+    display: block; width: 20px; height: 20px; margin: -2px; filter: drop-shadow(0 1px 1px #0005);
+    fill: var(--presence-user-color); stroke: #fff; stroke-width: 1.5; stroke-linejoin: round;
+  }
+  .name {
+    position: absolute; left: 0; top: 0; max-width: 12em; padding: 0 8px; overflow: hidden; border-radius: 10px;
+    translate: min(12px, 100cqw - var(--x) - 100%) clamp(-24px, (100cqh - var(--y) - 37px) * 100, 17px);
+    background: var(--presence-user-color); color: #fff; box-shadow: 0 1px 3px #0004;
+    font-size: 12px; font-weight: 600; line-height: 20px; white-space: nowrap; text-overflow: ellipsis;
+  }
+  @media (prefers-reduced-motion: no-preference) { .cursor, .name { transition: translate var(--glide) linear } }`;
+var Cursor = class {
+  #name = createPart("name", { dir: "auto" });
+  element = createPart("cursor", { role: "img" }, createArrow(), this.#name);
+  isVisible = false;
+  #visibilityChanged;
+  #expiryTimer;
+  #movedAt = -Infinity;
+  constructor(visibilityChanged) {
+    this.#visibilityChanged = visibilityChanged;
+  }
+  label({ name, color }) {
+    this.element.ariaLabel = name;
+    this.element.style.setProperty("--presence-user-color", color);
+    setText(this.#name, name);
+    return this;
+  }
+  /** Glides for as long as this position took to arrive, so that the movement is continuous on a slow link too. */
+  moveTo({ x, y }) {
+    const { style } = this.element;
+    style.setProperty("--glide", `${Math.min(Math.max(performance.now() - this.#movedAt, GLIDE_MS.min), GLIDE_MS.max)}ms`);
+    style.setProperty("--x", `${x * 100}cqw`);
+    style.setProperty("--y", `${y * 100}cqh`);
+    this.#movedAt = performance.now();
+    this.#setVisible(true);
+  }
+  hide = () => this.#setVisible(false);
+  #setVisible(isVisible) {
+    clearTimeout(this.#expiryTimer);
+    this.#expiryTimer = isVisible ? setTimeout(this.hide, EXPIRE_MS) : void 0;
+    if (isVisible !== this.isVisible) {
+      this.isVisible = isVisible;
+      this.#visibilityChanged();
+    }
+  }
+};
+function createArrow() {
+  const arrow = document.createElementNS(SVG, "svg");
+  arrow.setAttribute("part", "arrow");
+  arrow.setAttribute("viewBox", "0 0 20 20");
+  arrow.appendChild(document.createElementNS(SVG, "path")).setAttribute("d", "M2 2 18 8.5 11 11 8.5 18Z");
+  return arrow;
+}
+
+// src/elements/cursors.ts
+var MESSAGE = "presence-cursor";
+var STYLES3 = `
+  :host { display: block; position: relative }
+  .layer { position: absolute; inset: 0; z-index: 10; overflow: clip; container-type: size; pointer-events: none; user-select: none }
+  ${CURSOR_STYLES}`;
+var PresenceCursorsElement = class extends TopicElement {
+  #layer = createPart("layer");
+  #cursors = /* @__PURE__ */ new Map();
+  #room;
+  #isListed = false;
+  #pointer;
+  #whileConnected;
+  constructor() {
+    super(STYLES3);
+    this.root.append(document.createElement("slot"), this.#layer);
+  }
+  /** @internal */
+  connectedCallback() {
+    super.connectedCallback();
+    const { signal } = this.#whileConnected = new AbortController();
+    this.addEventListener("pointermove", (event) => event.isPrimary && this.#share(event), { signal, capture: true });
+    this.addEventListener("pointerleave", () => this.#share(void 0), { signal });
+    document.addEventListener("visibilitychange", () => this.#share(void 0), { signal });
+    document.addEventListener("scroll", () => this.#share(this.#pointer), { signal, capture: true });
+  }
+  /** @internal */
+  disconnectedCallback() {
+    super.disconnectedCallback();
+    this.#whileConnected?.abort();
+    this.#share(void 0);
+  }
+  /** @internal */
+  read(reader) {
+    const { topic } = this;
+    if (this.#room?.topic !== topic) {
+      this.#share(void 0);
+      this.#cursors.clear();
+      this.#room = { topic, sender: new CursorSender((position) => this.#send(topic, position)), presences: 0 };
+    }
+    reader.listen(topic);
+    const [listed, self] = [reader.list(topic), reader.ownKey(topic)];
+    this.#isListed = !reader.isLoading && listed.some((user) => user.key === self);
+    const presences = this.#isListed ? listed.reduce((sum, user) => sum + user.metas.length, 0) : 0;
+    if (presences > this.#room.presences) {
+      this.#room.sender.repeat();
+    }
+    this.#room.presences = presences;
+    this.#cursors.forEach((cursor, key) => cursor.isVisible || this.#cursors.delete(key));
+    const users = listed.filter(({ key }) => key !== self && this.#cursors.has(key)).map(toElementUser);
+    return { users, count: users.length };
+  }
+  /** A movement changes only its own cursor. The page is updated when a cursor appears or disappears. @internal */
+  receive({ name, payload, sender }) {
+    if (name !== MESSAGE || !sender) {
+      return;
+    }
+    if (isPosition(payload)) {
+      const cursor = this.#cursors.get(sender) ?? new Cursor(page.scheduleUpdate);
+      this.#cursors.set(sender, cursor);
+      cursor.moveTo(payload);
+    } else {
+      this.#cursors.get(sender)?.hide();
+    }
+  }
+  /** @internal */
+  render({ users }) {
+    setChildren(this.#layer, users.flatMap((user) => this.#cursors.get(user.key)?.label(user).element ?? []));
+  }
+  #share(pointer) {
+    this.#pointer = pointer;
+    const position = pointer && positionIn(this.#layer.getBoundingClientRect(), pointer);
+    this.#room?.sender.moveTo(isPosition(position) ? position : null);
+  }
+  async #send(topic, position) {
+    if (this.join && this.#isListed && topic === this.topic && this.state !== "invalid") {
+      await page.send(topic, MESSAGE, position);
+    }
+  }
+};
+function positionIn({ left, top, width, height }, { clientX, clientY }) {
+  return { x: Number(((clientX - left) / width).toFixed(4)), y: Number(((clientY - top) / height).toFixed(4)) };
+}
+function isPosition(value) {
+  const { x, y } = value ?? {};
+  return [x, y].every((fraction) => typeof fraction === "number" && fraction >= 0 && fraction <= 1);
+}
+
+// src/elements/status.ts
+var REFRESH_MS = 2e4;
+var STYLES4 = `
+  :host { display: inline-flex; align-items: baseline; gap: .4em }
+  .dot { flex: none; width: round(.65em, 1px); aspect-ratio: 1; border: .125em solid; border-radius: 50%; opacity: .55 }
+  .dot[part~=online] { border: 0; background: var(--presence-online-color, #16a34a); opacity: 1; forced-color-adjust: none }
+  .text { unicode-bidi: plaintext }`;
+var PresenceStatusElement = class extends PresenceElement {
+  #dot = createPart("dot", { hidden: "" });
+  #text = createPart("text");
+  #key = "";
+  #timer;
+  constructor() {
+    super(STYLES4, ["user"]);
+    this.root.append(this.#dot, this.#text);
+  }
+  /** @internal */
+  readAttributes() {
+    this.#key = readName(this, "user", "key");
+  }
+  /** @internal */
+  read(reader) {
+    const { isOnline, lastSeen } = reader.status(this.#key);
+    return isOnline ? { users: [toElementUser({ key: this.#key, metas: [] })], count: 1 } : { users: [], count: 0, lastSeen };
+  }
+  /** @internal */
+  render(shown, locale) {
+    const { state, count, lastSeen } = shown;
+    const status = count > 0 ? "online" : "offline";
+    clearTimeout(this.#timer);
+    this.#timer = lastSeen && setTimeout(() => this.render(shown, locale), REFRESH_MS);
+    this.#dot.hidden = state !== "active";
+    this.#dot.part.value = `dot ${status}`;
+    this.#text.title = lastSeen?.toLocaleString(locale, { dateStyle: "medium", timeStyle: "short" }) ?? "";
+    setText(this.#text, state !== "active" ? "" : lastSeen ? describeLastSeen(lastSeen, locale) : page.settings.strings[status]);
+  }
+};
+function describeLastSeen(time, locale) {
+  const ago = formatAgo(time, locale);
+  return ago ? page.settings.strings.lastSeen(ago, time) : page.settings.strings.justSeen;
+}
+
+// src/store/typing-indicator.ts
+var REPEAT_AFTER_MS = 2e3;
+var EXPIRE_AFTER_MS = 5e3;
+var TypingIndicator = class {
+  #send;
+  #expiryTimers = /* @__PURE__ */ new Map();
+  #keys = [];
+  #listener;
+  #sentAt = -Infinity;
+  constructor(send) {
+    this.#send = send;
+  }
+  getKeys = () => this.#keys;
+  /** Sets the only listener. The returned function removes it, and cancels the timers. */
+  subscribe = (listener) => {
+    this.#listener = listener;
+    return () => {
+      this.#listener = void 0;
+      this.#keys.forEach((key) => this.#setTyping(key, false));
+    };
+  };
+  receive = (payload, sender) => {
+    if (sender !== null) {
+      this.#setTyping(sender, payload?.isTyping !== false);
+    }
+  };
+  notifyTyping = () => {
+    if (performance.now() - this.#sentAt >= REPEAT_AFTER_MS) {
+      this.#sentAt = performance.now();
+      this.#send({ isTyping: true });
+    }
+  };
+  stopTyping = () => {
+    if (performance.now() - this.#sentAt < EXPIRE_AFTER_MS) {
+      this.#sentAt = -Infinity;
+      this.#send({ isTyping: false });
+    }
+  };
+  #setTyping(key, isTyping) {
+    clearTimeout(this.#expiryTimers.get(key));
+    const wasTyping = this.#expiryTimers.delete(key);
+    if (isTyping) {
+      this.#expiryTimers.set(key, setTimeout(() => this.#setTyping(key, false), EXPIRE_AFTER_MS));
+    }
+    if (isTyping !== wasTyping) {
+      this.#keys = [...this.#expiryTimers.keys()].sort();
+      this.#listener?.();
+    }
+  }
+};
+
+// src/elements/typing.ts
+var MESSAGE2 = "typing";
+var NAMES_MAX = 3;
+var LOOKUPS_MAX = 6;
+var STYLES5 = `
+  :host { display: inline-block; min-height: 1lh; font-size: .875em }
+  :host::before { content: "\\200b" }
+  .text { unicode-bidi: plaintext; overflow-wrap: anywhere }
+  .dots { margin-inline-end: .25em; white-space: nowrap }
+  .dot {
+    display: inline-block; width: round(.33em, 1px); aspect-ratio: 1; margin-inline-end: round(.2em, 1px); vertical-align: middle;
+    border-radius: 50%; background: currentColor; opacity: .4;
+  }
+  @media (prefers-reduced-motion: no-preference) {
+    .dot { animation: pulse 1.2s infinite }
+    .dot:nth-child(2) { animation-delay: .15s }
+    .dot:nth-child(3) { animation-delay: .3s }
+  }
+  @keyframes pulse { 25% { opacity: 1; translate: 0 -.15em } 50% { opacity: .4; translate: 0 } }`;
+var PresenceTypingElement = class extends TopicElement {
+  #dots = createPart("dots", { hidden: "" }, createPart("dot"), createPart("dot"), createPart("dot"));
+  #text = createPart("text", { role: "status" });
+  #room;
+  #whileConnected;
+  constructor() {
+    super(STYLES5, "for");
+    this.root.append(this.#dots, this.#text);
+  }
+  /** The ID of the input, text area or editable element in which the page's user types. */
+  get for() {
+    return this.getAttribute("for");
+  }
+  set for(value) {
+    this.reflect("for", value);
+  }
+  /** Listens at the root, so that the input can be added or replaced later. @internal */
+  connectedCallback() {
+    super.connectedCallback();
+    const options = { capture: true, signal: (this.#whileConnected = new AbortController()).signal };
+    ["input", "keyup", "submit", "reset"].forEach((type) => this.getRootNode().addEventListener(type, this.#report, options));
+  }
+  /** @internal */
+  disconnectedCallback() {
+    super.disconnectedCallback();
+    this.#whileConnected?.abort();
+    this.#room?.indicator.stopTyping();
+  }
+  /** Looks up only the users who are typing, so that a large room costs no more than a small one. @internal */
+  read(reader) {
+    const { topic } = this;
+    if (this.#room?.topic !== topic) {
+      const indicator = new TypingIndicator((payload) => void page.send(topic, MESSAGE2, payload));
+      this.#room?.unsubscribe();
+      this.#room = { topic, indicator, unsubscribe: indicator.subscribe(page.scheduleUpdate) };
+    }
+    reader.listen(topic);
+    const self = reader.ownKey(topic);
+    const keys = this.#room.indicator.getKeys().filter((key) => key !== self).slice(0, LOOKUPS_MAX);
+    const users = keys.flatMap((key) => reader.find(topic, key) ?? []).map(toElementUser);
+    return { users, count: users.length };
+  }
+  /** @internal */
+  receive({ name, payload, sender }) {
+    if (name === MESSAGE2) {
+      this.#room?.indicator.receive(payload, sender);
+    }
+  }
+  /** @internal */
+  render({ state, users, count }, locale) {
+    const { strings } = page.settings;
+    const describe = () => withNames(users.map((user) => user.name), (names) => strings.typing(formatList(names, locale), count));
+    this.#dots.hidden = count === 0;
+    setText(this.#text, count === 0 ? "" : count > NAMES_MAX ? strings.manyTyping : describe());
+    if (state === "active" && this.for && !this.#input) {
+      page.log.errorOnce(invalidAttribute(this, "for", "the ID of an input in the same document or shadow root"));
+    }
+  }
+  get #input() {
+    return this.for && this.isConnected ? this.getRootNode().getElementById(this.for) : null;
+  }
+  // A script that clears the input on Enter causes no input event, so keyup checks for that.
+  #report = ({ type, target }) => {
+    const input = this.#input;
+    if (!input || this.state !== "active") {
+      return;
+    }
+    const isInInput = input.contains(target);
+    if (target === (input.form ?? input.closest("form")) || isInInput && !String(input.value ?? input.textContent).trim()) {
+      this.#room?.indicator.stopTyping();
+    } else if (isInInput && type === "input") {
+      this.#room?.indicator.notifyTyping();
+    }
+  };
+};
+
+// src/elements.ts
+function configure(options) {
+  page.configure(options);
+}
+var ELEMENTS = {
+  "presence-avatars": PresenceAvatarsElement,
+  "presence-cursors": PresenceCursorsElement,
+  "presence-status": PresenceStatusElement,
+  "presence-typing": PresenceTypingElement
+};
+for (const [name, element] of Object.entries(ELEMENTS)) {
+  if (globalThis.customElements && !customElements.get(name)) {
+    customElements.define(name, element);
+  }
+}
+export {
+  configure
+};

@@ -1,0 +1,6 @@
+import { PresenceElement } from "./presence-element.js";
+/** `<presence-status>` shows whether a user is online in any topic, or when they were last seen. */
+export declare class PresenceStatusElement extends PresenceElement {
+    #private;
+    constructor();
+}

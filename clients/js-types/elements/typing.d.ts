@@ -1,0 +1,9 @@
+import { TopicElement } from "./topic-element.js";
+/** `<presence-typing>` shows which other users of a topic are typing, and reports the typing in one input. */
+export declare class PresenceTypingElement extends TopicElement {
+    #private;
+    constructor();
+    /** The ID of the input, text area or editable element in which the page's user types. */
+    get for(): string | null;
+    set for(value: string | null | undefined);
+}

@@ -1,0 +1,114 @@
+import { RefusedError } from "../common/refused-error.js";
+import type { PresenceUser } from "../common/types.js";
+import type { ViewRequest } from "../store/hook-views.js";
+import type { HookRequest } from "../store/shared-topic.js";
+import type { CountsView, KeysView, PageView, View } from "../views.js";
+import type { SharedConnection, SharedRequest } from "./shared-connection.js";
+
+/** The first users of a topic, and the number of all. */
+export interface FirstUsers {
+  users: readonly PresenceUser[];
+  count: number;
+}
+
+/**
+ * Gives one element its data for one update. Reading subscribes, and whatever no element reads any more is unsubscribed. The results are
+ * valid only if the reader ends up without `isLoading` and `error`.
+ */
+export class Reader {
+  readonly requestIds = new Set<string>();
+  isLoading = false;
+  error: Error | undefined;
+  readonly #connection: SharedConnection;
+  readonly #user: string | undefined;
+
+  constructor(connection: SharedConnection, user: string | undefined) {
+    this.#connection = connection;
+    this.#user = user;
+  }
+
+  join(topic: string, meta: object | undefined): void {
+    this.#topic({ topic, mode: "track", key: this.#user, metaJson: JSON.stringify(meta) });
+  }
+
+  listen(topic: string): void {
+    this.#topic({ topic, mode: "listen", onMessage: message => this.#connection.observer.received(topic, message) });
+  }
+
+  list(topic: string): readonly PresenceUser[] {
+    return this.#topic({ topic, mode: "watch" });
+  }
+
+  /** The key of the page's user in the topic. The application may have joined with one, if the client is its own. */
+  ownKey(topic: string): string | undefined {
+    const joinedAs = () => this.#connection.client.topics.getOrAdd(topic).requests.find(request => request.key !== undefined)?.key;
+    const key = this.#user ?? joinedAs() ?? this.#connection.requestUserId();
+    this.isLoading ||= key === undefined;
+    return key ?? undefined;
+  }
+
+  /** Has a view of its own, which is updated immediately. */
+  page(topic: string, limit: number): FirstUsers {
+    const [request, view] = this.#view<PageView>({ kind: "page", topic, range: { limit }, hookId: `${limit}` });
+    this.#record(request, view?.status === "active", view?.error);
+
+    // The total can be a second older than the users.
+    const { users = [], total = 0 } = view ?? {};
+    return { users, count: users.length < limit ? users.length : Math.max(total, limit) };
+  }
+
+  /** Shares one view with all other topics, which is updated once per second. */
+  preview(topic: string, preview: number): FirstUsers {
+    const [request, view] = this.#view<CountsView>({ kind: "counts", preview, names: [topic] });
+    const [isLoaded, summary] = [view?.hasLoaded(topic), view?.select([topic]).get(topic)];
+    const denied = () => new RefusedError(`The server does not allow listing the topic ${JSON.stringify(topic)}.`, { code: "Forbidden" });
+
+    // After a rejected query, the topics of the previous one are still updated.
+    this.#record(request, isLoaded && view?.status !== "pending", !isLoaded ? view?.error : summary ? undefined : denied());
+    return { users: summary?.users ?? [], count: summary?.keys ?? 0 };
+  }
+
+  /** Returns null if the user is not listed, and undefined until that is known. The element does not wait for it. */
+  find(topic: string, key: string): PresenceUser | null | undefined {
+    const [, view] = this.#view<KeysView>({ kind: "keys", topic, names: [key] });
+    this.error ??= view?.error;
+    return view?.hasLoaded(key) ? (view.select([key]).get(key) ?? null) : undefined;
+  }
+
+  status(key: string): { isOnline: boolean; lastSeen: Date | undefined } {
+    const { store, client: { friends, reconciler } } = this.#connection;
+    const request = this.#request(["status", key], () => store.addKeys([key], { withLastSeen: true }));
+
+    // The list's error can be about another key.
+    const isServed = friends.subscription.serves(key);
+    const isMoving = request.isCurrent && reconciler.isRestoring;
+    this.#record(request, isServed && friends.subscription.hasState, isServed || isMoving ? undefined : friends.error);
+    return { isOnline: store.isOnline(key), lastSeen: store.lastSeen?.get(key) };
+  }
+
+  #topic(wanted: HookRequest): readonly PresenceUser[] {
+    const { store } = this.#connection;
+    const request = this.#request([wanted.mode, wanted.topic], () => store.addTopic(wanted), wanted.metaJson);
+    const { status, error, users } = store.snapshotOf(wanted.topic, wanted.mode);
+    this.#record(request, status === "active", error);
+    return users;
+  }
+
+  #view<TView extends View>(wanted: ViewRequest): [SharedRequest, TView | undefined] {
+    const { store } = this.#connection;
+    return [this.#request(wanted, () => store.addView(wanted)), store.views.get(wanted) as TView | undefined];
+  }
+
+  #request(identity: object, add: () => () => void, version?: string): SharedRequest {
+    const id = JSON.stringify(identity);
+    this.requestIds.add(id);
+    return this.#connection.request(id, add, version);
+  }
+
+  /** A shared view is pending whenever another element is added to it, so a request stays current until an error or a disconnect. */
+  #record(request: SharedRequest, isActive: boolean | undefined, error: Error | undefined): void {
+    request.isCurrent = this.#connection.isOpen && !error && (isActive || request.isCurrent);
+    this.isLoading ||= !request.isCurrent;
+    this.error ??= error;
+  }
+}

@@ -1,0 +1,106 @@
+import { ConnectionLostError } from "../common/connection-lost-error.js";
+import type { TopicMessage } from "../common/types.js";
+import type { PresenceClient } from "../presence-client.js";
+import { PresenceStore } from "../store/presence-store.js";
+import { OwnUserId } from "./own-user-id.js";
+
+const LEAVE_TIMEOUT_MS = 5000;
+
+/** A request in the store, which all elements that need it share. It outlives an element that a swap replaces. */
+export interface SharedRequest {
+  readonly version: string | undefined;
+  readonly remove: () => void;
+
+  /** Whether its data has arrived since the last disconnect. The client keeps older data, which an element must not show. */
+  isCurrent: boolean;
+}
+
+export interface Observer {
+  changed(): void;
+  received(topic: string, message: TopicMessage): void;
+}
+
+/** The connection of a page's elements, and what they have requested on it. */
+export class SharedConnection {
+  readonly client: PresenceClient;
+  readonly store: PresenceStore;
+  readonly observer: Observer;
+  readonly #closeStore: () => void;
+  readonly #requests = new Map<string, SharedRequest>();
+  #ownUserId: OwnUserId | undefined;
+
+  constructor(client: PresenceClient, observer: Observer) {
+    this.client = client;
+    this.observer = observer;
+    this.store = new PresenceStore(() => client);
+    this.#closeStore = this.store.open();
+    this.store.subscribe(() => {
+      if (!this.isOpen) {
+        this.#requests.forEach(request => (request.isCurrent = false));
+      }
+
+      observer.changed();
+    });
+  }
+
+  /** Not the client's status, which stays `connected` in the back/forward cache. */
+  get isOpen(): boolean {
+    return this.client.reconciler.session !== undefined;
+  }
+
+  /** Why the connection is not open. Undefined during the first attempt. */
+  get error(): Error | undefined {
+    const isFirstAttempt = !this.store.client || this.client.status === "connecting";
+    const closed = () => (isFirstAttempt ? undefined : new ConnectionLostError("The client is not connected."));
+    return this.isOpen ? undefined : (this.client.error ?? closed());
+  }
+
+  /** Undefined until the server has replied; null for an anonymous user. */
+  requestUserId(): string | null | undefined {
+    return (this.#ownUserId ??= new OwnUserId(this.client.reconciler, this.client.internalLog, this.observer.changed)).value;
+  }
+
+  /** Returns the request with this ID. Calls `add` if there is none, or if its version differs. */
+  request(id: string, add: () => () => void, version?: string): SharedRequest {
+    const previous = this.#requests.get(id);
+    if (previous && previous.version === version) {
+      return previous;
+    }
+
+    previous?.remove();
+    const request = { version, remove: add(), isCurrent: previous?.isCurrent ?? false };
+    this.#requests.set(id, request);
+    return request;
+  }
+
+  keepOnly(ids: ReadonlySet<string>): void {
+    for (const [id, request] of this.#requests) {
+      if (!ids.has(id)) {
+        this.#requests.delete(id);
+        request.remove();
+      }
+    }
+  }
+
+  /** Resolves with the server's reply, and logs a rejection. The elements' state already reports a lost connection. */
+  send(topic: string, name: string, payload: unknown): Promise<void> {
+    return this.store.send(topic, name, payload).catch((error: Error) => {
+      const isObserved = error.name === "ConnectionLostError";
+      this.client.internalLog.failure(`Sending "${name}" to ${JSON.stringify(topic)}`, error, { isObserved });
+    });
+  }
+
+  /** Resolves when the server has confirmed the leaves, or has taken too long. */
+  async leaveAll(): Promise<void> {
+    const { reconciler } = this.client;
+    this.keepOnly(new Set());
+    await undefined; // The store applies that in a microtask.
+    const hasLeft = () => reconciler.isIdle && ![...reconciler.subscriptions].some(each => each.nextStep()?.kind === "remove");
+    await reconciler.until(() => !this.isOpen || hasLeft(), LEAVE_TIMEOUT_MS);
+  }
+
+  /** Leaves first, or the user would stay listed for the leave grace. */
+  close(): void {
+    void this.leaveAll().then(this.#closeStore);
+  }
+}

@@ -1,0 +1,44 @@
+import { isSet, readFlag, readName, readObject } from "./attributes.js";
+import type { Membership } from "./page.js";
+import { PresenceElement } from "./presence-element.js";
+
+/** An element that shows one topic, and can join it. Its properties reflect its attributes. */
+export abstract class TopicElement extends PresenceElement {
+  /** @internal */
+  constructor(styles: string, ...attributes: string[]) {
+    super(styles, ["topic", "join", "user", "meta", ...attributes]);
+  }
+
+  get topic(): string {
+    return this.getAttribute("topic") ?? "";
+  }
+
+  set topic(value: string) {
+    this.reflect("topic", value);
+  }
+
+  /** Whether the page's user is listed in the topic. Otherwise the element only watches. */
+  get join(): boolean {
+    return isSet(this, "join");
+  }
+
+  set join(value: boolean) {
+    this.reflect("join", value);
+  }
+
+  /** The meta to join with, as JSON. You can also assign an object. */
+  get meta(): string | null {
+    return this.getAttribute("meta");
+  }
+
+  set meta(value: object | string | null | undefined) {
+    this.reflect("meta", value && (typeof value === "string" ? value : JSON.stringify(value)));
+  }
+
+  /** @internal */
+  protected readAttributes(): Membership {
+    // A template writes an empty user after a sign-out.
+    const user = this.user ? readName(this, "user", "key") : (this.user ?? undefined);
+    return { topic: readName(this, "topic", "topic"), join: readFlag(this, "join"), user, meta: readObject(this, "meta") };
+  }
+}

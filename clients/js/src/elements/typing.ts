@@ -1,0 +1,123 @@
+import type { TopicMessage } from "../common/types.js";
+import { TypingIndicator, type TypingPayload } from "../store/typing-indicator.js";
+import { invalidAttribute } from "./attributes.js";
+import { createPart, setText } from "./dom.js";
+import { formatList, withNames } from "./language.js";
+import { page } from "./page.js";
+import type { Content } from "./presence-element.js";
+import { toElementUser } from "./profile.js";
+import type { Reader } from "./reader.js";
+import { TopicElement } from "./topic-element.js";
+import type { PresenceChange } from "./types.js";
+
+const MESSAGE = "typing";
+const NAMES_MAX = 3;
+
+// More than are named, so that the text holds while the name of the next user is loading.
+const LOOKUPS_MAX = 6;
+
+// The minimum height keeps the page from jumping when the text appears.
+const STYLES = `
+  :host { display: inline-block; min-height: 1lh; font-size: .875em }
+  :host::before { content: "\\200b" }
+  .text { unicode-bidi: plaintext; overflow-wrap: anywhere }
+  .dots { margin-inline-end: .25em; white-space: nowrap }
+  .dot {
+    display: inline-block; width: round(.33em, 1px); aspect-ratio: 1; margin-inline-end: round(.2em, 1px); vertical-align: middle;
+    border-radius: 50%; background: currentColor; opacity: .4;
+  }
+  @media (prefers-reduced-motion: no-preference) {
+    .dot { animation: pulse 1.2s infinite }
+    .dot:nth-child(2) { animation-delay: .15s }
+    .dot:nth-child(3) { animation-delay: .3s }
+  }
+  @keyframes pulse { 25% { opacity: 1; translate: 0 -.15em } 50% { opacity: .4; translate: 0 } }`;
+
+/** `<presence-typing>` shows which other users of a topic are typing, and reports the typing in one input. */
+export class PresenceTypingElement extends TopicElement {
+  readonly #dots = createPart("dots", { hidden: "" }, createPart("dot"), createPart("dot"), createPart("dot"));
+  readonly #text = createPart("text", { role: "status" });
+  #room: { topic: string; indicator: TypingIndicator; unsubscribe(): void } | undefined;
+  #whileConnected: AbortController | undefined;
+
+  constructor() {
+    super(STYLES, "for");
+    this.root.append(this.#dots, this.#text);
+  }
+
+  /** The ID of the input, text area or editable element in which the page's user types. */
+  get for(): string | null {
+    return this.getAttribute("for");
+  }
+
+  set for(value: string | null | undefined) {
+    this.reflect("for", value);
+  }
+
+  /** Listens at the root, so that the input can be added or replaced later. @internal */
+  override connectedCallback(): void {
+    super.connectedCallback();
+    const options = { capture: true, signal: (this.#whileConnected = new AbortController()).signal };
+    ["input", "keyup", "submit", "reset"].forEach(type => this.getRootNode().addEventListener(type, this.#report, options));
+  }
+
+  /** @internal */
+  override disconnectedCallback(): void {
+    super.disconnectedCallback();
+    this.#whileConnected?.abort();
+    this.#room?.indicator.stopTyping();
+  }
+
+  /** Looks up only the users who are typing, so that a large room costs no more than a small one. @internal */
+  protected read(reader: Reader): Content {
+    const { topic } = this;
+    if (this.#room?.topic !== topic) {
+      const indicator = new TypingIndicator(payload => void page.send(topic, MESSAGE, payload));
+      this.#room?.unsubscribe();
+      this.#room = { topic, indicator, unsubscribe: indicator.subscribe(page.scheduleUpdate) };
+    }
+
+    reader.listen(topic);
+    const self = reader.ownKey(topic);
+    const keys = this.#room.indicator.getKeys().filter(key => key !== self).slice(0, LOOKUPS_MAX);
+    const users = keys.flatMap(key => reader.find(topic, key) ?? []).map(toElementUser);
+    return { users, count: users.length };
+  }
+
+  /** @internal */
+  protected override receive({ name, payload, sender }: TopicMessage): void {
+    if (name === MESSAGE) {
+      this.#room?.indicator.receive(payload as TypingPayload, sender);
+    }
+  }
+
+  /** @internal */
+  protected render({ state, users, count }: PresenceChange, locale: string): void {
+    const { strings } = page.settings;
+    const describe = () => withNames(users.map(user => user.name), names => strings.typing(formatList(names, locale), count));
+    this.#dots.hidden = count === 0;
+    setText(this.#text, count === 0 ? "" : count > NAMES_MAX ? strings.manyTyping : describe());
+    if (state === "active" && this.for && !this.#input) {
+      page.log.errorOnce(invalidAttribute(this, "for", "the ID of an input in the same document or shadow root"));
+    }
+  }
+
+  get #input(): (HTMLElement & Partial<HTMLInputElement>) | null {
+    return this.for && this.isConnected ? (this.getRootNode() as Document | ShadowRoot).getElementById(this.for) : null;
+  }
+
+  // A script that clears the input on Enter causes no input event, so keyup checks for that.
+  readonly #report = ({ type, target }: Event): void => {
+    const input = this.#input;
+    if (!input || this.state !== "active") {
+      return;
+    }
+
+    const isInInput = input.contains(target as Node);
+    if (target === (input.form ?? input.closest("form")) || (isInInput && !String(input.value ?? input.textContent).trim())) {
+      this.#room?.indicator.stopTyping();
+    } else if (isInInput && type === "input") {
+      this.#room?.indicator.notifyTyping();
+    }
+  };
+}
