@@ -91,6 +91,13 @@ internal static class ScenariosCommand
             Arity = ArgumentArity.OneOrMore,
             AllowMultipleArgumentsPerToken = true,
         };
+        var warmup = new Option<Warmup[]>("--warmup")
+        {
+            Description = "Whether the servers of the small benchmark have finished compiling when the peak begins.",
+            DefaultValueFactory = _ => Enum.GetValues<Warmup>(),
+            Arity = ArgumentArity.OneOrMore,
+            AllowMultipleArgumentsPerToken = true,
+        };
         var host = new Option<FileInfo>("--host") { Description = "The Host's DLL for the deploy benchmark. Default: it is published." };
         var command = new Command("scenarios", "Runs the end-to-end benchmarks. The exit code is 0 if all targets are met.")
         {
@@ -108,6 +115,7 @@ internal static class ScenariosCommand
             peakRate,
             precompiled,
             senders,
+            warmup,
             host.AcceptExistingOnly(),
             json,
             write,
@@ -158,6 +166,7 @@ internal static class ScenariosCommand
                         parsed.GetValue(peakRate),
                         parsed.GetValue(precompiled),
                         parsed.GetRequiredValue(senders),
+                        parsed.GetRequiredValue(warmup),
                         WithPeers(parsed)
                     ),
                     new DeployScenario(

@@ -5,8 +5,15 @@ namespace PresenceTracker.Benchmarks.Scenarios;
 /// <param name="millicores">The CPU limit of each server, in thousandths of a CPU.</param>
 /// <param name="peakRate">Updates per second.</param>
 /// <param name="variants">Each runs on new servers, because unfinished JIT compilation is part of the result.</param>
-internal sealed class SmallScenario(int serverCount, int millicores, int peakRate, bool isPrecompiled, Senders[] variants, bool withPeers)
-    : Scenario
+internal sealed class SmallScenario(
+    int serverCount,
+    int millicores,
+    int peakRate,
+    bool isPrecompiled,
+    Senders[] variants,
+    Warmup[] warmups,
+    bool withPeers
+) : Scenario
 {
     public const int MillicoresDefault = 250;
     public const int PeakRateDefault = 3_000;
@@ -15,6 +22,8 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
     private const int QuietMembers = 12;
     private const int JoinSeconds = 30;
     private const int PeakSeconds = 60;
+    private const int ColdSeconds = 40;
+    private const int WarmSeconds = 160;
     private const int Megabytes = 512;
     private const int NormalRate = 50;
     private const int StepsPerSecond = 10;
@@ -33,7 +42,8 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
         $"""
             {serverCount} servers have {Cpus} CPUs and {Megabytes} MB each, and {Settings}. Signals imitate the CPU limit, so this runs
             only on Linux. Redis itself has no limit. {UpdatingCrowd.Size} clients join rooms of {UpdatingCrowd.RoomSize} within
-            {JoinSeconds} s. They send {NormalRate} updates per second for 40 s, and then {peakRate:n0} for a minute. A quiet room of
+            {JoinSeconds} s. They send {NormalRate} updates per second for {ColdSeconds} s (cold) or {WarmSeconds} s (warm), and then
+            {peakRate:n0} for a minute. A cold server is still compiling when that peak begins. A quiet room of
             {QuietMembers} changes twice per second meanwhile. Times are medians during that peak. A stale client lacks a last
             value 10 s later.
             """;
@@ -52,11 +62,11 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
 
         _precompiled = isPrecompiled ? await PublishedPrograms.BenchmarksAsync() : null;
         List<ScenarioLine> lines = [];
-        foreach (var senders in variants)
+        foreach (var run in warmups.SelectMany(warmup => variants.Select(senders => new Run(senders, warmup))))
         {
-            var ofSenders = await CompareAsync(senders, progress);
-            Array.ForEach(ofSenders, line => progress(LineText.Of(line)));
-            lines.AddRange(ofSenders);
+            var ofRun = await CompareAsync(run, progress);
+            Array.ForEach(ofRun, line => progress(LineText.Of(line)));
+            lines.AddRange(ofRun);
         }
 
         return lines;
@@ -96,14 +106,17 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
         return (request.IsCompletedSuccessfully ? watch.Elapsed : Http.Timeout).TotalMilliseconds;
     }
 
-    private async Task<ScenarioLine[]> CompareAsync(Senders senders, Action<string> progress)
+    private async Task<ScenarioLine[]> CompareAsync(Run run, Action<string> progress)
     {
-        progress($"{Describe(senders)}, the tracker");
-        var ours = await MeasureAsync(senders, seed => seed is null ? [HubProgram.Ours] : [HubProgram.Ours, seed]);
+        progress($"{run.Name}, the tracker");
+        var ours = await MeasureAsync(run, seed => seed is null ? [HubProgram.Ours] : [HubProgram.Ours, seed]);
         foreach (var error in ours.Disconnects.Distinct())
             progress($"an observer was disconnected: {error}");
-        var redis = withPeers ? await MeasureRedisAsync(senders, progress) : null;
-        var ratioMax = isPrecompiled ? 0.7 : 4;
+        var redis = withPeers ? await MeasureRedisAsync(run, progress) : null;
+        var ratioMax =
+            run.IsWarm ? 1.5
+            : isPrecompiled ? 0.7
+            : 4;
         return
         [
             Failures("dropped observers", result => result.Disconnects.Length),
@@ -117,7 +130,7 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
         ];
 
         ScenarioLine Line(string what, string unit, Func<Result, double> of) =>
-            new($"{Describe(senders)}, {what}", unit, of(ours), redis is null ? [] : [new("Redis", of(redis))], []);
+            new($"{run.Name}, {what}", unit, of(ours), redis is null ? [] : [new("Redis", of(redis))], []);
 
         ScenarioLine Failures(string what, Func<Result, double> of) =>
             Line(what, "", of) with
@@ -126,14 +139,14 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
             };
     }
 
-    private async Task<Result?> MeasureRedisAsync(Senders senders, Action<string> progress)
+    private async Task<Result?> MeasureRedisAsync(Run run, Action<string> progress)
     {
         var port = Ports.Free();
         using var redis = RedisStore.StartServer(port);
         try
         {
-            progress($"{Describe(senders)}, Redis");
-            return redis is null ? null : await MeasureAsync(senders, _ => [HubProgram.Redis, $"{port}"]);
+            progress($"{run.Name}, Redis");
+            return redis is null ? null : await MeasureAsync(run, _ => [HubProgram.Redis, $"{port}"]);
         }
         finally
         {
@@ -141,7 +154,7 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
         }
     }
 
-    private async Task<Result> MeasureAsync(Senders senders, Func<string?, string[]> argumentsForSeed)
+    private async Task<Result> MeasureAsync(Run run, Func<string?, string[]> argumentsForSeed)
     {
         List<HubProcess> servers = [];
         try
@@ -152,7 +165,7 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
                 servers.Add(await HubProcess.StartSmallAsync(arguments, Cpus, Megabytes, _precompiled));
             }
 
-            return await RunClientsAsync(senders, servers);
+            return await RunClientsAsync(run, servers);
         }
         finally
         {
@@ -161,9 +174,9 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
         }
     }
 
-    private async Task<Result> RunClientsAsync(Senders senders, List<HubProcess> servers)
+    private async Task<Result> RunClientsAsync(Run run, List<HubProcess> servers)
     {
-        using var crowd = new UpdatingCrowd(senders);
+        using var crowd = new UpdatingCrowd(run.Senders);
         await using var quiet = new RoomObservers(listens: false);
         await using var busy = new RoomObservers(crowd.SendsMessages);
         await Task.WhenAll(Enumerable.Range(0, QuietMembers).Select(number => quiet.AddAsync(servers[number % serverCount], QuietRoom)));
@@ -177,7 +190,7 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
                 Enumerable.Range(step * JoinsPerStep, JoinsPerStep).Select(number => crowd.JoinAsync(number, servers[number % serverCount]))
             )
         );
-        await UpdateAsync(seconds: 40, NormalRate);
+        await UpdateAsync(run.IsWarm ? WarmSeconds : ColdSeconds, NormalRate);
         quiet.Latencies.Clear();
         busy.Latencies.Clear();
         var ages = new LatencyHistogram();
@@ -213,6 +226,13 @@ internal sealed class SmallScenario(int serverCount, int millicores, int peakRat
             });
             return requests;
         }
+    }
+
+    private sealed record Run(Senders Senders, Warmup Warmup)
+    {
+        public bool IsWarm => Warmup == Warmup.Warm;
+
+        public string Name => $"{(IsWarm ? "warm" : "cold")}, {Describe(Senders)}";
     }
 
     private sealed record Result(
