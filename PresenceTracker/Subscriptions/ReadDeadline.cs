@@ -30,12 +30,13 @@ internal sealed class ReadDeadline(TimeProvider clock, CancellationToken withdra
         TrackerStoppedException? expiry = null;
         var beganLate = withdrawn.IsCancellationRequested;
         using var withdrawal = withdrawn.Register(() => _ = FailAfterGraceAsync());
-        await using var reader = items.WithCancellation(cancellationToken).ConfigureAwait(false).GetAsyncEnumerator();
+        var reader = items.GetAsyncEnumerator(cancellationToken);
+        await using var lifetime = reader.ConfigureAwait(false);
         while (true)
         {
             try
             {
-                if (!await reader.MoveNextAsync())
+                if (!await reader.MoveNextAsync().ConfigureAwait(false))
                     break;
             }
             catch (TrackerStoppedException stopped) when (cancellationToken.CanBeCanceled)
