@@ -42,6 +42,7 @@ declare module "react" {
             "presence-cursors": PresenceElementProps<PresenceCursorsElement> & TopicProps;
             "presence-status": PresenceElementProps<PresenceStatusElement> & CommonProps & {
                 user: string;
+                viewer?: string;
             };
             "presence-typing": PresenceElementProps<PresenceTypingElement> & TopicProps & {
                 for?: string;

@@ -77,12 +77,13 @@ public sealed class AvatarElementTests(Chromium chromium) : ElementTest(chromium
     public async Task The_visible_rows_of_a_list_of_1200_show_their_viewers()
     {
         await Task.WhenAll(TrackAsync("bob", topic: "row:1"), TrackAsync("cat", topic: "row:1200"));
-        var page = await OpenAsync("ann", Rows(1200));
+        var page = await OpenAsync("ann", Rows(1200) + "<p><presence-avatars topic=row:1 hidden></presence-avatars>");
         await Assertions.Expect(page.GetByLabel("bob")).ToBeInViewportAsync();
 
         await page.EvaluateAsync("scrollTo(0, document.body.scrollHeight)");
 
         await Assertions.Expect(page.GetByLabel("cat")).ToBeInViewportAsync();
+        await page.HasStateAsync("presence-avatars[hidden]", "active");
         Assert.Empty(Logged);
     }
 

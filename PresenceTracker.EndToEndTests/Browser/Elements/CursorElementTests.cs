@@ -81,6 +81,19 @@ public sealed class CursorElementTests(Chromium chromium) : ElementTest(chromium
         Assert.Equal((1, 0), (Traffic.CallsOf("ListenToTopic"), Traffic.CallsOf("SendToTopic")));
     }
 
+    [BrowserFact]
+    public async Task A_user_whose_ID_lookup_is_rejected_shares_a_cursor_but_does_not_see_it()
+    {
+        var (filtered, bob) = (await OpenBoardAsync("filtered"), await OpenBoardAsync("bob"));
+        await LogsAsync("Looking up the current user");
+
+        await filtered.Mouse.MoveAsync(50, 50);
+        await Assertions.Expect(bob.Locator(Cursor)).ToHaveTextAsync("filtered");
+        await bob.Mouse.MoveAsync(100, 150);
+
+        await Assertions.Expect(filtered.Locator(Cursor)).ToHaveTextAsync("bob");
+    }
+
     private async Task<IPage> OpenBoardAsync(string user)
     {
         var page = await OpenAsync(user, Example.InGuide("live-cursors.md").Single().Text, "<style>body { margin: 0 }</style>");

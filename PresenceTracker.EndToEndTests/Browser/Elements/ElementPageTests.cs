@@ -117,6 +117,54 @@ public sealed class ElementPageTests(Chromium chromium) : ElementTest(chromium)
     }
 
     [BrowserFact]
+    public async Task A_swap_keeps_cursors_and_typing_and_removing_join_hides_a_cursor()
+    {
+        const string Swap = """
+            async main => {
+              const counts = () => [...main.children].flatMap(element => element.count ?? []).join();
+              const before = counts();
+              main.innerHTML = main.innerHTML;
+              await new Promise(requestAnimationFrame);
+              return [before, counts()];
+            }
+            """;
+        var (ann, bob) = await OpenWithBusyUserAsync("", "");
+
+        Assert.Single((await ann.Locator("main").EvaluateAsync<string[]>(Swap)).Distinct());
+
+        await using var messages = await Tracker.SubscribeMessagesAsync("ticket:7");
+        await bob.EvaluateAsync("document.querySelector('presence-cursors').join = false");
+        await messages.Messages().FirstAsync(message => message.Payload.Span.SequenceEqual("null"u8)).AsTask().InTime();
+        await Assertions.Expect(ann.Locator("[part=cursor]")).ToHaveCountAsync(0);
+    }
+
+    [BrowserFact]
+    public async Task A_new_status_does_not_report_the_rejection_of_another()
+    {
+        const string FirstState = """
+            user => new Promise(resolve => document.body.appendChild(Object.assign(document.createElement("presence-status"), { user }))
+              .addEventListener("presence-change", event => resolve(event.detail.state)))
+            """;
+        var page = await OpenAsync("ann", "<presence-status user=secret></presence-status>");
+        await page.HasStateAsync(Status, "rejected");
+
+        Assert.Equal("active", await page.EvaluateAsync<string>(FirstState, "bob").InTime());
+    }
+
+    [BrowserFact]
+    public async Task A_new_viewer_replaces_the_user_of_an_element_that_was_not_swapped()
+    {
+        var page = await OpenAsync("ann", $"{Joined}<presence-status user=cat viewer=ann></presence-status>");
+        await page.ShowsAvatarsAsync("ann");
+
+        await page.EvaluateAsync("document.cookie = 'user=bob; path=/'; document.querySelector('presence-status').viewer = 'bob'");
+        await page.ShowsAvatarsAsync("bob");
+        await page.Locator(Avatars).EvaluateAsync("element => { element.nextSibling.remove(); element.meta = { activity: 'editing' }; }");
+
+        await page.ShowsAvatarsAsync("bob is editing");
+    }
+
+    [BrowserFact]
     public Task A_changed_user_connects_with_the_new_cookie() => ChangesUserAsync(head: "");
 
     [BrowserFact]

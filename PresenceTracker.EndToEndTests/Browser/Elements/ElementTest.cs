@@ -8,6 +8,7 @@ namespace PresenceTracker.EndToEndTests.Browser.Elements;
 
 /// <summary>
 /// Serves pages with the elements, without a leave by timeout. The user "ghost" is invisible, and the topic and key "secret" are forbidden.
+/// A hub filter keeps the user "filtered" from looking up their own ID.
 /// </summary>
 public abstract class ElementTest(Chromium chromium) : IClassFixture<Chromium>, IAsyncLifetime
 {
@@ -32,15 +33,20 @@ public abstract class ElementTest(Chromium chromium) : IClassFixture<Chromium>, 
     private protected Task MessagesReleased { get; set; } = Task.CompletedTask;
 
     public async Task InitializeAsync() =>
-        _server = await HubApp.StartAsync("presence.leave-grace = 1 h", authorizer: new Rules(this), map: app =>
-        {
-            ElementPages.ServeScripts(app);
-            ElementPages.AuthenticateByCookie(app);
-            app.MapGet("/pages/{id}", (string id) => Results.Content(_pages[id], "text/html; charset=utf-8"));
-            app.MapGet("/picture.svg", () =>
-                Results.Content(Repository.Read("PresenceTracker.Host", "wwwroot", "favicon.svg"), "image/svg+xml")
-            );
-        });
+        _server = await HubApp.StartAsync(
+            "presence.leave-grace = 1 h",
+            authorizer: new Rules(this),
+            add: services => services.Configure<HubOptions>(hub => hub.AddFilter(new LookupFilter())),
+            map: app =>
+            {
+                ElementPages.ServeScripts(app);
+                ElementPages.AuthenticateByCookie(app);
+                app.MapGet("/pages/{id}", (string id) => Results.Content(_pages[id], "text/html; charset=utf-8"));
+                app.MapGet("/picture.svg", () =>
+                    Results.Content(Repository.Read("PresenceTracker.Host", "wwwroot", "favicon.svg"), "image/svg+xml")
+                );
+            }
+        );
 
     public async Task DisposeAsync()
     {
@@ -73,6 +79,14 @@ public abstract class ElementTest(Chromium chromium) : IClassFixture<Chromium>, 
 
     private protected Task LogsAsync(string text) =>
         Expect.UntilAsync(() => Logged.Any(line => line.Contains(text, StringComparison.Ordinal)), $"the console to show '{text}'");
+
+    private sealed class LookupFilter : IHubFilter
+    {
+        public ValueTask<object?> InvokeMethodAsync(HubInvocationContext call, Func<HubInvocationContext, ValueTask<object?>> next) =>
+            call is { HubMethodName: "GetPresenceUserId", Context.UserIdentifier: "filtered" }
+                ? throw new HubException("Unknown method.")
+                : next(call);
+    }
 
     private sealed class Rules(ElementTest test) : StandardPresenceAuthorizer
     {

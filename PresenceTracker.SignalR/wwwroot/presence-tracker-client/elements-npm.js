@@ -12,6 +12,7 @@ function readName(element, name, kind) {
   }
   return value;
 }
+var readUser = (element, name) => (element.getAttribute(name) && readName(element, name, "key")) ?? void 0;
 var isSet = (element, name) => !/^\s*false\s*$/i.test(element.getAttribute(name) ?? "false");
 function readFlag(element, name) {
   if (!["", "true", "false", name].includes(element.getAttribute(name)?.trim().toLowerCase() ?? "")) {
@@ -468,11 +469,26 @@ var OwnUserId = class {
   #log;
   #notify;
   #isConfirmed = false;
+  #refsByJoin = /* @__PURE__ */ new WeakMap();
   constructor(reconciler, log, notify) {
     this.retries = [new Retry2(reconciler)];
     this.#log = log;
     this.#notify = notify;
     reconciler.run(() => reconciler.subscriptions.add(this));
+  }
+  /** If a hub filter or a server before 0.10 has rejected the call, finds the user by the ref of their own presence. */
+  recognize(topic, users) {
+    const join = topic.requests.find((request) => request.isPresent && topic.serves(request));
+    if (this.value !== null || !join) {
+      return;
+    }
+    if (!this.#refsByJoin.has(join)) {
+      this.#refsByJoin.set(join, void 0);
+      join.whenAccepted().then((ref) => this.#refsByJoin.set(join, ref) && this.#notify(), () => {
+      });
+      topic.put(join);
+    }
+    this.value = users.find((user) => user.metas.some((meta) => meta.phx_ref === this.#refsByJoin.get(join)))?.key ?? null;
   }
   nextStep() {
     const [retry] = this.retries;
@@ -483,7 +499,7 @@ var OwnUserId = class {
         this.#log.failure("Looking up the current user (set the user attribute to avoid that)", error, { isObserved: false });
         this.#confirm(this.value);
         if (policyOf(error) === "temporary") {
-          this.reset();
+          this.#isConfirmed = false;
           retry.revoked(error);
         }
       }
@@ -491,6 +507,7 @@ var OwnUserId = class {
     return !this.#isConfirmed && retry.isDue ? step : void 0;
   }
   reset() {
+    this.#refsByJoin = /* @__PURE__ */ new WeakMap();
     this.#isConfirmed = false;
   }
   publish() {
@@ -536,9 +553,9 @@ var SharedConnection = class {
     const closed = () => isFirstAttempt ? void 0 : new ConnectionLostError2("The client is not connected.");
     return this.isOpen ? void 0 : this.client.error ?? closed();
   }
-  /** Undefined until the server has replied; null for an anonymous user. */
-  requestUserId() {
-    return (this.#ownUserId ??= new OwnUserId(this.client.reconciler, this.client.internalLog, this.observer.changed)).value;
+  /** The first use starts the lookup. */
+  get ownUserId() {
+    return this.#ownUserId ??= new OwnUserId(this.client.reconciler, this.client.internalLog, this.observer.changed);
   }
   /** Returns the request with this ID. Calls `add` if there is none, or if its version differs. */
   request(id, add, version) {
@@ -562,7 +579,7 @@ var SharedConnection = class {
   /** Resolves with the server's reply, and logs a rejection. The elements' state already reports a lost connection. */
   send(topic, name, payload) {
     return this.store.send(topic, name, payload).catch((error) => {
-      const isObserved = error.name === "ConnectionLostError";
+      const isObserved = error.name === "ConnectionLostError" || payload === null;
       this.client.internalLog.failure(`Sending "${name}" to ${JSON.stringify(topic)}`, error, { isObserved });
     });
   }
@@ -650,13 +667,17 @@ var Reader = class {
   listen(topic) {
     this.#topic({ topic, mode: "listen", onMessage: (message) => this.#connection.observer.received(topic, message) });
   }
+  /** Returns an object that elements share, and that survives a swap as a subscription does. */
+  keep(identity, create) {
+    return this.#request(["kept", ...identity], () => () => {
+    }).kept ??= create();
+  }
   list(topic) {
     return this.#topic({ topic, mode: "watch" });
   }
   /** The key of the page's user in the topic. The application may have joined with one, if the client is its own. */
-  ownKey(topic) {
-    const joinedAs = () => this.#connection.client.topics.getOrAdd(topic).requests.find((request) => request.key !== void 0)?.key;
-    const key = this.#user ?? joinedAs() ?? this.#connection.requestUserId();
+  ownKey(name, listed) {
+    const key = this.#user ?? this.#lookUpOwnKey(name, listed);
     this.isLoading ||= key === void 0;
     return key ?? void 0;
   }
@@ -679,15 +700,39 @@ var Reader = class {
   find(topic, key) {
     const [, view] = this.#view({ kind: "keys", topic, names: [key] });
     this.error ??= view?.error;
-    return view?.hasLoaded(key) ? view.select([key]).get(key) ?? null : void 0;
+    const allKeys = this.#request(["keys", topic], () => () => {
+    });
+    allKeys.isCurrent ||= view?.status === "active";
+    return allKeys.isCurrent && view?.hasLoaded(key) ? view.select([key]).get(key) ?? null : void 0;
   }
   status(key) {
     const { store, client: { friends, reconciler } } = this.#connection;
     const request = this.#request(["status", key], () => store.addKeys([key], { withLastSeen: true }));
     const isServed = friends.subscription.serves(key);
-    const isMoving = request.isCurrent && reconciler.isRestoring;
-    this.#record(request, isServed && friends.subscription.hasState, isServed || isMoving ? void 0 : friends.error);
+    const isWaiting = !this.#isAnswered(key) || request.isCurrent && reconciler.isRestoring;
+    this.#record(request, isServed && friends.subscription.hasState, isServed || isWaiting ? void 0 : friends.error);
     return { isOnline: store.isOnline(key), lastSeen: store.lastSeen?.get(key) };
+  }
+  #lookUpOwnKey(name, listed) {
+    const topic = this.#connection.client.topics.getOrAdd(name);
+    const joinedAs = topic.requests.find((request) => request.key !== void 0)?.key;
+    if (joinedAs === void 0) {
+      this.#connection.ownUserId.recognize(topic, listed);
+    }
+    return joinedAs ?? this.#connection.ownUserId.value;
+  }
+  /** Whether the call that added this key to the friends list has completed. Until then, the list's error is about other keys. */
+  #isAnswered(key) {
+    const { client: { friends, reconciler }, observer } = this.#connection;
+    return this.keep(["answer", key], () => {
+      const answer = { hasArrived: false };
+      queueMicrotask(async () => {
+        await reconciler.until(() => !reconciler.isBusy(friends.subscription), Infinity);
+        answer.hasArrived = true;
+        observer.changed();
+      });
+      return answer;
+    }).hasArrived;
   }
   #topic(wanted) {
     const { store } = this.#connection;
@@ -757,25 +802,30 @@ function check(condition, problem) {
 // src/elements/viewport.ts
 var Viewport = class {
   #changed;
-  #isNear = /* @__PURE__ */ new Map();
+  #boxes = /* @__PURE__ */ new Map();
+  #isNear = /* @__PURE__ */ new WeakMap();
   #observer;
   constructor(changed) {
     this.#changed = changed;
   }
   /** Starts observing the element. Returns undefined until the browser has laid it out. */
   isNear(element) {
-    if (!this.#isNear.has(element)) {
-      this.#isNear.set(element, void 0);
-      (this.#observer ??= new IntersectionObserver((entries) => this.#update(entries), { rootMargin: "100%" })).observe(element);
+    if (!this.#boxes.has(element)) {
+      const box = element.closest(":not([hidden])") ?? element;
+      this.#boxes.set(element, box);
+      (this.#observer ??= new IntersectionObserver((entries) => this.#update(entries), { rootMargin: "100%" })).observe(box);
     }
-    return this.#isNear.get(element);
+    return this.#isNear.get(this.#boxes.get(element));
   }
   forget(element) {
-    this.#isNear.delete(element);
-    this.#observer?.unobserve(element);
+    const box = this.#boxes.get(element);
+    this.#boxes.delete(element);
+    if (box && ![...this.#boxes.values()].includes(box)) {
+      this.#observer?.unobserve(box);
+    }
   }
   #update(entries) {
-    entries.forEach(({ target, isIntersecting }) => this.#isNear.has(target) && this.#isNear.set(target, isIntersecting));
+    entries.forEach(({ target, isIntersecting }) => this.#isNear.set(target, isIntersecting));
     this.#changed();
   }
 };
@@ -800,11 +850,17 @@ var Page = class {
   #readers = /* @__PURE__ */ new Map();
   #departed = /* @__PURE__ */ new Set();
   #user;
+  // The elements that were added, or whose user has changed, since the last update.
+  #arrivals = [];
   configure(options) {
     this.settings = toSettings({ ...this.settings, ...options });
     this.scheduleUpdate();
   }
   put(element, participant) {
+    const previous = this.#participants.get(element);
+    if (!previous || previous.user !== participant.user) {
+      this.#arrivals.push(participant);
+    }
     this.#participants.delete(element);
     this.#participants.set(element, participant);
     this.scheduleUpdate();
@@ -835,7 +891,7 @@ var Page = class {
   #updateElements() {
     const memberships = [...this.#participants.values()].flatMap(({ membership }) => membership ?? []);
     const metas = mergeMetas(memberships);
-    this.#user = memberships.length > 0 ? this.#userOf(memberships) : this.#user;
+    this.#chooseUser(this.#arrivals.splice(0));
     const connection = this.#connector.connect(this.settings, this.defaultUrl, this.#user);
     const error = connection?.error;
     for (const [element, participant] of this.#participants) {
@@ -856,14 +912,16 @@ var Page = class {
     return this.#participants.size <= EAGER_ELEMENTS_MAX || (this.#viewport.isNear(element) ?? this.#readers.has(element));
   }
   /** After a sign-in, a part of the page that was not swapped can still name the previous user. So the newest element wins. */
-  #userOf(memberships) {
-    const users = memberships.flatMap(({ user }) => user ?? []);
-    const newest = users.at(-1);
+  #chooseUser(arrivals) {
+    const users = [...this.#participants.values()].flatMap(({ user }) => user ?? []);
+    const newest = arrivals.flatMap(({ user }) => user ?? []).at(-1);
+    if (newest !== void 0 || users.length === 0 && arrivals.some(({ membership }) => membership)) {
+      this.#user = newest || void 0;
+    }
     const other = users.find((user) => user !== newest);
-    if (other !== void 0) {
+    if (newest !== void 0 && other !== void 0) {
       this.log.errorOnce(new TypeError(`A page has one user, but its elements name "${other}" and "${newest}". Using the latter.`));
     }
-    return newest || void 0;
   }
 };
 function mergeMetas(memberships) {
@@ -994,7 +1052,7 @@ var Tooltip = class {
 // src/elements/presence-element.ts
 import { coalesce as coalesce3 } from "./index.js";
 var LOADING2 = { state: "loading", error: void 0, users: [], count: 0 };
-var ALL_ATTRIBUTES = ["topic", "join", "user", "meta", "max", "exclude-self", "for"];
+var ALL_ATTRIBUTES = ["topic", "join", "user", "meta", "max", "exclude-self", "for", "viewer"];
 var STYLES = ":host([hidden]) { display: none } * { box-sizing: border-box }";
 var Base = globalThis.HTMLElement ?? Object;
 var PresenceElement = class extends Base {
@@ -1077,8 +1135,8 @@ var PresenceElement = class extends Base {
     }
     try {
       this.#rejectUnsupportedAttributes();
-      const membership = this.readAttributes();
-      page.put(this, { membership, update: (reader, error) => this.#update(reader, error), receive: (message) => this.receive(message) });
+      const declared = this.readAttributes();
+      page.put(this, { ...declared, update: (reader, error) => this.#update(reader, error), receive: (message) => this.receive(message) });
     } catch (error) {
       page.remove(this);
       page.log.errorOnce(error);
@@ -1148,8 +1206,8 @@ var TopicElement = class extends PresenceElement {
   }
   /** @internal */
   readAttributes() {
-    const user = this.user ? readName(this, "user", "key") : this.user ?? void 0;
-    return { topic: readName(this, "topic", "topic"), join: readFlag(this, "join"), user, meta: readObject(this, "meta") };
+    const membership = { topic: readName(this, "topic", "topic"), join: readFlag(this, "join"), meta: readObject(this, "meta") };
+    return { membership, user: readUser(this, "user") };
   }
 };
 
@@ -1221,7 +1279,7 @@ var PresenceAvatarsElement = class extends TopicElement {
     const { topic, join, max, excludeSelf } = this;
     const limit = excludeSelf ? max + 1 : max;
     const { users, count } = join || max > PREVIEW_MAX ? reader.page(topic, limit) : reader.preview(topic, Math.min(limit, PREVIEW_MAX));
-    const self = excludeSelf ? reader.ownKey(topic) : void 0;
+    const self = excludeSelf ? reader.ownKey(topic, users) : void 0;
     const others = users.filter((user) => user.key !== self);
     const isSelfCounted = others.length < users.length || self && join && count > users.length && reader.find(topic, self) !== null;
     return { users: others.slice(0, max).map(toElementUser), count: isSelfCounted ? count - 1 : count };
@@ -1377,13 +1435,19 @@ var PresenceCursorsElement = class extends TopicElement {
   /** @internal */
   read(reader) {
     const { topic } = this;
-    if (this.#room?.topic !== topic) {
+    const positions = reader.keep([MESSAGE, topic], () => /* @__PURE__ */ new Map());
+    positions.forEach(({ receivedAt }, key) => performance.now() - receivedAt < EXPIRE_MS || positions.delete(key));
+    if (this.#room?.positions !== positions) {
       this.#share(void 0);
       this.#cursors.clear();
-      this.#room = { topic, sender: new CursorSender((position) => this.#send(topic, position)), presences: 0 };
+      this.#room = { positions, sender: this.#createSender(topic), presences: 0 };
+      positions.forEach((position, key) => this.#move(key, position));
+    } else if (!this.join) {
+      this.#share(void 0);
     }
     reader.listen(topic);
-    const [listed, self] = [reader.list(topic), reader.ownKey(topic)];
+    const listed = reader.list(topic);
+    const self = reader.ownKey(topic, listed);
     this.#isListed = !reader.isLoading && listed.some((user) => user.key === self);
     const presences = this.#isListed ? listed.reduce((sum, user) => sum + user.metas.length, 0) : 0;
     if (presences > this.#room.presences) {
@@ -1400,10 +1464,10 @@ var PresenceCursorsElement = class extends TopicElement {
       return;
     }
     if (isPosition(payload)) {
-      const cursor = this.#cursors.get(sender) ?? new Cursor(page.scheduleUpdate);
-      this.#cursors.set(sender, cursor);
-      cursor.moveTo(payload);
+      this.#room?.positions.set(sender, { x: payload.x, y: payload.y, receivedAt: performance.now() });
+      this.#move(sender, payload);
     } else {
+      this.#room?.positions.delete(sender);
       this.#cursors.get(sender)?.hide();
     }
   }
@@ -1416,10 +1480,19 @@ var PresenceCursorsElement = class extends TopicElement {
     const position = pointer && positionIn(this.#layer.getBoundingClientRect(), pointer);
     this.#room?.sender.moveTo(isPosition(position) ? position : null);
   }
-  async #send(topic, position) {
-    if (this.join && this.#isListed && topic === this.topic && this.state !== "invalid") {
-      await page.send(topic, MESSAGE, position);
-    }
+  #move(key, position) {
+    const cursor = this.#cursors.get(key) ?? new Cursor(page.scheduleUpdate);
+    this.#cursors.set(key, cursor);
+    cursor.moveTo(position);
+  }
+  #createSender(topic) {
+    let isShown = false;
+    return new CursorSender(async (position) => {
+      if (position ? this.join && this.#isListed && this.state !== "invalid" : isShown) {
+        isShown = position !== null;
+        await page.send(topic, MESSAGE, position);
+      }
+    });
   }
 };
 function positionIn({ left, top, width, height }, { clientX, clientY }) {
@@ -1443,12 +1516,20 @@ var PresenceStatusElement = class extends PresenceElement {
   #key = "";
   #timer;
   constructor() {
-    super(STYLES4, ["user"]);
+    super(STYLES4, ["user", "viewer"]);
     this.root.append(this.#dot, this.#text);
+  }
+  /** The key of the page's own user, which the other elements call `user`. */
+  get viewer() {
+    return this.getAttribute("viewer");
+  }
+  set viewer(value) {
+    this.reflect("viewer", value);
   }
   /** @internal */
   readAttributes() {
     this.#key = readName(this, "user", "key");
+    return { user: readUser(this, "viewer") };
   }
   /** @internal */
   read(reader) {
@@ -1545,7 +1626,7 @@ var STYLES5 = `
 var PresenceTypingElement = class extends TopicElement {
   #dots = createPart("dots", { hidden: "" }, createPart("dot"), createPart("dot"), createPart("dot"));
   #text = createPart("text", { role: "status" });
-  #room;
+  #indicator;
   #whileConnected;
   constructor() {
     super(STYLES5, "for");
@@ -1568,26 +1649,25 @@ var PresenceTypingElement = class extends TopicElement {
   disconnectedCallback() {
     super.disconnectedCallback();
     this.#whileConnected?.abort();
-    this.#room?.indicator.stopTyping();
   }
   /** Looks up only the users who are typing, so that a large room costs no more than a small one. @internal */
   read(reader) {
     const { topic } = this;
-    if (this.#room?.topic !== topic) {
+    this.#indicator = reader.keep([MESSAGE2, topic], () => {
       const indicator = new TypingIndicator((payload) => void page.send(topic, MESSAGE2, payload));
-      this.#room?.unsubscribe();
-      this.#room = { topic, indicator, unsubscribe: indicator.subscribe(page.scheduleUpdate) };
-    }
+      indicator.subscribe(page.scheduleUpdate);
+      return indicator;
+    });
     reader.listen(topic);
-    const self = reader.ownKey(topic);
-    const keys = this.#room.indicator.getKeys().filter((key) => key !== self).slice(0, LOOKUPS_MAX);
-    const users = keys.flatMap((key) => reader.find(topic, key) ?? []).map(toElementUser);
+    const listed = this.#indicator.getKeys().slice(0, LOOKUPS_MAX).flatMap((key) => reader.find(topic, key) ?? []);
+    const self = reader.ownKey(topic, listed);
+    const users = listed.filter(({ key }) => key !== self).map(toElementUser);
     return { users, count: users.length };
   }
   /** @internal */
   receive({ name, payload, sender }) {
     if (name === MESSAGE2) {
-      this.#room?.indicator.receive(payload, sender);
+      this.#indicator?.receive(payload, sender);
     }
   }
   /** @internal */
@@ -1611,9 +1691,9 @@ var PresenceTypingElement = class extends TopicElement {
     }
     const isInInput = input.contains(target);
     if (target === (input.form ?? input.closest("form")) || isInInput && !String(input.value ?? input.textContent).trim()) {
-      this.#room?.indicator.stopTyping();
+      this.#indicator?.stopTyping();
     } else if (isInInput && type === "input") {
-      this.#room?.indicator.notifyTyping();
+      this.#indicator?.notifyTyping();
     }
   };
 };

@@ -3,4 +3,7 @@ import { PresenceElement } from "./presence-element.js";
 export declare class PresenceStatusElement extends PresenceElement {
     #private;
     constructor();
+    /** The key of the page's own user, which the other elements call `user`. */
+    get viewer(): string | null;
+    set viewer(value: string | null | undefined);
 }

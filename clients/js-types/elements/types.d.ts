@@ -58,7 +58,7 @@ export interface ElementOptions {
     url?: string | URL | undefined;
     /** Returns the user's token. It is called for each connection, and before the token expires. */
     getToken?: TokenCallback | undefined;
-    /** Your own client, instead of `url` and `getToken`. The elements start it if necessary, and never stop it. */
+    /** Your own client, instead of `url` and `getToken`. The elements start it once if necessary, and never stop it. */
     client?: PresenceClient | undefined;
     /** The origins from which pictures may load besides the page's own, such as `https://cdn.example.com`; `*` allows all. */
     imageOrigins?: readonly string[] | undefined;

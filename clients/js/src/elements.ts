@@ -53,7 +53,7 @@ declare module "react" {
     interface IntrinsicElements {
       "presence-avatars": PresenceElementProps<PresenceAvatarsElement> & TopicProps & { max?: number | string; "exclude-self"?: boolean };
       "presence-cursors": PresenceElementProps<PresenceCursorsElement> & TopicProps;
-      "presence-status": PresenceElementProps<PresenceStatusElement> & CommonProps & { user: string };
+      "presence-status": PresenceElementProps<PresenceStatusElement> & CommonProps & { user: string; viewer?: string };
       "presence-typing": PresenceElementProps<PresenceTypingElement> & TopicProps & { for?: string };
     }
   }

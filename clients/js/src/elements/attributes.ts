@@ -18,6 +18,10 @@ export function readName(element: Element, name: string, kind: NameKind): string
   return value;
 }
 
+/** A template writes an empty user after a sign-out. */
+export const readUser = (element: Element, name: string): string | undefined =>
+  (element.getAttribute(name) && readName(element, name, "key")) ?? undefined;
+
 /** Unlike in HTML, "false" is false, because Vue, React 18 and server templates write that. */
 export const isSet = (element: Element, name: string): boolean => !/^\s*false\s*$/i.test(element.getAttribute(name) ?? "false");
 

@@ -1,7 +1,7 @@
 import { isSet, readFlag, readInteger } from "./attributes.js";
 import { Avatar } from "./avatar.js";
 import { createPart, setChildren, setText } from "./dom.js";
-import { type Membership, page } from "./page.js";
+import { type Declaration, page } from "./page.js";
 import type { Content } from "./presence-element.js";
 import { toElementUser } from "./profile.js";
 import type { Reader } from "./reader.js";
@@ -78,7 +78,7 @@ export class PresenceAvatarsElement extends TopicElement {
   }
 
   /** @internal */
-  protected override readAttributes(): Membership {
+  protected override readAttributes(): Declaration {
     readInteger(this, "max", AVATARS_MAX);
     readFlag(this, "exclude-self");
     return super.readAttributes();
@@ -89,7 +89,7 @@ export class PresenceAvatarsElement extends TopicElement {
     const { topic, join, max, excludeSelf } = this;
     const limit = excludeSelf ? max + 1 : max;
     const { users, count } = join || max > PREVIEW_MAX ? reader.page(topic, limit) : reader.preview(topic, Math.min(limit, PREVIEW_MAX));
-    const self = excludeSelf ? reader.ownKey(topic) : undefined;
+    const self = excludeSelf ? reader.ownKey(topic, users) : undefined;
     const others = users.filter(user => user.key !== self);
 
     // A user who has joined is among the rest, unless they are invisible.

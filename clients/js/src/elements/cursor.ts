@@ -6,7 +6,7 @@ const SVG = "http://www.w3.org/2000/svg";
 const GLIDE_MS = { min: 80, max: 400 };
 
 // A tab that has crashed sends no last message, and its user may stay listed through another.
-const EXPIRE_MS = 3 * REPEAT_MS;
+export const EXPIRE_MS = 3 * REPEAT_MS;
 
 // The name's offsets are clamped, so that it stays inside at the right and bottom edges.
 export const CURSOR_STYLES = `

@@ -1,5 +1,5 @@
 import type { TopicMessage } from "../common/types.js";
-import { Cursor, CURSOR_STYLES } from "./cursor.js";
+import { Cursor, CURSOR_STYLES, EXPIRE_MS } from "./cursor.js";
 import { CursorSender, type Position } from "./cursor-sender.js";
 import { createPart, setChildren } from "./dom.js";
 import { page } from "./page.js";
@@ -12,6 +12,9 @@ import type { PresenceChange } from "./types.js";
 // The server knows this name. It withholds such messages of hidden users, and sends a slow client only the latest.
 const MESSAGE = "presence-cursor";
 
+/** The last position of each user, from which an element continues after a swap. */
+type Positions = Map<string, Position & { receivedAt: number }>;
+
 const STYLES = `
   :host { display: block; position: relative }
   .layer { position: absolute; inset: 0; z-index: 10; overflow: clip; container-type: size; pointer-events: none; user-select: none }
@@ -21,7 +24,7 @@ const STYLES = `
 export class PresenceCursorsElement extends TopicElement {
   readonly #layer = createPart("layer");
   readonly #cursors = new Map<string, Cursor>();
-  #room: { topic: string; sender: CursorSender; presences: number } | undefined;
+  #room: { positions: Positions; sender: CursorSender; presences: number } | undefined;
   #isListed = false;
   #pointer: PointerEvent | undefined;
   #whileConnected: AbortController | undefined;
@@ -51,14 +54,20 @@ export class PresenceCursorsElement extends TopicElement {
   /** @internal */
   protected read(reader: Reader): Content {
     const { topic } = this;
-    if (this.#room?.topic !== topic) {
+    const positions = reader.keep([MESSAGE, topic], (): Positions => new Map());
+    positions.forEach(({ receivedAt }, key) => performance.now() - receivedAt < EXPIRE_MS || positions.delete(key));
+    if (this.#room?.positions !== positions) {
       this.#share(undefined);
       this.#cursors.clear();
-      this.#room = { topic, sender: new CursorSender(position => this.#send(topic, position)), presences: 0 };
+      this.#room = { positions, sender: this.#createSender(topic), presences: 0 };
+      positions.forEach((position, key) => this.#move(key, position));
+    } else if (!this.join) {
+      this.#share(undefined);
     }
 
     reader.listen(topic);
-    const [listed, self] = [reader.list(topic), reader.ownKey(topic)];
+    const listed = reader.list(topic);
+    const self = reader.ownKey(topic, listed);
 
     // An invisible user is not in their own list.
     this.#isListed = !reader.isLoading && listed.some(user => user.key === self);
@@ -82,10 +91,10 @@ export class PresenceCursorsElement extends TopicElement {
     }
 
     if (isPosition(payload)) {
-      const cursor = this.#cursors.get(sender) ?? new Cursor(page.scheduleUpdate);
-      this.#cursors.set(sender, cursor);
-      cursor.moveTo(payload);
+      this.#room?.positions.set(sender, { x: payload.x, y: payload.y, receivedAt: performance.now() });
+      this.#move(sender, payload);
     } else {
+      this.#room?.positions.delete(sender);
       this.#cursors.get(sender)?.hide();
     }
   }
@@ -101,10 +110,20 @@ export class PresenceCursorsElement extends TopicElement {
     this.#room?.sender.moveTo(isPosition(position) ? position : null);
   }
 
-  async #send(topic: string, position: Position | null): Promise<void> {
-    if (this.join && this.#isListed && topic === this.topic && this.state !== "invalid") {
-      await page.send(topic, MESSAGE, position);
-    }
+  #move(key: string, position: Position): void {
+    const cursor = this.#cursors.get(key) ?? new Cursor(page.scheduleUpdate);
+    this.#cursors.set(key, cursor);
+    cursor.moveTo(position);
+  }
+
+  #createSender(topic: string): CursorSender {
+    let isShown = false;
+    return new CursorSender(async position => {
+      if (position ? this.join && this.#isListed && this.state !== "invalid" : isShown) {
+        isShown = position !== null;
+        await page.send(topic, MESSAGE, position);
+      }
+    });
   }
 }
 

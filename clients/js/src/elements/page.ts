@@ -17,14 +17,19 @@ const EAGER_ELEMENTS_MAX = 400;
 export interface Membership {
   topic: string;
   join: boolean;
-  user: string | undefined;
   meta: object | undefined;
 }
 
-/** An element with valid attributes. */
-export interface Participant {
-  readonly membership: Membership | undefined;
+/** What an element's attributes mean for the page. */
+export interface Declaration {
+  readonly membership?: Membership;
 
+  /** The page's user, if the element names one. Empty after a sign-out. */
+  readonly user: string | undefined;
+}
+
+/** An element with valid attributes. */
+export interface Participant extends Declaration {
   /** @param reader Undefined if the element has to wait. */
   update(reader: Reader | undefined, connectionError: Error | undefined): void;
   receive(message: TopicMessage): void;
@@ -51,12 +56,20 @@ class Page {
   readonly #departed = new Set<Reader>();
   #user: string | undefined;
 
+  // The elements that were added, or whose user has changed, since the last update.
+  readonly #arrivals: Declaration[] = [];
+
   configure(options: ElementOptions): void {
     this.settings = toSettings({ ...this.settings, ...options });
     this.scheduleUpdate();
   }
 
   put(element: Element, participant: Participant): void {
+    const previous = this.#participants.get(element);
+    if (!previous || previous.user !== participant.user) {
+      this.#arrivals.push(participant);
+    }
+
     this.#participants.delete(element);
     this.#participants.set(element, participant);
     this.scheduleUpdate();
@@ -93,7 +106,7 @@ class Page {
   #updateElements(): void {
     const memberships = [...this.#participants.values()].flatMap(({ membership }) => membership ?? []);
     const metas = mergeMetas(memberships);
-    this.#user = memberships.length > 0 ? this.#userOf(memberships) : this.#user;
+    this.#chooseUser(this.#arrivals.splice(0));
     const connection = this.#connector.connect(this.settings, this.defaultUrl, this.#user);
     const error = connection?.error;
     for (const [element, participant] of this.#participants) {
@@ -118,15 +131,19 @@ class Page {
   }
 
   /** After a sign-in, a part of the page that was not swapped can still name the previous user. So the newest element wins. */
-  #userOf(memberships: readonly Membership[]): string | undefined {
-    const users = memberships.flatMap(({ user }) => user ?? []);
-    const newest = users.at(-1);
-    const other = users.find(user => user !== newest);
-    if (other !== undefined) {
-      this.log.errorOnce(new TypeError(`A page has one user, but its elements name "${other}" and "${newest}". Using the latter.`));
+  #chooseUser(arrivals: readonly Declaration[]): void {
+    const users = [...this.#participants.values()].flatMap(({ user }) => user ?? []);
+    const newest = arrivals.flatMap(({ user }) => user ?? []).at(-1);
+
+    // A template can also omit the attribute after a sign-out.
+    if (newest !== undefined || (users.length === 0 && arrivals.some(({ membership }) => membership))) {
+      this.#user = newest || undefined;
     }
 
-    return newest || undefined;
+    const other = users.find(user => user !== newest);
+    if (newest !== undefined && other !== undefined) {
+      this.log.errorOnce(new TypeError(`A page has one user, but its elements name "${other}" and "${newest}". Using the latter.`));
+    }
   }
 }
 

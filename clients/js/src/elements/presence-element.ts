@@ -2,7 +2,7 @@ import { coalesce } from "../common/coalesce.js";
 import type { TopicMessage } from "../common/types.js";
 import { styleSheetOf } from "./dom.js";
 import { localeOf } from "./language.js";
-import { type Membership, page } from "./page.js";
+import { type Declaration, page } from "./page.js";
 import type { Reader } from "./reader.js";
 import type { ElementState, ElementUser, PresenceChange } from "./types.js";
 
@@ -10,7 +10,7 @@ import type { ElementState, ElementUser, PresenceChange } from "./types.js";
 export type Content = Omit<PresenceChange, "state" | "error">;
 
 const LOADING: PresenceChange = { state: "loading", error: undefined, users: [], count: 0 };
-const ALL_ATTRIBUTES = ["topic", "join", "user", "meta", "max", "exclude-self", "for"];
+const ALL_ATTRIBUTES = ["topic", "join", "user", "meta", "max", "exclude-self", "for", "viewer"];
 const STYLES = ":host([hidden]) { display: none } * { box-sizing: border-box }";
 
 // Lets a server import the elements while it renders a page.
@@ -92,7 +92,7 @@ export abstract class PresenceElement extends Base {
   }
 
   /** Reads the attributes, and throws if one is invalid. @internal */
-  protected abstract readAttributes(): Membership | undefined;
+  protected abstract readAttributes(): Declaration;
 
   /** @internal */
   protected abstract read(reader: Reader): Content;
@@ -122,8 +122,8 @@ export abstract class PresenceElement extends Base {
 
     try {
       this.#rejectUnsupportedAttributes();
-      const membership = this.readAttributes();
-      page.put(this, { membership, update: (reader, error) => this.#update(reader, error), receive: message => this.receive(message) });
+      const declared = this.readAttributes();
+      page.put(this, { ...declared, update: (reader, error) => this.#update(reader, error), receive: message => this.receive(message) });
     } catch (error) {
       page.remove(this);
       page.log.errorOnce(error as Error);

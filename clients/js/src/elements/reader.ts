@@ -35,14 +35,18 @@ export class Reader {
     this.#topic({ topic, mode: "listen", onMessage: message => this.#connection.observer.received(topic, message) });
   }
 
+  /** Returns an object that elements share, and that survives a swap as a subscription does. */
+  keep<T extends object>(identity: readonly string[], create: () => T): T {
+    return (this.#request(["kept", ...identity], () => () => {}).kept ??= create()) as T;
+  }
+
   list(topic: string): readonly PresenceUser[] {
     return this.#topic({ topic, mode: "watch" });
   }
 
   /** The key of the page's user in the topic. The application may have joined with one, if the client is its own. */
-  ownKey(topic: string): string | undefined {
-    const joinedAs = () => this.#connection.client.topics.getOrAdd(topic).requests.find(request => request.key !== undefined)?.key;
-    const key = this.#user ?? joinedAs() ?? this.#connection.requestUserId();
+  ownKey(name: string, listed: readonly PresenceUser[]): string | undefined {
+    const key = this.#user ?? this.#lookUpOwnKey(name, listed);
     this.isLoading ||= key === undefined;
     return key ?? undefined;
   }
@@ -72,7 +76,11 @@ export class Reader {
   find(topic: string, key: string): PresenceUser | null | undefined {
     const [, view] = this.#view<KeysView>({ kind: "keys", topic, names: [key] });
     this.error ??= view?.error;
-    return view?.hasLoaded(key) ? (view.select([key]).get(key) ?? null) : undefined;
+
+    // Tracked for the whole view, which is rarely active while its keys keep changing.
+    const allKeys = this.#request(["keys", topic], () => () => {});
+    allKeys.isCurrent ||= view?.status === "active";
+    return allKeys.isCurrent && view?.hasLoaded(key) ? (view.select([key]).get(key) ?? null) : undefined;
   }
 
   status(key: string): { isOnline: boolean; lastSeen: Date | undefined } {
@@ -81,9 +89,33 @@ export class Reader {
 
     // The list's error can be about another key.
     const isServed = friends.subscription.serves(key);
-    const isMoving = request.isCurrent && reconciler.isRestoring;
-    this.#record(request, isServed && friends.subscription.hasState, isServed || isMoving ? undefined : friends.error);
+    const isWaiting = !this.#isAnswered(key) || (request.isCurrent && reconciler.isRestoring);
+    this.#record(request, isServed && friends.subscription.hasState, isServed || isWaiting ? undefined : friends.error);
     return { isOnline: store.isOnline(key), lastSeen: store.lastSeen?.get(key) };
+  }
+
+  #lookUpOwnKey(name: string, listed: readonly PresenceUser[]): string | null | undefined {
+    const topic = this.#connection.client.topics.getOrAdd(name);
+    const joinedAs = topic.requests.find(request => request.key !== undefined)?.key;
+    if (joinedAs === undefined) {
+      this.#connection.ownUserId.recognize(topic, listed);
+    }
+
+    return joinedAs ?? this.#connection.ownUserId.value;
+  }
+
+  /** Whether the call that added this key to the friends list has completed. Until then, the list's error is about other keys. */
+  #isAnswered(key: string): boolean {
+    const { client: { friends, reconciler }, observer } = this.#connection;
+    return this.keep(["answer", key], () => {
+      const answer = { hasArrived: false };
+      queueMicrotask(async () => {
+        await reconciler.until(() => !reconciler.isBusy(friends.subscription), Infinity);
+        answer.hasArrived = true;
+        observer.changed();
+      });
+      return answer;
+    }).hasArrived;
   }
 
   #topic(wanted: HookRequest): readonly PresenceUser[] {

@@ -13,6 +13,9 @@ export interface SharedRequest {
 
   /** Whether its data has arrived since the last disconnect. The client keeps older data, which an element must not show. */
   isCurrent: boolean;
+
+  /** See `Reader.keep`. */
+  kept?: object;
 }
 
 export interface Observer {
@@ -55,9 +58,9 @@ export class SharedConnection {
     return this.isOpen ? undefined : (this.client.error ?? closed());
   }
 
-  /** Undefined until the server has replied; null for an anonymous user. */
-  requestUserId(): string | null | undefined {
-    return (this.#ownUserId ??= new OwnUserId(this.client.reconciler, this.client.internalLog, this.observer.changed)).value;
+  /** The first use starts the lookup. */
+  get ownUserId(): OwnUserId {
+    return (this.#ownUserId ??= new OwnUserId(this.client.reconciler, this.client.internalLog, this.observer.changed));
   }
 
   /** Returns the request with this ID. Calls `add` if there is none, or if its version differs. */
@@ -85,7 +88,8 @@ export class SharedConnection {
   /** Resolves with the server's reply, and logs a rejection. The elements' state already reports a lost connection. */
   send(topic: string, name: string, payload: unknown): Promise<void> {
     return this.store.send(topic, name, payload).catch((error: Error) => {
-      const isObserved = error.name === "ConnectionLostError";
+      // The null that hides a cursor can follow its user's leave.
+      const isObserved = error.name === "ConnectionLostError" || payload === null;
       this.client.internalLog.failure(`Sending "${name}" to ${JSON.stringify(topic)}`, error, { isObserved });
     });
   }

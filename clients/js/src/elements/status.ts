@@ -1,7 +1,7 @@
-import { readName } from "./attributes.js";
+import { readName, readUser } from "./attributes.js";
 import { createPart, setText } from "./dom.js";
 import { formatAgo } from "./language.js";
-import { page } from "./page.js";
+import { type Declaration, page } from "./page.js";
 import { type Content, PresenceElement } from "./presence-element.js";
 import { toElementUser } from "./profile.js";
 import type { Reader } from "./reader.js";
@@ -24,13 +24,23 @@ export class PresenceStatusElement extends PresenceElement {
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor() {
-    super(STYLES, ["user"]);
+    super(STYLES, ["user", "viewer"]);
     this.root.append(this.#dot, this.#text);
   }
 
+  /** The key of the page's own user, which the other elements call `user`. */
+  get viewer(): string | null {
+    return this.getAttribute("viewer");
+  }
+
+  set viewer(value: string | null | undefined) {
+    this.reflect("viewer", value);
+  }
+
   /** @internal */
-  protected readAttributes(): undefined {
+  protected readAttributes(): Declaration {
     this.#key = readName(this, "user", "key");
+    return { user: readUser(this, "viewer") };
   }
 
   /** @internal */

@@ -1,5 +1,5 @@
-import { isSet, readFlag, readName, readObject } from "./attributes.js";
-import type { Membership } from "./page.js";
+import { isSet, readFlag, readName, readObject, readUser } from "./attributes.js";
+import type { Declaration } from "./page.js";
 import { PresenceElement } from "./presence-element.js";
 
 /** An element that shows one topic, and can join it. Its properties reflect its attributes. */
@@ -36,9 +36,8 @@ export abstract class TopicElement extends PresenceElement {
   }
 
   /** @internal */
-  protected readAttributes(): Membership {
-    // A template writes an empty user after a sign-out.
-    const user = this.user ? readName(this, "user", "key") : (this.user ?? undefined);
-    return { topic: readName(this, "topic", "topic"), join: readFlag(this, "join"), user, meta: readObject(this, "meta") };
+  protected readAttributes(): Declaration {
+    const membership = { topic: readName(this, "topic", "topic"), join: readFlag(this, "join"), meta: readObject(this, "meta") };
+    return { membership, user: readUser(this, "user") };
   }
 }

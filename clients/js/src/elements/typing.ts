@@ -37,7 +37,7 @@ const STYLES = `
 export class PresenceTypingElement extends TopicElement {
   readonly #dots = createPart("dots", { hidden: "" }, createPart("dot"), createPart("dot"), createPart("dot"));
   readonly #text = createPart("text", { role: "status" });
-  #room: { topic: string; indicator: TypingIndicator; unsubscribe(): void } | undefined;
+  #indicator: TypingIndicator | undefined;
   #whileConnected: AbortController | undefined;
 
   constructor() {
@@ -65,29 +65,27 @@ export class PresenceTypingElement extends TopicElement {
   override disconnectedCallback(): void {
     super.disconnectedCallback();
     this.#whileConnected?.abort();
-    this.#room?.indicator.stopTyping();
   }
 
   /** Looks up only the users who are typing, so that a large room costs no more than a small one. @internal */
   protected read(reader: Reader): Content {
     const { topic } = this;
-    if (this.#room?.topic !== topic) {
+    this.#indicator = reader.keep([MESSAGE, topic], () => {
       const indicator = new TypingIndicator(payload => void page.send(topic, MESSAGE, payload));
-      this.#room?.unsubscribe();
-      this.#room = { topic, indicator, unsubscribe: indicator.subscribe(page.scheduleUpdate) };
-    }
-
+      indicator.subscribe(page.scheduleUpdate);
+      return indicator;
+    });
     reader.listen(topic);
-    const self = reader.ownKey(topic);
-    const keys = this.#room.indicator.getKeys().filter(key => key !== self).slice(0, LOOKUPS_MAX);
-    const users = keys.flatMap(key => reader.find(topic, key) ?? []).map(toElementUser);
+    const listed = this.#indicator.getKeys().slice(0, LOOKUPS_MAX).flatMap(key => reader.find(topic, key) ?? []);
+    const self = reader.ownKey(topic, listed);
+    const users = listed.filter(({ key }) => key !== self).map(toElementUser);
     return { users, count: users.length };
   }
 
   /** @internal */
   protected override receive({ name, payload, sender }: TopicMessage): void {
     if (name === MESSAGE) {
-      this.#room?.indicator.receive(payload as TypingPayload, sender);
+      this.#indicator?.receive(payload as TypingPayload, sender);
     }
   }
 
@@ -115,9 +113,9 @@ export class PresenceTypingElement extends TopicElement {
 
     const isInInput = input.contains(target as Node);
     if (target === (input.form ?? input.closest("form")) || (isInInput && !String(input.value ?? input.textContent).trim())) {
-      this.#room?.indicator.stopTyping();
+      this.#indicator?.stopTyping();
     } else if (isInInput && type === "input") {
-      this.#room?.indicator.notifyTyping();
+      this.#indicator?.notifyTyping();
     }
   };
 }
