@@ -65,7 +65,7 @@ public sealed class CleanCloneTests(NewestRuntime runtime) : IClassFixture<Newes
     private async Task UseQuickStartAsync(string url)
     {
         Assert.Contains("Online:", await _http.GetStringAsync(url), StringComparison.Ordinal);
-        Assert.NotEmpty(await _http.GetStringAsync($"{url}/_content/PresenceTracker.SignalR/presence-tracker-client/index.js"));
+        Assert.NotEmpty(await _http.GetStringAsync($"{url}/_content/PresenceTracker.SignalR/presence-tracker-client/elements.js"));
         await JoinAsync(url);
     }
 
