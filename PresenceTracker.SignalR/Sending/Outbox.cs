@@ -31,6 +31,9 @@ internal sealed partial class Outbox(long bytesMax, IOutboxOwner? owner, TimePro
 
     public long? Progress => owner!.WriteProgress;
 
+    /// <summary>Lets the system buffer the rest of the current write despite an <see cref="UnsentBytesLimit"/>.</summary>
+    public Action? LiftUnsentLimit { get; set; }
+
     /// <summary>Writes or queues a payload. It is discarded if its source has ended, or as described for <see cref="Close"/>.</summary>
     /// <param name="finished">Completed when the payload has been written, discarded or rejected.</param>
     /// <returns>False only if the source's <see cref="Overflow"/> policy rejected it. A discarded payload counts as accepted.</returns>

@@ -122,6 +122,9 @@ internal sealed class StallMonitor : IDisposable
             }
         }
 
+        // A payload that fits the system's buffer frees its memory before its deadline.
+        foreach (var copy in blockers)
+            (copy.Owner as Outbox)?.LiftUnsentLimit?.Invoke();
         foreach (var outbox in evicted)
             outbox.Evict();
         foreach (var outbox in waiting)

@@ -12,7 +12,7 @@ internal sealed class LimitedWebSocket(WebSocket inner, UnsentBytesLimit limit, 
     private static readonly TimeSpan LiftAfter = TimeSpan.FromSeconds(4);
 
     // Set from the first wait of a message until its end.
-    private ITimer? _liftTimer;
+    private volatile ITimer? _liftTimer;
     private long _acknowledgedBefore;
 
     public override WebSocketCloseStatus? CloseStatus => inner.CloseStatus;
@@ -22,6 +22,9 @@ internal sealed class LimitedWebSocket(WebSocket inner, UnsentBytesLimit limit, 
     public override WebSocketState State => inner.State;
 
     public override string? SubProtocol => inner.SubProtocol;
+
+    /// <summary>Lifts the limit now for the message that is waiting, if any. Thread-safe.</summary>
+    public void LiftLimit() => _liftTimer?.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan);
 
     public override ValueTask SendAsync(
         ReadOnlyMemory<byte> buffer,

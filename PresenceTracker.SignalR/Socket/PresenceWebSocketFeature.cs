@@ -37,6 +37,11 @@ internal sealed class PresenceWebSocketFeature(IHttpWebSocketFeature inner, Http
         if (sessions.Options.CompressWebSockets)
             context = new() { SubProtocol = context.SubProtocol, DangerousEnableCompression = true };
         var socket = await inner.AcceptAsync(context).ConfigureAwait(false);
-        return UnsentBytesLimit.TryApplyTo(http) is { } limit ? new LimitedWebSocket(socket, limit, sessions.Tracker.SystemClock) : socket;
+        if (UnsentBytesLimit.TryApplyTo(http) is not { } limit)
+            return socket;
+
+        var limited = new LimitedWebSocket(socket, limit, sessions.Tracker.SystemClock);
+        http.Features.Set(limited);
+        return limited;
     }
 }

@@ -51,7 +51,16 @@ internal sealed class SocketConnection(WebSocket socket, SocketVersion version, 
     public bool IsPolling => socket is LongPollSocket;
 
     /// <summary>The send queue of the client's session, which watches the writes for a stall. Null until there is a session.</summary>
-    public Outbox? Outbox { get; set; }
+    public Outbox? Outbox
+    {
+        get;
+        set
+        {
+            field = value;
+            if (socket is LimitedWebSocket limited)
+                value?.LiftUnsentLimit = limited.LiftLimit;
+        }
+    }
 
     /// <summary>Null until there is a session.</summary>
     public MessagePacer? Pacer { get; set; }

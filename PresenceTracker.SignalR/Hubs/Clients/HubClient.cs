@@ -34,6 +34,8 @@ internal sealed class HubClient : IPresenceClient, IMessageSink, IViewClient
         WantsJoinTimes = bool.TryParse(http?.Request.Query["since"], out var wants) && wants;
         Presences = new ConnectionPresences(sessions, feeds, policy, this);
         _activity?.Pacer = Session.Pacer;
+        if (http?.Features.Get<LimitedWebSocket>() is { } socket)
+            Session.Outbox.LiftUnsentLimit = socket.LiftLimit;
 
         // Live is this connection's entry in the list that a stopping node uses to close connections, or to ask their clients to move.
         _activity?.Live?.Session = () => Session;

@@ -75,6 +75,23 @@ public sealed class UnsentBytesTests : WebServerTest
         Assert.Equal(limit, ReadLimit());
     }
 
+    [LinuxTheory]
+    [InlineData("/hubs/presence")]
+    [InlineData("/mapped")]
+    public async Task A_client_is_not_evicted_for_a_large_message_that_fits_the_kernels_buffer(string hub)
+    {
+        // One topic gets an eighth for its copies, so the second message waits for the first.
+        var app = await StartAsync(options => options.NodeQueueBytesMax = 4_000_000);
+        using var slow = await Listener.OpenAsync(app.Url, Transport.Hub, [Room], hub: hub);
+        await app.Tracker.PublishAsync(Room, "said", new string('x', 600_000));
+        using var fast = await Listener.OpenAsync(app.Url, Transport.Hub, [Room], hub: hub);
+
+        await app.Tracker.PublishAsync(Room, "said", new string('x', 100_000) + "the end");
+
+        Assert.True(await fast.ReadUntilAsync("the end"));
+        Assert.True(await slow.ReadUntilAsync("the end"));
+    }
+
     private int ReadLimit()
     {
         var value = new byte[sizeof(int)];
@@ -82,12 +99,12 @@ public sealed class UnsentBytesTests : WebServerTest
         return BitConverter.ToInt32(value);
     }
 
-    private async Task<HubApp> StartAsync() =>
-        DisposeAfterTest(
-            await HubApp.StartAsync(add: HubApp.BatchingClock(_time), map: Map, configure: options =>
-                options.DiffWindowPerConnection = TimeSpan.Zero
-            )
-        );
+    private async Task<HubApp> StartAsync(Action<PresenceHubOptions>? configure = null) =>
+        DisposeAfterTest(await HubApp.StartAsync(add: HubApp.BatchingClock(_time), map: Map, configure: options =>
+            {
+                options.DiffWindowPerConnection = TimeSpan.Zero;
+                configure?.Invoke(options);
+            }));
 
     private void Map(WebApplication app)
     {
