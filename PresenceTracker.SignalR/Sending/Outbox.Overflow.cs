@@ -60,6 +60,8 @@ internal sealed partial class Outbox
         }
     }
 
+    private bool HasLargeBacklog => BytesOf(Overflow.ReportGap) - (FirstMessage?.Bytes ?? 0) > SharedPayload.LargeBytes;
+
     private long FreeBytes => bytesMax - owner!.RetainedBytes - Bytes;
 
     private SharedPayload? PartlyWrittenMessage => _current is { Source.Overflow: Overflow.ReportGap } entry ? entry.Payload : null;
@@ -146,7 +148,9 @@ internal sealed partial class Outbox
         var isStalled = Budget.Stalls.IsStalled(this);
         lock (_gate)
         {
-            if (isStalled || BytesOf(Overflow.ReportGap) - (FirstMessage?.Bytes ?? 0) > SharedPayload.LargeBytes)
+            if (HasLargeBacklog)
+                ReplaceOutdated();
+            if (isStalled || HasLargeBacklog)
                 DropMessages();
         }
     }

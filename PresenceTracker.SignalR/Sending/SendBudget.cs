@@ -47,7 +47,8 @@ internal sealed class SendBudget : IDisposable
 
             // Longest wait first, so that clients that keep reading are the last to lose messages.
             var waiting = _outboxes().Where(outbox => outbox.Bytes > 0).OrderBy(outbox => outbox.WaitingSince).ToList();
-            waiting.ForEach(outbox => outbox.ReplaceOutdated());
+            foreach (var outbox in waiting.Where(Stalls.IsBlocked))
+                outbox.ReplaceOutdated();
             FreeOldestWrites(waiting);
 
             // Frees a quarter, so that the scan of all sessions is rare.

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 using PresenceTracker.SignalR.Connections;
 using PresenceTracker.SignalR.Hubs;
+using PresenceTracker.SignalR.Sessions;
 using PresenceTracker.Tests.Library.Diagnostics;
 
 namespace PresenceTracker.Tests.SignalR.Sending;
@@ -106,6 +107,28 @@ public sealed class ReplaceableMessageTests : WebServerTest
 
         Assert.Equal(0, metrics.Read("presence.clients.missed"));
         await ReadAsync(slow, ["hello", $"round 10 {Moves}."]);
+    }
+
+    [Fact]
+    public async Task A_fast_client_gets_every_value_although_another_client_fills_the_nodes_queues()
+    {
+        var app = await StartAsync(options => options.NodeQueueBytesMax = 3_000_000);
+        using var metrics = new MeterProbe(app.Tracker.Self.Address);
+        using var fast = await Listener.OpenAsync(app.Url, Transport.Hub, [Room]);
+        using var slow = await OpenBlockedAsync(app, Transport.Socket, "other");
+        var copies = app.Services.GetRequiredService<SessionRegistry>().Budget.Copies;
+
+        // Makes the fast client's messages wait for the node, and not for the client.
+        using (copies.Reserve(this, Room, copies.Max / 2))
+        {
+            await app.Tracker.PublishAsync(Room, "large", new string('x', 70_000));
+            foreach (var value in Series("ann").Take(3))
+                await app.Tracker.PublishAsync(Room, Cursor, value + new string('x', 10_000), "ann");
+            await PublishSeriesAsync(app, "other", Cursor, new string('x', 2_000));
+            Assert.True(metrics.Read(Replaced) > 0);
+        }
+
+        await ReadAsync(fast, Series("ann").Take(3));
     }
 
     [Fact]
